@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import httpx2
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from bench.assignments import seed_assignments
 from bench.search.timing import percentile
@@ -139,10 +140,11 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
                 "Fire safety",
                 get(["/compliance/matrix"] * (REPORTS + 1)),
             ),
+            ("tasks", REPORT_GOAL_MS, "has no account", get(["/tasks"] * (REPORTS + 1))),
             ("person matrix", REPORT_GOAL_MS, found, get(matrix_pages)),
             ("comparison with the LMS", None, "Other expiry", get(["/compliance/differences"] * 4)),
         ]
-        timings = [await time_page(*page) for page in pages if page is pages[0] or only in page[0]]
+        timings = [await time_page(*page) for page in pages if page is pages[0] or re.search(only, page[0])]
         pack, chart = "/compliance/pack", "Chart of Fire safety"
         with_months = [
             ("board pack", PACK_GOAL_MS, chart, get([pack] * (REPORTS + 1))),
@@ -150,7 +152,7 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
             ("board pack, month so far", PACK_GOAL_MS, chart, get([f"{pack}?day=2026-03-30"] * (REPORTS + 1))),
             ("board summary", PACK_GOAL_MS, "Chart of Valid training", get(["/compliance"] * (REPORTS + 1))),
         ]
-        if chosen := [page for page in with_months if only in page[0]]:
+        if chosen := [page for page in with_months if re.search(only, page[0])]:
             await store_months(bridge, clock)
             timings += [await time_page(*page) for page in chosen]
         return timings
@@ -184,6 +186,17 @@ async def seed(folder: Path, people: int, source: str) -> None:
     print(f"seeded in {time.perf_counter() - started:.0f} s", flush=True)
 
 
+async def seed_tasks(connection: AsyncConnection) -> None:
+    """Give one person in 50 a rejected account, and the miss that follows from it."""
+    await connection.exec_driver_sql(f"""
+        WITH rejected AS (UPDATE outbound.accounts SET refused = 'email-taken' WHERE person_id ~ '[05]0$'
+            RETURNING vpd, person_id)
+        INSERT INTO outbound.outcome_misses (vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming)
+        SELECT vpd, person_id, 'starters-ready', '', 'no-account', 'accounts-refused', '{NOW}', '{DAY}', false
+        FROM rejected ON CONFLICT DO NOTHING
+    """)
+
+
 def print_timings(timings: Sequence[Timing]) -> None:
     """Print each page against its goal, and its median as a multiple of the first page's."""
     print(f"{'ms':<32}{'first':>8}{'median':>8}{'p95':>8}{'cpu':>8}{'goal':>8}{'x trivial':>11}")
@@ -203,6 +216,7 @@ async def measure(folder: Path, people: int, only: str, source: str) -> None:
     async def work(bridge: Bridge) -> dict[str, Any]:
         async with bridge.database.begin() as connection:
             await seed_assignments(connection, VPD, clock.now())
+            await seed_tasks(connection)
         return {"timings": await time_pages(bridge, clock, only)}
 
     timings = (await with_bridge(folder, clock, work))["timings"]
@@ -219,7 +233,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m bench.learning", description=__doc__)
     parser.add_argument("--people", type=int, default=GOAL_PEOPLE, help="people in the trust")
     parser.add_argument("--folder", type=Path, help="keep the seeded trust here, and reuse it if it exists")
-    parser.add_argument("--only", default="", help="time only pages whose name contains this; no results are saved")
+    parser.add_argument("--only", default="", help="time only pages whose name matches this; no results are saved")
     parser.add_argument("--source", choices=("rules", "lms"), default="rules", help="where requirements come from")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary:

@@ -227,6 +227,7 @@ FORMS_ABOUT_A_PERSON = {
     "erasure.READMIT_PERSON": ("erasure/1/readmit", {}),
     "people.DECIDE_DUPLICATE": ("duplicates/decide", {}),
     "staff_list.PREVIEW_COLUMNS": ("staff-list/columns", {}),
+    "tasks.SET_TASK_ASIDE": ("tasks/1", {}),
 }
 """These pages stop before the action if there is no such person. Their own tests check the audit entry."""
 WITHOUT_A_PAGE = {

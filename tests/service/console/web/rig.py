@@ -236,10 +236,14 @@ async def open_console_rig(
     provider: IdentityProvider | None = None,
     base: str = ADDRESS,
     mode: str = "live",
+    defaults: str = "0.4",
 ) -> AsyncIterator[ConsoleRig]:
     """Open the console on the module's database, and clear its tables afterwards."""
     engine = make_engine(as_role(database, "console", password), name="test", pool=6)
-    trusts = (TrustConfig(vpd="991", name="Example Hospital", mode=mode), TrustConfig(vpd="992", name="Other Hospital"))
+    trusts = (
+        TrustConfig(vpd="991", name="Example Hospital", mode=mode, defaults=defaults),
+        TrustConfig(vpd="992", name="Other Hospital"),
+    )
     config = BridgeConfig(trusts=trusts, console=console or ConsoleSettings(address=ADDRESS))
     clock, session_clock = FixedClock(NOON), SessionClock()
     stubbed = dict(HEALTHY_RESPONSES if responses is None else responses)

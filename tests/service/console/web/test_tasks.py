@@ -4,18 +4,7 @@ import re
 
 from tests.service.console.web.rig import open_console_rig
 from tests.support.console.completions import get_page
-
-PAGE = "/trusts/991/tasks"
-CAUSES = [
-    {"what": "cannot-sign-in", "code": "A105", "subject": "9000001", "person_ids": ["9000001"]},
-    {"what": "matches", "subject": "9000002", "person_ids": ["9000002"]},
-]
-RESPONSES = {
-    "outbound/attention/causes": CAUSES,
-    "POST outbound/labels": {"9000001": {"name": "=<b>Ada", "employee_number": "20000001"}},
-    "people/attention": [{"vpd": "991", "what": "restriction", "number": 1}],
-    "competency/attention": [{"vpd": "991", "what": "month-in-doubt", "number": 1}],
-}
+from tests.support.console.tasks import PAGE, RESPONSES
 
 
 async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, passwords):
@@ -44,3 +33,16 @@ async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, 
         assert not site.posted[-1][1].get("reveal")
         assert (await site.browser.get(f"{PAGE}/download")).status_code == 503
         assert (await site.browser.get(form)).status_code == 403
+
+
+async def test_last_night_leads_with_outcomes_and_is_red_only_for_an_incident(module_database, passwords):
+    async with open_console_rig(module_database, passwords["console"], defaults="0.5") as site:
+        site.responses |= RESPONSES
+        await site.sign_in("operator")
+        body = await get_page(site, "/trusts/991/tonight")
+        assert body.index("41 of 43 starters") < body.index("There are no incidents") < body.index("4 tasks are open")
+        assert "--act" not in body
+
+        site.responses["ingest/attention"] = [{"vpd": "991", "what": "feed-silent", "number": 1}]
+        body = await get_page(site, "/trusts/991/tonight")
+        assert ("app-verdict--act" in body, "1 incident needs attention" in body) == (True, True)
