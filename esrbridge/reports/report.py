@@ -161,7 +161,7 @@ async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssue
                 "incidents_only": trust.has_default(INCIDENTS_ONLY),
                 "complete_up_to": _describe_marks(work, trust.vpd),
                 "late_steps": late.get(trust.vpd, []),
-                "needs_somebody": _describe_issues(unacknowledged, now),
+                "needs_somebody": _describe_issues(trust, unacknowledged, now),
                 "acknowledged": [item.as_json() for item in acknowledged],
                 "tasks": await reader.count_tasks(trust, unacknowledged, acknowledged, is_run=on_issues is not None),
                 "events": dict(bridge.events.get(trust.vpd, {})),
@@ -180,8 +180,10 @@ def _describe_marks(work: WorkState, vpd: str) -> dict[str, str]:
     return {direction: time.astimezone(LONDON).isoformat() if time else "" for direction, time in times.items()}
 
 
-def _describe_issues(issues: Sequence[Issue], now: datetime) -> list[dict[str, str | int]]:
+def _describe_issues(trust: TrustConfig, issues: Sequence[Issue], now: datetime) -> list[dict[str, str | int]]:
     lasting = [issue for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)]
+    if trust.has_default(INCIDENTS_ONLY):
+        lasting = list(issues)  # the run has ended, so nothing resolves itself before the next
     # Stopped work often causes the other issues, such as a file that seems late.
     lasting.sort(key=lambda issue: issue.what is not IssueKind.WORK_STOPPED)
     return [issue.as_json for issue in lasting]

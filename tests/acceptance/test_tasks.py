@@ -77,8 +77,8 @@ def test_failed_records_from_esr_are_an_incident_only_in_bulk_and_close_when_cor
 
 
 def test_training_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, monkeypatch):
-    rejection = record_validation.RecordResult("FAIL", "ERROR", "B211", "Person has left")
-    monkeypatch.setattr(record_validation.RecordLoader, "load_record", lambda *_: rejection)
+    rejections = [record_validation.RecordResult("FAIL", "ERROR", code, "Not employed") for code in ("B211", "B203")]
+    monkeypatch.setattr(record_validation.RecordLoader, "load_record", lambda *_: rejections.pop())
     entered, closed_by_hand = people = start(trust, 2)
     day = trust.clock.today()
     for person in people:

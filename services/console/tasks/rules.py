@@ -135,12 +135,13 @@ def _build_task(entry: _Entry, key: str, mark: TaskMark, set_aside: SetAside | N
     if len(affected) == 1 == cause.number:  # of two duplicate records, name the one that is waiting
         people = affected
     meaning = (cause.meaning or kind.meaning).rstrip(".")
+    owner = Owner(cause.owner or kind.get_owner(cause.code))
     return OperatorTask(
         key=key,
         what=kind.value,
         code=cause.code,
-        owner=Owner(cause.owner or kind.get_owner(cause.code)),
-        needs_decision=kind.declaration.needs_decision,
+        owner=owner,
+        needs_decision=kind.declaration.needs_decision and owner is not Owner.HR,
         person_id=min(people) if len(people) == 1 else "",
         people=len(people),
         number=cause.number,

@@ -74,7 +74,7 @@ FEATURE: Final = Feature(
     steps=(NightlyStep(schedule_cut_off, _build_cut_off),),
     task_causes=(cause_store.COMPLETIONS, cause_store.WORKLIST),
     issues=(
-        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS),
+        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS, issue_store.build_worklist_parameters),
         IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST, issue_store.build_worklist_parameters),
     ),
     backlogs=(backlogs.UNSENT_FILES,),

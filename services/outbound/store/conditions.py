@@ -152,14 +152,21 @@ UPDATE {table} SET {change} WHERE vpd = :vpd AND ({key}) IN (SELECT {key} FROM h
 """)
 
 
-REJECTED_FOR_LEAVERS: Final = """
-SELECT c.vpd, c.person_id, c.key, c.content, max(i.reference) AS reference
+NOT_EMPLOYED_CODES: Final = ("B203", "B211")
+"""ESR's interface takes no training for a leaver, or from a day without an assignment, such as a returner's."""
+
+REJECTED_FOR_LEAVERS: Final = f"""
+SELECT c.vpd, c.person_id, c.key, c.code, c.content, max(i.reference) AS reference
 FROM outbound.items i JOIN outbound.completions c USING (vpd, person_id, key)
-WHERE i.vpd = ANY(CAST(:listing_leavers AS text[])) AND i.state = 'rejected' AND i.code = 'B211'
-    AND (c.state, c.code) = ('rejected', 'B211') AND NOT (c.withdrawn OR c.barred OR c.asked)
+WHERE i.vpd = ANY(CAST(:listing_leavers AS text[])) AND i.state = 'rejected' AND i.code IN {NOT_EMPLOYED_CODES}
+    AND (c.state, c.code) = ('rejected', i.code) AND NOT (c.withdrawn OR c.barred OR c.asked)
     AND COALESCE(CAST(NULLIF(c.content->>'expires_on', '') AS date) >= CAST(:day AS date), true)
     AND NOT EXISTS (SELECT FROM outbound.mirrors m WHERE NOT m.ended AND m.completed_on >= c.content->>'achieved_on'
         AND (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id'))
 GROUP BY c.vpd, c.person_id, c.key
 """
-"""Valid training that ESR rejected because the person has left, and that nobody has entered there by hand."""
+"""Valid training that ESR rejected with those codes, and that nobody has entered there by hand."""
+
+IS_FOR_WORKLIST: Final = f"""(c.vpd = ANY(CAST(:listing_leavers AS text[])) AND c.code IN {NOT_EMPLOYED_CODES}
+    AND NOT (c.withdrawn OR c.barred))"""
+"""SQL condition: the rejection of completion ``c`` has one remedy, so it needs no decision."""

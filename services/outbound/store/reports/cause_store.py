@@ -3,7 +3,7 @@
 from typing import Final
 
 from services.outbound.model.drift import DifferenceCode
-from services.outbound.store.conditions import IS_UNDECIDED
+from services.outbound.store.conditions import IS_FOR_WORKLIST, IS_UNDECIDED
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
 from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES, build_worklist_parameters
 from services.outbound.store.reports.report_store import REFUSED_LINKS
@@ -80,8 +80,9 @@ COMPLETIONS: Final = CauseQuery(
 SELECT {_ALL_PEOPLE}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
     WHEN code IN ('B204', 'B205', 'B210', 'B212') THEN COALESCE(content->>'competence_id', '')
     ELSE person_id END AS subject
-FROM outbound.completions WHERE vpd = :vpd AND {COMPLETION_CASES} GROUP BY code, subject""",
+FROM outbound.completions c WHERE vpd = :vpd AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST} GROUP BY code, subject""",
     _explain_completion,
+    build_worklist_parameters,
 )
 """A rejection is caused by the file, the competence or the person."""
 

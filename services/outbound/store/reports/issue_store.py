@@ -6,7 +6,7 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import IS_UNDECIDED, REJECTED_FOR_LEAVERS
+from services.outbound.store.conditions import IS_FOR_WORKLIST, IS_UNDECIDED, REJECTED_FOR_LEAVERS
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
 from services.outbound.store.reports.entry_store import COUNT_QUERY
@@ -78,7 +78,7 @@ UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.r
 
 COMPLETIONS: Final = f"""
 SELECT c.vpd, c.code, count(*) AS number
-FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES}
+FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST}
 GROUP BY c.vpd, c.code
 """
 

@@ -21,7 +21,6 @@ from shared.contracts.completions.confirmation_codes.descriptions import describ
 from shared.contracts.completions.outbound import CompletionResult, WorklistClosure, WorklistEntry
 from shared.db.bulk import to_json
 from shared.errors import DecisionError
-from shared.esr.faults import RecordCode
 
 
 async def list_entries(connection: AsyncConnection, vpd: str, after: str, limit: int) -> list[WorklistEntry]:
@@ -52,8 +51,8 @@ def _to_addition(row: Row[Any]) -> WorklistEntry:
         new_date_from=content.achieved_on,
         new_date_to=content.expires_on,
         instruction=f"Add a record with Date From {content.achieved_on} and Date To {content.expires_on or 'blank'}.",
-        code=RecordCode.B211,
-        meaning="ESR rejected it because the person has left, and their next employer needs it",
+        code=row.code,
+        meaning="ESR rejected it as the person has left or had no post that day, but their next employer needs it",
     )
 
 
