@@ -88,7 +88,7 @@ def describe_left_out(pack: BoardPack) -> str:
     reasons = (
         (count.absent, "on a long absence"),
         (count.starters, "in their grace period as starters"),
-        (count.without_requirements or 0, "with no required training"),
+        (count.without_requirements or 0, "for whom no required training is known"),
     )
     parts = [f"{format_count(number, 'person', 'people')} {reason}" for number, reason in reasons if number]
     unknown = " People with no required training are not in the headcount." * (count.without_requirements is None)

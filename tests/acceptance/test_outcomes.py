@@ -24,6 +24,7 @@ def list_misses(trust):
 
 def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
     trust.settings["defaults"] = "0.5"
+    trust.settings["compliance"] = {"source": "lms"}
     colleague = trust.employ()
     trust.run_nights()
     trust.lms.assign(trust.account(colleague), "FIRE")
@@ -41,6 +42,8 @@ def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
     (miss,) = trust.run("outcomes", "--json", "--outcome", "starters-ready")
     assert (miss["person_id"], miss["reason"], miss["name"]) == (starters[0], "nothing-assigned", "")
     assert miss["since"].startswith(first_seen)
+    notes = " ".join(trust.run("compliance", "--format", "json")["notes"])
+    assert "The LMS assigns no mapped training to 1 person" in notes
 
 
 def test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier_defaults(trust):

@@ -51,6 +51,8 @@ STOP_STATES = {
     "account: organisation or position refused": "jobs-refused",  # retried daily
     "account: a cleared value stays in the LMS": "values-not-cleared",
     "account: its owner was sent no password": "cannot-sign-in",
+    "outcome: missed for no known cause": "outcome-missed",
+    "outcome: missed by unusually many people": "outcome-failing",
     "LMS: its plugin reports a problem, or resets wait for approval": "lms-unhealthy",
     "training: `parked_person`, `parked_competence`": "retried",  # when what it needs arrives
     "training: `evidence`, `unmapped`, with no mapping at all": "nothing-mapped",

@@ -260,6 +260,10 @@ EXAMPLES = {
             ("competency.decisions", {"source": "esr", "key": "1", "decision": {"achieved_on": "2026-03-01"}}),
         ]
     ],
+    "outcome: missed for no known cause": [[("outbound.outcome_misses", {"cause": "", "since": LAST_WEEK})]],
+    "outcome: missed by unusually many people": [
+        [("outbound.outcome_checks", {"figures": [{"outcome": "starters-ready", "failing": 3}]})]
+    ],
     "surge: of completions": [[("outbound.held_surges", {"kind": "esr-completions", "state": "held"})]],
     "surge: of account updates": [[("outbound.held_surges", {"kind": "account-updates", "state": "held"})]],
     "surge: of job updates": [[("outbound.held_surges", {"kind": "job-updates", "state": "held"})]],
@@ -366,17 +370,18 @@ async def store(module_database, passwords) -> AsyncIterator[Store]:
 @pytest.mark.parametrize("name", EXAMPLES)
 async def test_state_needs_attention_as_documented_until_acknowledged(store: Store, name) -> None:
     result = STOP_STATES[name]
+    trust = MAPPED.model_copy(update={"defaults": "0.5"}) if name.startswith("outcome") else MAPPED
     for rows in EXAMPLES[name]:
-        assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
+        assert await store.list_kinds(*rows, trust=trust) == ([] if result in ("retried", "policy") else [result]), rows
         if result == IssueKind.COMPLETIONS:
             async with store.readers["outbound"].trust(VPD) as connection:
                 assert len(await case_store.list_open_cases(connection, VPD)) == 1
-        for issue in await store.list_issues():
+        for issue in await store.list_issues(trust):
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)
                 if issue.what in ACCEPTABLE_KINDS:
                     await accept_findings(connection, VPD, issue.what, issue.latest)
-            assert await store.list_issues() == []
+            assert await store.list_issues(trust) == []
 
 
 async def test_the_lms_as_a_source_in_the_settings_needs_attention_until_it_is_read(store: Store) -> None:

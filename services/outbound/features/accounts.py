@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
+from services.outbound.store.outcomes.reports import select_trusts
 from services.outbound.store.reports import cause_store, issue_store, report_store
 from services.outbound.store.to_lms.site_store import is_import_state
 from shared.common.json_types import Json
@@ -42,7 +43,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.ACCOUNTS_REFUSED, issue_store.ACCOUNTS_REFUSED),
         IssueQuery(IssueKind.JOBS_REFUSED, issue_store.JOBS_REFUSED),
         IssueQuery(IssueKind.VALUES_NOT_CLEARED, issue_store.VALUES_NOT_CLEARED),
-        IssueQuery(IssueKind.CANNOT_SIGN_IN, issue_store.WITHOUT_ADDRESS),
+        IssueQuery(IssueKind.CANNOT_SIGN_IN, issue_store.WITHOUT_ADDRESS, select_trusts),
         IssueQuery(IssueKind.MATCHES, issue_store.MATCHES),
         IssueQuery(IssueKind.LINKS_REFUSED, issue_store.LINKS_REFUSED),
     ),

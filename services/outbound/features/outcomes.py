@@ -13,7 +13,6 @@ from services.outbound.store.outcomes import reports
 from shared.common.json_types import Json
 from shared.common.metrics.snapshot import OUTCOME_PEOPLE, OUTCOME_VERIFIED, GaugeReading
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import Context, Parts
@@ -43,12 +42,6 @@ def _build_parts(_: Context) -> Parts:
     return Parts(metrics=(read_metrics,))
 
 
-def _select_trusts(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
-    """A trust with earlier defaults keeps its exit codes and alerts."""
-    vpds = [trust.vpd for trust in trusts if trust.has_default(INCIDENTS_ONLY) and not trust.is_planning]
-    return {"with_outcome_issues": vpds}
-
-
 async def _describe_outcomes(request: StatusRequest) -> Json:
     by_trust = await reports.load_figures(request.connection, [request.trust], request.now)
     return {"outcomes": [figures.model_dump(mode="json") for figures in by_trust[request.vpd]]}
@@ -71,8 +64,8 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(
-        IssueQuery(IssueKind.OUTCOME_FAILING, reports.FAILING, _select_trusts),
-        IssueQuery(IssueKind.OUTCOME_MISSED, reports.UNEXPLAINED, _select_trusts),
+        IssueQuery(IssueKind.OUTCOME_FAILING, reports.FAILING, reports.select_trusts),
+        IssueQuery(IssueKind.OUTCOME_MISSED, reports.UNEXPLAINED, reports.select_trusts),
     ),
     task_causes=(_find_misses,),
     status=(StatusPart(_describe_outcomes),),

@@ -8,6 +8,7 @@ from typing import Final
 from sqlalchemy import TextClause, text
 
 from services.outbound.model.holds import HoldKind
+from services.outbound.model.keys import NO_MAIL_DOMAIN
 from services.outbound.model.plans import Stage
 
 FILE_BARRIER: Final = (
@@ -129,6 +130,10 @@ UNWANTED_COPIES: Final = """CASE WHEN d.state = 'withdrawn' OR d.retired = '[]'
         WHERE d.retired @> jsonb_build_array(c)) END"""
 """The copies that row ``d`` has left in the LMS, if it meets ``schema.UNWANTED_IN_LMS``."""
 
+HAS_WAY_IN: Final = f"""EXISTS (SELECT FROM outbound.observed_accounts o
+    WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id) AND (o.account->>'last_login' <> ''
+        OR o.account->>'email' <> '' AND strpos(o.account->>'email', '@{NO_MAIL_DOMAIN}') = 0))"""
+"""SQL condition: the LMS shows that account ``a`` has been used, or has been given an address there."""
 
 IS_UNDECIDED: Final = "state = 'held'"
 IS_REJECTED_REPAIR: Final = """({row}.state = 'held' AND EXISTS (SELECT FROM outbound.held_changes h

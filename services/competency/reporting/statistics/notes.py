@@ -184,7 +184,7 @@ def _describe_rules(rules: ReportRules, total: Counts, gaps: PostGaps) -> Iterat
     else:
         yield "Starters have no grace period."
     if total.without_requirements and not rules.is_lms_unread:
-        yield f"People who need no training are left out: {_count_people(total.without_requirements)}."
+        yield _describe_uncounted(total.without_requirements, rules.source)
     if total.exempt:
         yield f"Exemptions are left out: {format_count(total.exempt, 'requirement')}."
     higher = " A higher level meets a lower one." if rules.higher_levels else ""
@@ -206,3 +206,13 @@ def _name_sources(rules: ReportRules) -> str:
 
 def _count_people(count: int) -> str:
     return format_count(count, "person", "people")
+
+
+def _describe_uncounted(people: int, source: str) -> str:
+    """That the LMS assigns someone nothing does not show that they need nothing."""
+    if source == "rules":
+        return f"People who need no training are left out: {_count_people(people)}."
+    return (
+        f"The LMS assigns no mapped training to {_count_people(people)}, or has no account for them. They may need "
+        "training, and are missing from these figures."
+    )

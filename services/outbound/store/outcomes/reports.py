@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.outcomes import Figures
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
+from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.outcomes import (
     MissQuery,
     MissReason,
@@ -38,6 +39,12 @@ async def list_misses(connection: AsyncConnection, vpd: str, query: MissQuery) -
     params = {"vpd": vpd, "outcomes": list(Outcome), "outcome": query.outcome or ""}
     rows = await connection.execute(_MISSES, params | query.model_dump(include={"after", "limit", "reveal"}))
     return [OutcomeMiss(text=MissReason(row.reason).phrase, **row._asdict()) for row in rows]
+
+
+def select_trusts(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
+    """Return the parameter of ``HAS_OUTCOME_ISSUES``. A trust with earlier defaults keeps its exit codes and alerts."""
+    vpds = [trust.vpd for trust in trusts if trust.has_default(INCIDENTS_ONLY) and not trust.is_planning]
+    return {"with_outcome_issues": vpds}
 
 
 def _describe_check(trust: TrustConfig, check: Row[Any] | None, now: datetime) -> list[OutcomeFigures]:
@@ -92,14 +99,14 @@ FROM (
 ) m WHERE cursor > :after ORDER BY cursor LIMIT :limit
 """)
 
-_IS_ALERTED: Final = "vpd = ANY(CAST(:with_outcome_issues AS text[]))"
+HAS_OUTCOME_ISSUES: Final = "vpd = ANY(CAST(:with_outcome_issues AS text[]))"
 
 FAILING: Final = f"""
 SELECT vpd, f.outcome AS code, f.failing AS number
-FROM outbound.outcome_checks, jsonb_to_recordset(figures) AS f(outcome text, failing integer) WHERE {_IS_ALERTED}
+FROM outbound.outcome_checks, jsonb_to_recordset(figures) AS f(outcome text, failing integer) WHERE {HAS_OUTCOME_ISSUES}
 """
 
 UNEXPLAINED: Final = f"""
 SELECT vpd, outcome AS code, count(DISTINCT person_id) AS number, min(since) AS since, max(since) AS latest
-FROM outbound.outcome_misses WHERE {_IS_ALERTED} AND cause = '' GROUP BY 1, 2
+FROM outbound.outcome_misses WHERE {HAS_OUTCOME_ISSUES} AND cause = '' GROUP BY 1, 2
 """

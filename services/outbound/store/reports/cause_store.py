@@ -3,7 +3,7 @@
 from typing import Final
 
 from services.outbound.model.drift import DifferenceCode
-from services.outbound.store.conditions import IS_FOR_WORKLIST, IS_UNDECIDED
+from services.outbound.store.conditions import HAS_WAY_IN, IS_FOR_WORKLIST, IS_UNDECIDED
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
 from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES, build_worklist_parameters
 from services.outbound.store.reports.report_store import REFUSED_LINKS
@@ -60,8 +60,8 @@ ACCOUNTS: Final = (
     ),
     CauseQuery(
         IssueKind.CANNOT_SIGN_IN,
-        f"SELECT {_ONE_PERSON}, substring(warnings FROM 'A10[457]') AS code FROM outbound.accounts "
-        f"WHERE vpd = :vpd AND {CANNOT_SIGN_IN}",
+        f"SELECT {_ONE_PERSON}, substring(warnings FROM 'A10[457]') AS code FROM outbound.accounts a "
+        f"WHERE vpd = :vpd AND {CANNOT_SIGN_IN} AND NOT {HAS_WAY_IN}",
         _explain_address,
     ),
 )

@@ -6,9 +6,10 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import IS_FOR_WORKLIST, IS_UNDECIDED, REJECTED_FOR_LEAVERS
+from services.outbound.store.conditions import HAS_WAY_IN, IS_FOR_WORKLIST, IS_UNDECIDED, REJECTED_FOR_LEAVERS
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
+from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES
 from services.outbound.store.reports.entry_store import COUNT_QUERY
 from services.outbound.store.reports.report_store import MAX_COUNTED, REFUSED_LINKS
 from services.outbound.store.schema import (
@@ -97,8 +98,9 @@ WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{}' GROUP BY vpd
 
 WITHOUT_ADDRESS: Final = f"""
 SELECT vpd, substring(warnings FROM 'A10[457]') AS code, count(*) AS number
-FROM outbound.accounts
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} GROUP BY 1, 2
+FROM outbound.accounts a
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} AND NOT ({HAS_OUTCOME_ISSUES} AND {HAS_WAY_IN})
+GROUP BY 1, 2
 """
 
 MATCHES: Final = f"""

@@ -1,0 +1,154 @@
+"""Who misses an outcome, and when that is an incident."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from random import Random
+
+import pytest
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.drift import ExpectedTraining, PersonRecords, RunResult
+from services.outbound.model.outcomes import CompletionProgress, Miss, PersonFacts, SiteFacts, StoredInputs, Verdict
+from services.outbound.rules.outcomes.figures import count_verdicts
+from services.outbound.rules.outcomes.judge import judge_person
+from services.outbound.rules.outcomes.tally import OutcomeTally
+from shared.config import TrustConfig
+from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
+from shared.events import Person, TrainingConflict
+from shared.lms.writer_port import Candidate, ObservedTraining
+
+NOW = datetime(2026, 3, 3, 4, tzinfo=UTC)
+TODAY = NOW.date()
+DAY = timedelta(days=1)
+STARTERS = Outcome.STARTERS_READY
+SITE = SiteFacts("999", NOW, TODAY, assigned={"1"}, for_esr={"FIRE"})
+ROW = AccountRow("1", 1, Person("1", "employee", hire_date="2020-01-01"), None)
+ACCOUNT = Candidate("1", "999-1", "fern", email="fern@trust.example", auth="manual", last_login="")
+FIRE = ExpectedTraining("1", "key", "certification", "FIRE", "2026-01-05", "2027-01-05", "written")
+COPY = ObservedTraining("999-1", "certification", "FIRE", "2026-01-05", "2027-01-05", "bridge")
+
+
+def build_records(account=ACCOUNT, **lists):
+    empty = {"deliveries": [], "completions": [], "removed": [], "observed_training": []}
+    return PersonRecords(is_disputed=False, jobs={}, observed_account=account, **(empty | lists))
+
+
+def find_misses(records, *completions, earlier=()):
+    verdicts = judge_person(PersonFacts(ROW, records, completions, earlier), SITE)
+    return [miss for verdict in verdicts for miss in verdict.misses]
+
+
+def name_reasons(*facts, **options):
+    return " ".join(miss.reason for miss in find_misses(*facts, **options))
+
+
+@pytest.mark.parametrize(
+    ("values", "reason"),
+    [
+        ({}, "cannot-sign-in"),
+        ({"last_login": "2026-03-01"}, ""),
+        ({"auth": "saml2"}, ""),
+        ({"auth": "nologin"}, "cannot-sign-in"),
+    ],
+)
+def test_placeholder_address_matters_only_while_a_password_is_needed(values, reason):
+    assert name_reasons(build_records(replace(ACCOUNT, email="999-1@no-mail.invalid", **values))) == reason
+
+
+@pytest.mark.parametrize(
+    ("values", "reason"),
+    [
+        ({}, ""),
+        ({"expires_on": ""}, ""),
+        ({"expires_on": "2026-06-01"}, "wrong-validity"),
+        ({"expires_on": "2036-01-05"}, "wrong-validity"),
+        ({"completed_on": "2026-02-05", "replaces": "2026-01-05"}, "wrong-validity"),
+        ({"completed_on": "2025-01-05"}, "not-in-lms"),
+        ({"is_removed": True}, "not-in-lms"),
+        ({"completed_on": "2026-03-02", "origin": "lms"}, ""),
+        ({"completed_on": "2026-03-01", "origin": "lms"}, "not-sent"),
+    ],
+)
+def test_training_is_judged_by_what_the_lms_shows(values, reason):
+    assert name_reasons(build_records(deliveries=[FIRE], observed_training=[replace(COPY, **values)])) == reason
+
+
+def test_training_that_is_valid_on_one_side_only_misses():
+    conflict = TrainingConflict("validity-differs", "key", "FIRE", "1", "2025-01-05", "")
+    assert name_reasons(build_records(conflicts=[conflict])) == "wrong-validity"
+
+
+@pytest.mark.parametrize(
+    ("state", "values", "reason"),
+    [
+        ("sent", {}, ""),
+        ("waiting", {"waits_for": "day"}, ""),
+        ("waiting", {"waits_for": "approval"}, "not-sent"),
+        ("withheld", {"code": "O102"}, "not-sent"),
+        ("unsendable", {}, "not-sent"),
+        ("written", {"written_on": TODAY - DAY}, ""),
+        ("written", {"written_on": TODAY - 2 * DAY}, "not-sent"),
+        ("overdue", {}, "unanswered"),
+        ("rejected", {"code": "B211"}, "rejected"),
+        ("rejected", {"is_in_esr": True}, ""),
+    ],
+)
+def test_completion_misses_unless_it_has_arrived_or_is_on_time(state, values, reason):
+    assert name_reasons(build_records(), CompletionProgress("1", "FIRE", TODAY, state, **values)) == reason
+
+
+def test_resend_does_not_end_a_miss():
+    earlier = find_misses(build_records(), CompletionProgress("1", "FIRE", TODAY, "overdue"))
+    assert (
+        name_reasons(build_records(), CompletionProgress("1", "FIRE", TODAY, "sent"), earlier=earlier) == "unanswered"
+    )
+
+
+def judge_nights(*assigned_people):
+    """Return (missed, failing) of 40 employees, given how many are assigned anything each night, or None if unread."""
+    last = StoredInputs()
+    results = []
+    for night, people in enumerate(assigned_people):
+        now = NOW + night * DAY
+        read_on = None if people is None else now.date()
+        stored = StoredInputs(last.memory, assigned=range(people or 0), assigned_on=read_on, misses=last.misses)
+        tally = OutcomeTally(TrustConfig(vpd="999"), stored, RunResult(), now, has_own_completions=True)
+        for key in map(str, range(40)):
+            tally.add(replace(ROW, person_id=key), build_records(replace(ACCOUNT, lms_id=key)))
+        last = tally.conclude({}, uses_import=False)
+        results.append((last.figures[0].missed, last.figures[0].failing))
+    return results
+
+
+def test_site_that_stops_assigning_is_an_incident_until_it_is_seen_to_work():
+    assert judge_nights(0, 25, 0, None, 25) == [(0, 0), (15, 0), (40, 25), (40, 25), (15, 0)]
+
+
+def test_site_where_a_few_learners_enrol_themselves_has_no_misses():
+    assert judge_nights(5, 5, 6) == [(0, 0)] * 3
+
+
+def build_starter(now, *, fails, is_ordinary=False):
+    miss = Miss("1", STARTERS, MissReason.NOTHING_ASSIGNED, now.date(), now, is_ordinary=is_ordinary)
+    return Verdict(STARTERS, now.date(), [miss] * fails)
+
+
+@pytest.mark.parametrize("staff", [100, 18_000])
+def test_year_of_neglect_is_no_incident_but_one_bad_day_is(staff):
+    """A fifth of the staff start in a year, and 3 % of them miss for good. Each rotation waits for a decision."""
+    random = Random(staff)
+    verdicts = []
+    for night in range(365):
+        now = NOW + night * DAY
+        starters = sum(random.random() < 0.055 for _ in range(staff // 100))
+        verdicts += [build_starter(now, fails=random.random() < 0.03) for _ in range(starters)]
+        if night % 120 == 0:
+            verdicts += [build_starter(now, fails=True, is_ordinary=True)] * 36
+        assert not count_verdicts(STARTERS, verdicts, now.date(), TODAY).failing
+    verdicts += [build_starter(now + DAY, fails=True)] * 3
+    assert count_verdicts(STARTERS, verdicts, now.date() + DAY, TODAY).failing == 3
+
+
+def test_sentence_keeps_starters_apart_from_other_employees():
+    sentence = describe_outcome(STARTERS, held=41, missed=14, earlier=12, unverified=3)
+    assert sentence == "41 of 43 starters are ready; 3 more not verified; 12 other employees are not ready"
