@@ -16,8 +16,7 @@ TRANSIT_DAYS: Final = 2
 """A completion has been read from the LMS, and a file delivered to ESR, within this time."""
 
 _OUTCOME: Final = Outcome.LMS_TRAINING_REACHES_ESR
-_NOT_EMPLOYED: Final = ("B203", "B211")
-_NOT_EMPLOYED_CODES: Final = ("B203", _HAS_LEFT)
+_NOT_EMPLOYED_CODES: Final = ("B203", "B211")
 """A whole rotation's training may be from before their first day, or arrive after their last."""
 
 
@@ -63,7 +62,7 @@ def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFac
 
 
 def _name_cause(completion: CompletionProgress) -> str:
-    if completion.is_on_worklist or completion.code in _NOT_EMPLOYED:
+    if completion.is_on_worklist or completion.code in _NOT_EMPLOYED_CODES:
         return IssueKind.ESR_WORKLIST
     if completion.waits_for == "approval":
         return IssueKind.ESR_COMPLETIONS
