@@ -95,7 +95,7 @@ class AccountPolicy(_Section):
     max_suspensions_percent: float = Field(default=2.0, ge=0, le=100)
     """If a day's suspensions exceed this share of open accounts, they wait for an operator."""
     max_suspensions_always: int = Field(default=5, ge=0)
-    """This many suspensions a day are always allowed, however few accounts there are."""
+    """The lowest daily limit on suspensions, however few accounts there are."""
     link: LinkSettings = LinkSettings()
     """How people are matched to accounts that existed before the bridge."""
     owners: FieldOwners = FieldOwners()

@@ -80,7 +80,7 @@ class ReconciliationPolicy(_Section):
     Withdrawals from ESR and from the LMS each have the same limit.
     """
     max_changes_always: int = Field(default=50, ge=0)
-    """This many repairs or withdrawals a day never need approval."""
+    """The lowest daily limit on repairs or withdrawals."""
 
     def get_daily_limit(self, records: int) -> int:
         """Return how many of ``records`` may be repaired or withdrawn in a day without approval."""

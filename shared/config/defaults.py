@@ -110,6 +110,12 @@ RETURNERS: Final = ChangedDefault(
     "(docs/people.md)",
 )
 
+DORMANT_NAMESAKES: Final = ChangedDefault(
+    "dormant-namesakes",
+    "0.5",
+    "a starter gets a new account without a question if only dormant accounts have their name (docs/matching.md)",
+)
+
 NEW_INVITATIONS: Final = ChangedDefault(
     "new-invitations",
     "0.5",
@@ -145,6 +151,7 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     ANNOUNCED_LEAVERS,
     SEPARATE_BATCHES,
     RETURNERS,
+    DORMANT_NAMESAKES,
     NEW_INVITATIONS,
     INCIDENTS_ONLY,
     WORKING_DAYS,

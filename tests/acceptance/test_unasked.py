@@ -2,17 +2,17 @@
 
 from datetime import timedelta
 
+from tests.acceptance.established import add_old_account, establish, read_number
 from tests.acceptance.trust import FIRE, account, add_years
 from tests.support.acceptance.holds import decide, list_holds
 
 
 def test_returners_have_their_old_accounts_on_day_one(trust):
-    trust.settings["defaults"] = "0.5"
-    *leavers, sister = [trust.employ() for _ in range(4)]
+    leavers, sister = establish(trust), trust.employ()
     for person in (*leavers, sister):
         trust.esr.add(person, FIRE, trust.ago(300))
     trust.run_nights()
-    old_ids = [trust.lms.account(account(person)).id for person in leavers]
+    old_ids = [trust.lms.account(read_number(trust, person)).id for person in leavers]
     for person in (*leavers, sister):
         trust.esr.terminate(person, trust.clock.today() + timedelta(days=1))
     start = trust.clock.today() + timedelta(days=3)
@@ -28,10 +28,25 @@ def test_returners_have_their_old_accounts_on_day_one(trust):
 
     for old_id, returner in zip(old_ids, (early, late, direct), strict=True):
         user = trust.lms.account(old_id)
-        assert (user.suspended, user.username) == (False, trust.esr.details(returner)["employee_number"])
+        assert (user.suspended, user.idnumber) == (False, read_number(trust, returner))
         assert trust.lms.certified_on(old_id, "FIRE") == trust.ago(300)
     status = trust.report["trusts"][trust.vpd]
     assert status["accounts"] == {"permanent": 3, "merged": 3, "suspended": 1, "undecided": 1}
+
+
+def test_starter_passes_a_dormant_namesake_that_can_still_be_linked(trust):
+    trust.settings["defaults"] = "0.5"
+    person = trust.esr.add_employee(trust.first_day)
+    old_id = add_old_account(trust, person, username="student", last_login=trust.ago(400))
+    trust.lms.edit_account(old_id, idnumber="", email="student@university.example")
+    trust.run_nights()
+    new = trust.lms.account(account(person))
+    assert (new.suspended, trust.run("accounts matches")) == (False, [])
+    assert "dormant-namesake" in str(trust.run("accounts show", person))
+
+    trust.run("accounts link", person, old_id, "--why", "she trained here")
+    trust.run_nights()
+    assert [trust.lms.account(user).suspended for user in (old_id, new.id)] == [False, True]
 
 
 def test_unused_account_is_invited_again_at_each_new_address(trust):

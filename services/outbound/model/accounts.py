@@ -84,6 +84,8 @@ class AccountRow:
     """The addresses that it was given from such records, in lower case."""
     holder: str = ""
     """The key of the account that the person's records share."""
+    merged_records: Sequence[Person] = ()
+    """Those of these records that are in this trust, as published."""
     manager_account: str = ""
     """The ``holder`` of the person's manager."""
     is_only_open_account: bool = False

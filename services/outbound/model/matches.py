@@ -11,6 +11,7 @@ from shared.lms.writer_port import Candidate
 MatchReason = Literal[
     "",
     "no-candidate",
+    "dormant-namesake",
     "key",
     "all-agree",
     "decided",

@@ -12,7 +12,7 @@ from services.outbound.model.limits import NoLimit
 from services.outbound.rules.ownership import is_working_address, keeps_idnumber, list_lms_owned
 from services.outbound.rules.updates import describe_renumbering, is_on_hold
 from shared.config import TrustConfig
-from shared.config.defaults import SITE_IDNUMBERS
+from shared.config.defaults import RETURNERS, SITE_IDNUMBERS
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
@@ -129,12 +129,20 @@ def _follow_convention(trust: TrustConfig, row: AccountRow, current: Account) ->
     if current.own_idnumber == idnumber:
         is_due = offers and current.account_type == "TEMP" and not row.is_linked and _is_starter(trust, row)
         return for_starter if is_due else None
-    if awaits_idnumber(trust, row):
+    if awaits_idnumber(trust, row) or _has_earlier_records_idnumber(trust, row, current):
         return for_starter
     # An import cannot reopen a returner's account until it matches it.
     if current.suspended and "suspended" not in list_lms_owned(trust, current, is_linked=row.is_linked):
         return None
     return _propose_correction(row, current, change)
+
+
+def _has_earlier_records_idnumber(trust: TrustConfig, row: AccountRow, current: Account) -> bool:
+    """The site's imports know a returner only by the number of their new record."""
+    if row.convention is None or not current.own_idnumber or not trust.has_default(RETURNERS):
+        return False
+    pattern = row.convention.pattern
+    return any(pattern.build_idnumber(record) == current.own_idnumber for record in row.merged_records)
 
 
 def _propose_correction(row: AccountRow, current: Account, change: IdnumberChange) -> Change[IdnumberChange] | None:

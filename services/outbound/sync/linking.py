@@ -1,6 +1,6 @@
 """Matches people to pre-existing LMS accounts, and links them or refers the match to an operator."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import structlog
@@ -11,6 +11,7 @@ from services.outbound.matching.matcher import (
     has_bridge_idnumber,
     match_conflict,
 )
+from services.outbound.matching.namesakes import DORMANT_NAMESAKE, has_only_dormant_namesakes
 from services.outbound.model.accounts import AccountResult, AccountRow, MatchState
 from services.outbound.model.changes import build_link_change
 from services.outbound.model.keys import make_idnumber
@@ -31,6 +32,7 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute
 from services.outbound.sync.survey import SiteSurvey, build_criteria, publish_match
+from shared.config.defaults import DORMANT_NAMESAKES
 from shared.errors import LmsUnavailableError
 from shared.identity import Evidence, list_to_confirm
 from shared.lms.writer_port import Candidate
@@ -185,9 +187,13 @@ class AccountLinker(SyncWorker):
     def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
         """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
         is_leaver = row.person.state == "leaver" and not row.person.same_as
-        if row.is_leaver(self._work.clock.today()) and not (is_leaver and match.verdict == "link"):
+        today = self._work.clock.today()
+        if row.is_leaver(today) and not (is_leaver and match.verdict == "link"):
             match = Match("new", "no-candidate")
         candidates = [survey.accounts[lms_id] for lms_id in (match.lms_id, *match.among) if lms_id]
+        may_pass_over = self._trust.has_default(DORMANT_NAMESAKES)
+        if may_pass_over and has_only_dormant_namesakes(row.person, match, candidates, today):
+            match = replace(match, verdict="new", reason=DORMANT_NAMESAKE)
         return MatchAttempt(row.person_id, row.revision, match, candidates)
 
     async def _confirm_links(
@@ -274,24 +280,31 @@ class AccountLinker(SyncWorker):
                     is_free = owners.get(match.lms_id, key) == key
                     saved[key] = self._hide_other_trusts(match if is_free else _reopen(match, "belongs-to-another"))
             differing = {key: match for key, match in saved.items() if match != current.get(key)}
-            changed = [match for key, match in differing.items() if match.state != "new" or key in current]
+            changed = [
+                match for key, match in differing.items() if match.state != "new" or match.candidates or key in current
+            ]
             await match_store.save_matches(uow.connection, vpd, changed, self._work.clock.now())
             for match in changed:
                 publish_match(uow, vpd, match)
-            links = [
-                AuditedDecision(match.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
-                for match in changed
-                if match.state == "chosen"
-            ]
-            links += [
-                AuditedDecision(match.person_id, "cancel", "rule", match.reason, {"lms_id": chosen.lms_id})
-                for match in changed
-                if match.state == "asked" and (chosen := current.get(match.person_id)) and _is_operators_link(chosen)
-            ]
-            await decision_store.record_decisions(uow.connection, vpd, links, self._work.clock.now())
+            decisions = list(_list_rule_decisions(changed, current))
+            await decision_store.record_decisions(uow.connection, vpd, decisions, self._work.clock.now())
             matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
             await account_store.apply(uow.connection, vpd, Transition.MATCH, matched)
         return saved
+
+
+def _list_rule_decisions(
+    changed: Sequence[StoredMatch], before: Mapping[str, StoredMatch]
+) -> Iterator[AuditedDecision]:
+    for match in changed:
+        earlier = before.get(match.person_id)
+        if match.state == "chosen":
+            yield AuditedDecision(match.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
+        elif match.state == "asked" and earlier and _is_operators_link(earlier):
+            yield AuditedDecision(match.person_id, "cancel", "rule", match.reason, {"lms_id": earlier.lms_id})
+        elif match.reason == DORMANT_NAMESAKE:
+            passed_over = " ".join(account.lms_id for account in match.candidates)
+            yield AuditedDecision(match.person_id, "new", "rule", match.reason, {"passed_over": passed_over})
 
 
 def _is_operators_link(match: StoredMatch) -> bool:

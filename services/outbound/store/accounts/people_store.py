@@ -153,7 +153,7 @@ SELECT CAST(to_json(r) AS text) FROM (
             WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND h.state IN ('held', 'rejected'))
             AS is_held,
         {build_held_updates(HoldKind.ACCOUNT_UPDATES)} AS held_updates, reviewed_until, has_failed_update,
-        notice IS NOT NULL AS has_notice,
+        notice IS NOT NULL AS has_notice, {_MERGED_RECORDS} AS merged_records,
         {build_kept_edits("account")} AS drift,
         (SELECT p.idnumber_convention FROM outbound.policies p WHERE p.vpd = :vpd) AS convention
     FROM (SELECT * FROM outbound.accounts a WHERE a.vpd = :vpd AND {condition} ORDER BY a.person_id {limit}) a) r
@@ -240,6 +240,11 @@ _WRITTEN: Final = text(
     "AND NOT (:only_active AND CAST(seen->>'suspended' AS boolean)) ORDER BY person_id"
 )
 
+_MERGED_RECORDS: Final = """CASE WHEN a.holder = '' THEN '[]' ELSE (
+    SELECT COALESCE(jsonb_agg(g.own_person), '[]') FROM unnest(a.related || (a.vpd || '-' || a.person_id)) AS k(key)
+    CROSS JOIN LATERAL (SELECT own_person FROM outbound.accounts
+        WHERE (vpd, person_id, holder) = (a.vpd, substr(k.key, length(a.vpd) + 2), a.holder)
+            AND own_person IS NOT NULL LIMIT 1) g) END"""
 _DECODER: Final = msgspec.json.Decoder(AccountRow)
 _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :ready_by) AND {ACCOUNT_BARRIER}"
 _MAY_WRITE: Final = f"{_IS_READY} AND {build_write_condition('accounts', 'a')}"
