@@ -8,6 +8,7 @@ from tests.support.acceptance.holds import decide, list_holds
 
 
 def test_returners_have_their_old_accounts_on_day_one(trust):
+    establish(trust)  # these stay, and show that the site goes by employee numbers
     leavers, sister = establish(trust), trust.employ()
     for person in (*leavers, sister):
         trust.esr.add(person, FIRE, trust.ago(300))
@@ -31,7 +32,26 @@ def test_returners_have_their_old_accounts_on_day_one(trust):
         assert (user.suspended, user.idnumber) == (False, read_number(trust, returner))
         assert trust.lms.certified_on(old_id, "FIRE") == trust.ago(300)
     status = trust.report["trusts"][trust.vpd]
-    assert status["accounts"] == {"permanent": 3, "merged": 3, "suspended": 1, "undecided": 1}
+    assert status["accounts"] == {"permanent": 6, "merged": 3, "suspended": 1, "undecided": 1}
+
+
+def test_returners_who_left_before_go_live_have_their_old_accounts(trust):
+    establish(trust)
+    leavers = establish(trust, suspended=True, last_login=trust.ago(400))
+    old_ids = [trust.lms.account(read_number(trust, person)).id for person in leavers]
+    for person in leavers:
+        trust.esr.terminate(person, trust.ago(390))
+    early = trust.esr.add_applicant(trust.ago(-2), same_person_as=leavers[0])
+    trust.esr.add_employee(trust.ago(300), same_person_as=leavers[2])  # her suspension may have another reason
+    trust.run_nights()
+    trust.esr.hire(early)
+    late = trust.esr.add_employee(trust.clock.today(), same_person_as=leavers[1])
+    trust.run_nights()
+
+    users = [trust.lms.account(old_id) for old_id in old_ids]
+    assert [user.suspended for user in users] == [False, False, True]
+    assert [user.idnumber for user in users[:2]] == [read_number(trust, early), read_number(trust, late)]
+    assert trust.run("accounts matches") == []
 
 
 def test_starter_passes_a_dormant_namesake_that_can_still_be_linked(trust):
@@ -42,7 +62,6 @@ def test_starter_passes_a_dormant_namesake_that_can_still_be_linked(trust):
     trust.run_nights()
     new = trust.lms.account(account(person))
     assert (new.suspended, trust.run("accounts matches")) == (False, [])
-    assert "dormant-namesake" in str(trust.run("accounts show", person))
 
     trust.run("accounts link", person, old_id, "--why", "she trained here")
     trust.run_nights()

@@ -45,6 +45,7 @@ STOP_STATES = {
     "account: LMS unavailable or misconfigured": "lms-waits",  # after an hour, if it is unavailable; retried meanwhile
     "account: perhaps exists already": "matches",
     "account: suspension held": "suspensions",
+    "account: among many announced leavers": "announced-leavers",
     "account: to be suspended on a coming day that would be held": "upcoming-suspensions",
     "account: refused": "accounts-refused",  # retried daily
     "account: job assignment refused": "jobs-refused",  # retried daily

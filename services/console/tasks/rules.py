@@ -88,7 +88,7 @@ def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
         if issue.category is not Category.TASK or issue.is_transient(now) or (issue.what, issue.code) in divided:
             continue
         cause = TaskCause(what=issue.what, code=issue.code, number=issue.number, since=issue.since)
-        if issue.what is IssueKind.UPCOMING_SUSPENSIONS:
+        if issue.what in (IssueKind.UPCOMING_SUSPENSIONS, IssueKind.ANNOUNCED_LEAVERS):
             cause.due = date.fromisoformat(issue.code) - timedelta(days=1)
             cause.page = f"guards/upcoming/{issue.code}"
         entries.append(_Entry(cause))

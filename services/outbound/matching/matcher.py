@@ -73,6 +73,8 @@ class Claimant:
     person: Person
     directory_name: str = ""
     excluded: tuple[str, ...] = ()
+    merged_records: tuple[Person, ...] = ()
+    """Their other records, whose numbers an old account may have."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,7 +227,10 @@ def _list_claims(
 
 
 def _describe_claimant(claimant: Claimant) -> Details:
-    return describe_person(claimant.person, claimant.directory_name)
+    details = describe_person(claimant.person, claimant.directory_name)
+    for record in claimant.merged_records:
+        details = replace(details, numbers=details.numbers | describe_person(record).numbers)
+    return details
 
 
 def _index_accounts(accounts: Sequence[Details], claimants: Sequence[Claimant]) -> dict[IndexKey, list[int]]:

@@ -6,7 +6,7 @@ from typing import Final
 
 from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.matches import Match
-from services.outbound.rules.surges import INDUCTION_PERIOD
+from services.outbound.rules.surges import is_starter
 from shared.events import Person
 from shared.identity import FIRST_NAMES, LAST_NAMES, Evidence
 from shared.lms.writer_port import Candidate
@@ -18,8 +18,7 @@ _FROM_NAMES: Final = FIRST_NAMES | LAST_NAMES | {"email_local_part", "home_email
 
 def has_only_dormant_namesakes(person: Person, match: Match, candidates: Sequence[Candidate], today: date) -> bool:
     """Whether a starter is asked about accounts that nobody uses, and that share nothing with them but names."""
-    is_starter = person.state == "applicant" or person.hire_date >= (today - INDUCTION_PERIOD).isoformat()
-    if match.verdict != "ask" or not is_starter:
+    if match.verdict != "ask" or not is_starter(person, today):
         return False
     return all(_is_dormant(item, today) and _shares_only_names(match.evidence[item.lms_id]) for item in candidates)
 

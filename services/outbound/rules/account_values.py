@@ -16,11 +16,12 @@ from services.outbound.model.limits import Limit
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.idnumbers import awaits_idnumber
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
+from services.outbound.rules.surges import is_starter
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from services.outbound.rules.updates import NO_NAME, keep_held_account_values
 from shared.codes import AccountCode
 from shared.config import TrustConfig
-from shared.config.defaults import SITE_IDNUMBERS
+from shared.config.defaults import RETURNERS, SITE_IDNUMBERS
 from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
@@ -70,11 +71,18 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
     return desired, " ".join(warnings)
 
 
-def is_suspended_by_lms(trust: TrustConfig, row: AccountRow) -> bool:
+def is_suspended_by_lms(trust: TrustConfig, row: AccountRow, day: date) -> bool:
     """Whether the account is suspended, and only the LMS may reactivate it."""
-    if row.suspension is Suspension.BRIDGE:
+    if row.suspension is Suspension.BRIDGE or _was_closed_on_leaving(trust, row, day):
         return "suspended" in list_owned_by_lms(trust, row)
     return row.suspension is not Suspension.NONE
+
+
+def _was_closed_on_leaving(trust: TrustConfig, row: AccountRow, day: date) -> bool:
+    """A returner's suspension would be the bridge's, had it linked the account while they were a leaver."""
+    if row.suspension is not Suspension.BEFORE_LINK or not trust.has_default(RETURNERS):
+        return False
+    return is_starter(row.person, day) and any(record.state == "leaver" for record in row.merged_records)
 
 
 def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candidate, day: date) -> Account:

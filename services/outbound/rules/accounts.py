@@ -224,7 +224,7 @@ def build_result(trust: TrustConfig, row: AccountRow, account: Account | None, *
 def find_next_check_day(trust: TrustConfig, row: AccountRow, day: date) -> date | None:
     """Return the next day on which the account may need to change without any new event."""
     awaits_directory = needs_directory_lookup(row.person, trust.accounts) and not row.directory_name
-    awaits_lms = not row.is_leaver(day) and bool(row.taken or is_suspended_by_lms(trust, row))
+    awaits_lms = not row.is_leaver(day) and bool(row.taken or is_suspended_by_lms(trust, row, day))
     if awaits_directory or awaits_lms or row.is_only_open_account or row.held_updates:
         return day + timedelta(days=1)
     return None if row.is_leaver(day) else row.closes_on
@@ -242,7 +242,7 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
     if desired.suspended:
         return _choose_closing_step(trust, row, current, desired)
     if current.suspended:
-        may_reopen = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row)
+        may_reopen = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row, day)
         reopened = replace(current, suspended=False)
         step = AccountChange(
             row.person_id, "reactivate", reopened, NoLimit.STARTER, current, source=source, purpose="reopens"

@@ -11,6 +11,7 @@ from services.outbound.model.completions import CompletionCase, CompletionHistor
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldState, Limits
 from services.outbound.rules.batches import ORDINARY_SHARE, Allowance
 from shared.config.surges import SurgePolicy
+from shared.events import Person
 
 HISTORY_PERIOD: Final = timedelta(days=365)
 INDUCTION_PERIOD: Final = timedelta(days=60)
@@ -114,7 +115,12 @@ def _count_backlog_days(history: CompletionHistory, today: date) -> int:
 def _is_induction(case: CompletionCase, today: date) -> bool:
     if case.person is None or case.items:
         return False
-    return case.person.state == "applicant" or case.person.hire_date >= (today - INDUCTION_PERIOD).isoformat()
+    return is_starter(case.person, today)
+
+
+def is_starter(person: Person, today: date) -> bool:
+    """Whether someone is about to start, or is in their induction period."""
+    return person.state == "applicant" or person.hire_date >= (today - INDUCTION_PERIOD).isoformat()
 
 
 def format_dates(achieved_on: str, expires_on: str) -> str:

@@ -71,7 +71,7 @@ class AccountReader(SyncWorker):
 
     async def _check_suspension(self, row: AccountRow, day: date) -> AccountRow:
         """Notice that the LMS has reactivated an account which only it may reactivate."""
-        if row.seen is None or row.is_leaver(day) or not is_suspended_by_lms(self._trust, row):
+        if row.seen is None or row.is_leaver(day) or not is_suspended_by_lms(self._trust, row, day):
             return row
         current = await self._accounts.find_account(row.seen.idnumber)
         if current is None or current.suspended:
@@ -112,7 +112,7 @@ class AccountReader(SyncWorker):
             not row.is_leaver(day)
             and (
                 not row.seen.suspended
-                or is_suspended_by_lms(self._trust, row)
+                or is_suspended_by_lms(self._trust, row, day)
                 or not self._trust.accounts.reactivate_on_rehire
             )
             for row in rows

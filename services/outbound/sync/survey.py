@@ -21,6 +21,7 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.reader import AccountReader
 from shared import events
 from shared.common.json_types import Json
+from shared.config.defaults import RETURNERS
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Person
 from shared.events.terms import NO_CAUSE
@@ -121,7 +122,13 @@ class SiteSurvey(SyncWorker):
             everyone |= {row.person_id: row for row in page}
         rows = list((everyone | in_batch).values())
         claimants = [
-            Claimant(make_idnumber(vpd, row.person_id), row.person, row.directory_name, _to_result_key(row, stored)[2])
+            Claimant(
+                make_idnumber(vpd, row.person_id),
+                row.person,
+                row.directory_name,
+                _to_result_key(row, stored)[2],
+                self._list_merged(row.person, everyone),
+            )
             for row in rows
         ]
         holders = {lms_id: key for lms_id, key in holders.items() if key not in self._reconsidered_keys}
@@ -134,6 +141,12 @@ class SiteSurvey(SyncWorker):
         }
         if is_listed:
             await self._save_unmatched(accounts, results, holders)
+
+    def _list_merged(self, person: Person, everyone: Mapping[str, AccountRow]) -> tuple[Person, ...]:
+        if not self._trust.has_default(RETURNERS):
+            return ()
+        merged = [link.person_id for link in person.links if (link.purpose, link.state) == ("duplicate", "active")]
+        return tuple(everyone[person_id].person for person_id in merged if person_id in everyone)
 
     def _hide_reconsidered_link(self, account: Candidate) -> Candidate:
         if account.idnumber in self._reconsidered_keys:
