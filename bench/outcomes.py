@@ -6,6 +6,7 @@ other threads, and is not counted. Nor is the day's read of assignments, which i
 
 import argparse
 import asyncio
+import gc
 import tempfile
 import time
 from datetime import datetime
@@ -28,10 +29,11 @@ from services.outbound.store.outcomes.reports import load_figures
 from services.outbound.store.reconciliation import run_store
 from shared.common.clock import LONDON, FixedClock
 from shared.config import load_config
+from shared.db.engine import autocommit
 from tests.support.serving import serve_app
 
 PEOPLE: Final = 18_000
-ROUNDS: Final = 5
+ROUNDS: Final = 9
 MAX_RATIO: Final = 1.2
 
 _ADD_COMPLETIONS: Final = text("""
@@ -57,6 +59,7 @@ async def time_check(bridge: Bridge, server: psutil.Process) -> float:
     async with bridge.database.begin() as connection:
         await run_store.request(connection, VPD, bridge.clock.now())
     (check,) = (job for job in bridge.components["outbound"].tasks if job.name == "check-lms")
+    gc.collect()
     before = read_cpu_seconds(server)
     while await check.run():
         pass
@@ -67,9 +70,9 @@ async def measure(folder: Path, clock: FixedClock) -> float:
     """Load the trust, print the figures, and return the ratio."""
     async with open_bridge(load_config(folder / CONFIG), folder, clock, counts_events=False) as bridge:
         await bridge.until_idle()
-        async with bridge.database.begin() as connection:
+        async with autocommit(bridge.database) as connection:
             await connection.execute(_ADD_COMPLETIONS, {"day": clock.today()})
-            await connection.execute(text("ANALYZE"))
+            await connection.execute(text("VACUUM ANALYZE"))  # or it would run during a measurement
             server = psutil.Process(await connection.scalar(text("SELECT pg_backend_pid()"))).parent()
         judged, plain = [], []
         for _ in range(ROUNDS):
@@ -82,6 +85,7 @@ async def measure(folder: Path, clock: FixedClock) -> float:
         print(figures.text)
     if not any(figures.judged for figures in outcomes[VPD]):
         raise SystemExit("nobody was judged")
+    print(f"with: {min(judged):.2f} to {max(judged):.2f} s; without: {min(plain):.2f} to {max(plain):.2f} s")
     print(f"median of {ROUNDS}: {median(judged):.2f} s with the outcomes, {median(plain):.2f} s without")
     return median(judged) / median(plain)
 

@@ -97,6 +97,8 @@ class SiteFacts:
     """The employees' accounts that were already open on a day before that read."""
     for_esr: Set[str] = frozenset()
     """The certifications whose completions go to ESR."""
+    lists_leavers: bool = False
+    """Whether the worklist takes the training that ESR rejects because the person was not employed."""
 
     @cached_property
     def iso_day(self) -> str:

@@ -1,13 +1,13 @@
 """HTTP contract of ``outbound`` for the four outcomes, and the people for whom they do not hold."""
 
-from datetime import date, datetime
+from datetime import date
 from enum import StrEnum
 from typing import Final, NamedTuple
 
 from pydantic import Field
 
 from shared.common.counts import format_count
-from shared.contracts.base import TRUST, Cursor, Limit, NoParameters, ResponseModel, RevealQuery
+from shared.contracts.base import TRUST, Cursor, Limit, NoParameters, ResponseModel, RevealQuery, Timestamp
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Command, Option, Table
 from shared.contracts.operation import Audit, Operation
@@ -148,7 +148,7 @@ class OutcomeMiss(ResponseModel):
     reason: MissReason
     text: str
     cause: str = Field(description="The kind of issue that explains it, if one is known.")
-    since: datetime = Field(description="When it was first seen.")
+    since: Timestamp = Field(description="When it was first seen.")
     due: date = Field(description="The first day, the day on which the account should close, or that of the training.")
     is_upcoming: bool = Field(description="Whether the person has yet to start. The figures leave them out.")
     cursor: str

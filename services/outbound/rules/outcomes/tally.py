@@ -25,6 +25,7 @@ from services.outbound.rules.outcomes.figures import count_verdicts
 from services.outbound.rules.outcomes.judge import judge_person
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
+from shared.config.defaults import LEAVERS_WORKLIST
 from shared.contracts.attention.outcomes import Outcome
 
 
@@ -152,6 +153,7 @@ def _describe_site(
         assigned=assigned,
         settled=settled,
         for_esr=stored.for_esr | configured,
+        lists_leavers=trust.has_default(LEAVERS_WORKLIST),
     )
 
 

@@ -44,7 +44,7 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
 
 def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:
     miss = _build_unsent(facts, site, completion.certification, completion.achieved_on)
-    miss = replace(miss, cause=_name_cause(completion))
+    miss = replace(miss, cause=_name_cause(completion, site))
     if completion.state == "rejected" or completion.code.startswith("B"):
         return replace(miss, reason=MissReason.REJECTED, is_ordinary=completion.code in _NOT_EMPLOYED_CODES)
     if completion.state == "overdue":
@@ -61,8 +61,8 @@ def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFac
     return None
 
 
-def _name_cause(completion: CompletionProgress) -> str:
-    if completion.is_on_worklist or completion.code in _NOT_EMPLOYED_CODES:
+def _name_cause(completion: CompletionProgress, site: SiteFacts) -> str:
+    if completion.is_on_worklist or (site.lists_leavers and completion.code in _NOT_EMPLOYED_CODES):
         return IssueKind.ESR_WORKLIST
     if completion.waits_for == "approval":
         return IssueKind.ESR_COMPLETIONS

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Topic
 
 OUTCOME_FAILING: Final = Declaration(
     "outcome-failing",
@@ -13,7 +13,6 @@ OUTCOME_FAILING: Final = Declaration(
     command=NextCommand("outcomes"),
     needs_decision=False,
     category=Category.INCIDENT,
-    severity=Severity.URGENT,
     alert=Alert("OutcomeFailing", after="15m", critical=True, by_code=True),
     topic=Topic.RECONCILIATION,
     runbook="""
