@@ -29,8 +29,8 @@ from shared.contracts.attention.issues import Issue, IssueKind, list_alarms
 from shared.db.conditions import check_conditions, has_rows
 from shared.platform.features.declaration import StatusRequest, load_services
 from shared.platform.features.issues import IssueFinder
-from shared.platform.features.task_causes import find_causes
 from shared.platform.progress.model import Direction, WorkState, find_stopped_work
+from shared.platform.task_causes import find_causes
 
 
 class ReportSource(Protocol):

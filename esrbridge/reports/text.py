@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Sequence
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from rich.box import SIMPLE_HEAD
@@ -24,6 +25,7 @@ NAME_WIDTH: Final = 40
 
 MAX_DEAD_LETTERS_SHOWN: Final = 10
 MAX_FILES_WITH_STEPS: Final = 3
+MAX_FILES_SHOWN: Final = 10
 
 _PASSING_REASONS: Final = {
     "unmapped": Fate.IGNORED_UNMAPPED_CERTIFICATION.reason,
@@ -55,7 +57,7 @@ _COMPLETION_WORDS: Final = {
 def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print the report as tables for a trust manager, with suggested commands for more detail."""
     for vpd, reported in report["trusts"].items():
-        trust = reported | {"files": merge_batches(reported["files"])}
+        trust = reported | {"files": merge_batches(_list_shown_files(reported))}
         _print_heading(f"Trust {vpd} {trust['name']}", screen)
         _print_outcomes(vpd, trust, screen, target)
         screen.print(_files_table(trust))
@@ -82,6 +84,20 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     if report["waiting_for"]:
         advice = f"`esrbridge doctor {target}` shows the cause."
         screen.print(f"Waiting for an unavailable system or file: {report['waiting_for']}. {advice}", style="yellow")
+
+
+def _list_shown_files(trust: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the files. From defaults 0.5, a long history gives way to the last night's and any that are not done."""
+    files: list[dict[str, Any]] = trust["files"]
+    if not trust.get("incidents_only") or len(files) <= MAX_FILES_SHOWN:
+        return files
+    times = [datetime.fromisoformat(file["received_at"]) for file in files]
+    night_began = max(times) - timedelta(days=1)
+    return [
+        file
+        for file, received_at in zip(files, times, strict=True)
+        if received_at > night_began or file["status"] not in ("complete", "discarded")
+    ]
 
 
 def _print_unused_lines(trust: dict[str, Any], screen: Console) -> None:

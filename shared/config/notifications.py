@@ -14,7 +14,8 @@ TimeOfDay = Annotated[str, StringConstraints(pattern=r"^([01][0-9]|2[0-3]):[0-5]
 
 EmailAddress = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
 
-DEFAULT_ALERTS: Final = tuple(kind for kind in URGENT_KINDS if kind is not IssueKind.WORK_STOPPED)
+DEFAULT_ALERTS: Final = tuple(kind for kind in URGENT_KINDS if not kind.declaration.since)
+"""The released default. Later kinds reach a channel as incidents."""
 
 
 class _Section(BaseModel):

@@ -93,7 +93,7 @@ async def _list_parked(request: StatusRequest) -> Json:
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.competency.training.decisions.api import add_decision_routes
-    from services.competency.training.derivation.failed_lines import is_superseded
+    from services.competency.training.store.failed_lines import is_superseded
     from shared.platform.superseded_lines import add_superseded_route
 
     add_decision_routes(router, context.reader)

@@ -14,7 +14,7 @@ from shared.contracts.attention.tasks import GET_STAFF_LABELS, LIST_TASK_CAUSES,
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import NotFoundError, ServiceClient, ServiceError
 from shared.platform.features.declaration import load_service
-from shared.platform.features.task_causes import find_causes
+from shared.platform.task_causes import find_causes
 
 
 @dataclass(frozen=True, slots=True)

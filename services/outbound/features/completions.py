@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
+from services.outbound.store.conditions import build_worklist_parameters
 from services.outbound.store.reports import backlogs, cause_store, issue_store
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles, load_trust_profile
@@ -74,8 +75,8 @@ FEATURE: Final = Feature(
     steps=(NightlyStep(schedule_cut_off, _build_cut_off),),
     task_causes=(cause_store.COMPLETIONS, cause_store.WORKLIST),
     issues=(
-        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS, issue_store.build_worklist_parameters),
-        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST, issue_store.build_worklist_parameters),
+        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS, build_worklist_parameters),
+        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST, build_worklist_parameters),
     ),
     backlogs=(backlogs.UNSENT_FILES,),
     add_routes=_add_routes,

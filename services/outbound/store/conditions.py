@@ -3,6 +3,8 @@
 Nothing is sent until its source file is complete and fully received, nor in plan mode before its stage is approved.
 """
 
+from collections.abc import Sequence
+from datetime import datetime
 from typing import Final
 
 from sqlalchemy import TextClause, text
@@ -10,6 +12,8 @@ from sqlalchemy import TextClause, text
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import NO_MAIL_DOMAIN
 from services.outbound.model.plans import Stage
+from shared.config import TrustConfig
+from shared.config.defaults import LEAVERS_WORKLIST
 
 FILE_BARRIER: Final = (
     "{row}.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = {row}.vpd AND g.stream = 'feed'), 0)"
@@ -175,3 +179,11 @@ GROUP BY c.vpd, c.person_id, c.key
 IS_FOR_WORKLIST: Final = f"""(c.vpd = ANY(CAST(:listing_leavers AS text[])) AND c.code IN {NOT_EMPLOYED_CODES}
     AND NOT (c.withdrawn OR c.barred))"""
 """SQL condition: the rejection of completion ``c`` has one remedy, so it needs no decision."""
+
+
+def build_worklist_parameters(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
+    """Return the parameters of ``REJECTED_FOR_LEAVERS``."""
+    return {
+        "listing_leavers": [trust.vpd for trust in trusts if trust.has_default(LEAVERS_WORKLIST)],
+        "day": now.date(),
+    }

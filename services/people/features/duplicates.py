@@ -12,7 +12,6 @@ from services.people.schema import ACTIONS, DUPLICATES, LINKS, UNLINKED_PLACEMEN
 from shared.contracts.attention.issues import IssueKind
 from shared.db.conditions import one_of
 from shared.platform.features.declaration import Feature, IssueQuery
-from shared.platform.features.task_causes import CauseQuery
 from shared.platform.service.component import Context
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
@@ -21,6 +20,7 @@ from shared.platform.subject_access import (
     PersonalDataTable,
     by_person,
 )
+from shared.platform.task_causes import CauseQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter

@@ -119,7 +119,9 @@ class LabelRequest(RevealQuery):
 
 
 LIST_TASK_CAUSES: Final = Operation("", "GET", f"{TRUST}/attention/causes", NoParameters, list[TaskCause])
-GET_STAFF_LABELS: Final = Operation("outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel])
+GET_STAFF_LABELS: Final = Operation(
+    "outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel], since="0.4.0"
+)
 
 LIST_TASKS: Final = Operation(
     "console",

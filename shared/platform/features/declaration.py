@@ -21,11 +21,11 @@ from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.conditions import ALWAYS
 from shared.errors import ConfigurationError
-from shared.platform.features.task_causes import CauseReader
 from shared.platform.progress.model import Backlog
 from shared.platform.scheduler.tasks import ScheduledTask, StepSchedule
 from shared.platform.service.component import Context, IssueReader, Parts
 from shared.platform.subject_access import PersonalDataTable
+from shared.platform.task_causes import CauseReader
 
 if TYPE_CHECKING:
     from fastapi import APIRouter

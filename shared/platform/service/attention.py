@@ -11,9 +11,9 @@ from shared.contracts.administration import common
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES, TaskCause
 from shared.db.engine import TrustReader
-from shared.platform.features.task_causes import find_causes
 from shared.platform.service.component import Component
 from shared.platform.service.routing import Vpd, handle
+from shared.platform.task_causes import find_causes
 
 
 async def collect_service_issues(component: Component, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:

@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from shared.messaging.audit import AuditEntry
     from shared.messaging.broker import Broker
     from shared.messaging.consumer import Consumer
-    from shared.platform.features.task_causes import CauseReader
     from shared.platform.republish.republisher import StatePublisher, StateRepublisher
     from shared.platform.scheduler.runner import Scheduler
+    from shared.platform.task_causes import CauseReader
     from shared.settings.service_faults import ServiceFault
 
 Shared = TypeVar("Shared")

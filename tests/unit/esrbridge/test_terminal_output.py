@@ -48,7 +48,7 @@ CALLERS = [
 ]
 
 ARGUMENTS = {
-    "acknowledge": ["dead-letters"],
+    "admin acknowledge": ["dead-letters"],
     "reports import": ["months.csv"],
     "accounts decide": ["decisions.csv"],
     "accounts merger import": ["numbers.csv"],

@@ -3,14 +3,14 @@
 from typing import Final
 
 from services.outbound.model.drift import DifferenceCode
-from services.outbound.store.conditions import HAS_WAY_IN, IS_FOR_WORKLIST, IS_UNDECIDED
+from services.outbound.store.conditions import HAS_WAY_IN, IS_FOR_WORKLIST, IS_UNDECIDED, build_worklist_parameters
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
-from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES, build_worklist_parameters
+from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES
 from services.outbound.store.reports.report_store import REFUSED_LINKS
 from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, IS_QUESTION, REFUSED_LEARNING
 from shared.codes import AccountCode
 from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.task_causes import CauseQuery
+from shared.platform.task_causes import CauseQuery
 
 _ONE_PERSON: Final = "person_id AS subject, ARRAY[person_id] AS person_ids"
 _ALL_PEOPLE: Final = "array_agg(DISTINCT person_id) AS person_ids, count(*) AS number"

@@ -24,7 +24,6 @@ from services.outbound.store.schema import (
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.config.defaults import LEAVERS_WORKLIST
 from shared.contracts.attention.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
 from shared.errors import LmsBusyError
 
@@ -48,14 +47,6 @@ async def find_upcoming_holds(connection: AsyncConnection, trusts: Sequence[Trus
         kind = IssueKind.UPCOMING_SUSPENSIONS if is_held else IssueKind.ANNOUNCED_LEAVERS
         issues.append(Issue(day.vpd, kind, day.unapproved, day.day.isoformat()))
     return issues
-
-
-def build_worklist_parameters(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
-    """Return the parameters of ``REJECTED_FOR_LEAVERS``."""
-    return {
-        "listing_leavers": [trust.vpd for trust in trusts if trust.has_default(LEAVERS_WORKLIST)],
-        "day": now.date(),
-    }
 
 
 def _count_refusals(codes: str) -> str:
