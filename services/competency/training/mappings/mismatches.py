@@ -4,6 +4,7 @@ A name that states no level or topic differs from nothing.
 """
 
 from collections.abc import Callable, Mapping
+from functools import lru_cache
 from typing import Final
 
 from services.competency.training.mappings.name_matching import (
@@ -29,6 +30,7 @@ _SKILLS: Final[_Topics] = {
 }
 
 
+@lru_cache(maxsize=4096)  # every reading of the issues checks the active mappings
 def describe_level_mismatch(competence: str, idnumber: str, name: str, *, to_lms: bool, to_esr: bool) -> str:
     """Return a sentence if a direction would grant a level or topic that was not taught, or else an empty string."""
     title = shorten_competence_name(competence)

@@ -7,6 +7,7 @@ precedence over the ID number. Matches are only suggestions: a person reviews ea
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Final
 
 from services.competency.training.renewal.periods import Period, PeriodUnit
@@ -186,6 +187,7 @@ class CertificationMatcher:
         return CertificationMatch(same[0], sure=True, reason="Same name")
 
 
+@lru_cache(maxsize=4096)  # every reading of the issues checks the active mappings
 def describe_subject_mismatch(competence: str, idnumber: str, name: str) -> str:
     """Return a sentence if a competence and a certification have different subjects, or else an empty string.
 

@@ -25,7 +25,7 @@ from shared.contracts.attention.tasks import LIST_TASKS, SET_TASK_ASIDE, Operato
 from shared.errors import DecisionError
 from shared.sheets.task_sheet import build_sheet
 
-PAGE_SIZE: Final = 50
+PAGE_SIZE: Final = 25
 SUCCESS_MESSAGES: Final = {"aside": "The task has been set aside.", "back": "The task is back on the list."}
 
 
