@@ -1,7 +1,7 @@
 """Decides whether two records may be the same person, and which is then the primary record. No I/O.
 
 ESR's own matching identified people by NI number, birth date and last name. Agreement on two of the three is only a
-suspicion, because twins share birth date and last name. An operator decides, unless ``returners`` can.
+suspicion, because twins share birth date and last name. An operator decides, unless the match is certain.
 """
 
 import hashlib

@@ -9,10 +9,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people.derivation.result import DerivationRules, DerivedPerson
 from services.people.derivation.transitions import NON_STAFF, event_for_state
 from services.people.duplicates import detection
-from services.people.duplicates.merging import merge_returners
 from services.people.duplicates.pairs import Pair
 from services.people.links import between_trusts, placements, shared_site, store, within_trust
 from services.people.links.locking import LockedRecords
+from services.people.links.merging import merge_returners
 from services.people.links.model import CrossPairs, Groups, LinkableRecord, RecordKey
 from shared.db.unit_of_work import UnitOfWork
 from shared.platform.erasure import register

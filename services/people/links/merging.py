@@ -7,9 +7,9 @@ from typing import Final
 from services.people import restriction_store
 from services.people.duplicates import pairs
 from services.people.duplicates.pairs import PairKey, PairState
-from services.people.duplicates.returners import RecordPair, choose_merges, is_disproved, is_returner
 from services.people.links.audit import ACTOR
 from services.people.links.model import Records
+from services.people.links.returners import RecordPair, choose_merges, is_disproved, is_returner
 from services.people.links.within_trust import select_pairs
 from services.people.schema import SCHEMA
 from shared.db.unit_of_work import UnitOfWork
