@@ -251,7 +251,7 @@ def test_bulk_load_into_esr_waits_while_a_transfer_is_certified(trust):
     def list_renewed():
         return [person for person in people if trust.lms.certified_on(account(person), "FIRE") == trust.ago(5)]
 
-    assert (list_renewed(), trust.report["exit"]) == ([transfer], 1)
+    assert (list_renewed(), trust.report["exit"]) == ([transfer], 0)
     decide(trust, "reject", show(trust, "lms-completions"), "--only", staff[0])
     decide(trust, "approve", show(trust, "lms-completions"))
     trust.run_nights(2)
