@@ -1,19 +1,22 @@
-"""Compare a nightly check that judges the outcomes with one that does not, on the Totara simulator.
+"""Measure what judging the outcomes adds to a nightly check, on the Totara simulator.
 
-Both run in turn on one loaded trust. The time is the processor time of the bridge and PostgreSQL. The simulator has
-other threads, and is not counted. Nor is the day's read of assignments, which is not part of the check.
+The judging is timed inside each check, because two checks on a busy machine differ by more than it costs. The time is
+the processor time of the bridge and PostgreSQL. The simulator has other threads, and is not counted. Nor is the day's
+read of assignments, which is not part of the check.
 """
 
 import argparse
 import asyncio
-import gc
 import tempfile
 import time
+from collections import Counter
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from statistics import median
 from typing import Final
-from unittest.mock import AsyncMock, patch
+from unittest.mock import patch
 
 import psutil
 import yaml
@@ -25,6 +28,7 @@ from bench.reconcile import VPD, create_totara
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG
 from services.outbound.modes.outcomes import OutcomeJudge
+from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.store.outcomes.reports import load_figures
 from services.outbound.store.reconciliation import run_store
 from shared.common.clock import LONDON, FixedClock
@@ -33,7 +37,7 @@ from shared.db.engine import autocommit
 from tests.support.serving import serve_app
 
 PEOPLE: Final = 18_000
-ROUNDS: Final = 9
+ROUNDS: Final = 5
 MAX_RATIO: Final = 1.2
 
 _ADD_COMPLETIONS: Final = text("""
@@ -45,25 +49,58 @@ FROM (SELECT *, CAST(row_number() OVER () AS integer) AS place FROM outbound.del
 """Two years of completions that were sent to ESR, of which a few were rejected."""
 
 
-def read_cpu_seconds(server: psutil.Process) -> float:
-    """Return the time used so far by this thread and by PostgreSQL, including its processes that have ended."""
-    seconds = time.thread_time()
-    for process in (server, *server.children()):
-        used = process.cpu_times()
-        seconds += used.user + used.system + used.children_user + used.children_system
-    return seconds
+class Stopwatch:
+    """Adds up the processor time of functions, by their names."""
+
+    def __init__(self, backends: Sequence[psutil.Process]) -> None:
+        self._backends = dict.fromkeys(backends, 0.0)
+        self.seconds: Counter[str] = Counter()
+
+    def read(self) -> float:
+        """Return the time used so far by this thread and by PostgreSQL, with its parallel workers that have ended."""
+        for process in self._backends:
+            with suppress(psutil.NoSuchProcess):
+                used = process.cpu_times()
+                self._backends[process] = used.user + used.system + used.children_user + used.children_system
+        return time.thread_time() + sum(self._backends.values())
+
+    def time_pure(self, function: Callable[..., object]) -> Callable[..., object]:
+        def timed(*arguments: object) -> object:
+            before = time.thread_time()
+            result = function(*arguments)
+            self.seconds[function.__name__] += time.thread_time() - before
+            return result
+
+        return timed
+
+    def time_with_database(self, function: Callable[..., Awaitable[object]]) -> Callable[..., Awaitable[object]]:
+        async def timed(*arguments: object) -> object:
+            before = self.read()
+            result = await function(*arguments)
+            self.seconds[function.__name__] += self.read() - before
+            return result
+
+        return timed
 
 
 async def time_check(bridge: Bridge, server: psutil.Process) -> float:
-    """Return the cost of one reconciliation."""
+    """Return the cost of one reconciliation, divided by that of everything in it but the outcomes."""
     async with bridge.database.begin() as connection:
         await run_store.request(connection, VPD, bridge.clock.now())
     (check,) = (job for job in bridge.components["outbound"].tasks if job.name == "check-lms")
-    gc.collect()
-    before = read_cpu_seconds(server)
-    while await check.run():
-        pass
-    return read_cpu_seconds(server) - before
+    watch = Stopwatch([server, *server.children()])
+    with (
+        patch.object(OutcomeJudge, "begin", watch.time_with_database(OutcomeJudge.begin)),
+        patch.object(OutcomeTally, "add", watch.time_pure(OutcomeTally.add)),
+        patch.object(OutcomeJudge, "finish", watch.time_with_database(OutcomeJudge.finish)),
+    ):
+        before = watch.read()
+        while await check.run():
+            pass
+        whole = watch.read() - before
+    parts = ", ".join(f"{name} {seconds:.2f}" for name, seconds in watch.seconds.items())
+    print(f"check {whole:.2f} s, of which the outcomes' {parts}")
+    return whole / (whole - watch.seconds.total())
 
 
 async def measure(folder: Path, clock: FixedClock) -> float:
@@ -74,20 +111,14 @@ async def measure(folder: Path, clock: FixedClock) -> float:
             await connection.execute(_ADD_COMPLETIONS, {"day": clock.today()})
             await connection.execute(text("VACUUM ANALYZE"))  # or it would run during a measurement
             server = psutil.Process(await connection.scalar(text("SELECT pg_backend_pid()"))).parent()
-        judged, plain = [], []
-        for _ in range(ROUNDS):
-            judged.append(await time_check(bridge, server))
-            with patch.object(OutcomeJudge, "begin", AsyncMock(return_value=None)):
-                plain.append(await time_check(bridge, server))
+        ratios = [await time_check(bridge, server) for _ in range(ROUNDS)]
         async with bridge.database.connect() as connection:
             outcomes = await load_figures(connection, bridge.config.trusts, clock.now())
     for figures in outcomes[VPD]:
         print(figures.text)
     if not any(figures.judged for figures in outcomes[VPD]):
         raise SystemExit("nobody was judged")
-    print(f"with: {min(judged):.2f} to {max(judged):.2f} s; without: {min(plain):.2f} to {max(plain):.2f} s")
-    print(f"median of {ROUNDS}: {median(judged):.2f} s with the outcomes, {median(plain):.2f} s without")
-    return median(judged) / median(plain)
+    return median(ratios)
 
 
 def main() -> None:
