@@ -71,8 +71,6 @@ def make_attention_router(
     async def list_task_causes(vpd: Vpd) -> list[TaskCause]:
         """List the causes behind this service's issues, from which the console makes tasks."""
         trust = find_trust(vpd)
-        if not component.task_causes:
-            return []
         async with reader.trust(vpd) as connection:
             return await find_causes(component.task_causes, connection, trust, component.work.clock.now())
 
