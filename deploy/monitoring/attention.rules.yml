@@ -918,7 +918,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: an account has no working e-mail address, so no password can be sent to its owner ({{ $value }} in total)"
-          description: "Add an address in ESR, or set a password in the LMS and acknowledge this issue."
+          description: "Add an address in ESR, or set a password in the LMS and give it to the person."
           runbook_url: docs/runbook.md#cannotsignin
       - alert: OutcomeMissed
         expr: >-

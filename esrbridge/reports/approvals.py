@@ -1,8 +1,10 @@
 """The text of holds and of decisions on them, with the commands to run next. No I/O."""
 
 import shlex
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from shared.common.clock import LONDON
 from shared.common.counts import format_count
 from shared.contracts.lms.approvals import DecidedHold, HeldChange, Hold, HoldDetails
 from shared.contracts.lms.plan import MASK
@@ -35,6 +37,7 @@ def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
     yield from (f"  {_describe_change(change, has_key=not is_stage)}" for change in hold.changes)
     if any(MASK in (change.before, change.after) for change in hold.changes):
         yield "Names and other values of accounts are hidden. Add --reveal to see them."
+    yield from _describe_batches(hold.changes)
     if hold.rejected:
         yield "A rejected change is approved only if --only names it."
     options = f"--checksum {hold.checksum} --why REASON"
@@ -52,6 +55,14 @@ def describe_decision(result: DecidedHold, target: str, vpd: str) -> Iterator[st
     if result.waiting:
         yield f"{format_count(result.waiting, 'change is', 'changes are')} still on hold."
         yield f"next: {_format_command('show', target, result.id, vpd)}"
+
+
+def _describe_batches(changes: Sequence[HeldChange]) -> Iterator[str]:
+    times = [change.since for change in changes if change.since and change.state == "held"]
+    by_day = Counter(time.astimezone(LONDON).date() for time in times)
+    if len(by_day) > 1:
+        for day, number in sorted(by_day.items()):
+            yield f"Held on {day}: {format_count(number, 'change')}. --only {day} decides that batch alone."
 
 
 def _format_command(action: str, target: str, hold_id: str, vpd: str) -> str:

@@ -173,7 +173,10 @@ def _list_shown_issues(trust: dict[str, Any]) -> list[dict[str, Any]]:
     incidents = [issue for issue in issues if issue["category"] == Category.INCIDENT]
     tasks = [issue for issue in issues if issue["category"] == Category.TASK]
     totals = trust.get("tasks")
-    return incidents + [issue for issue in tasks if not totals or issue["what"] in totals["kinds"]]
+    if not totals or not totals["set_aside"]:
+        return incidents + tasks
+    open_kinds = {issue["what"]: issue for issue in tasks if issue["what"] in totals["kinds"]}
+    return incidents + [issue | {"number": totals["kinds"][what], "code": ""} for what, issue in open_kinds.items()]
 
 
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:

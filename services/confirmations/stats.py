@@ -73,6 +73,17 @@ _ACTIVE_TRUSTS: Final = text(
 )
 
 
+async def count_overdue_resends(connection: AsyncConnection, vpd: str) -> int:
+    """Count the overdue records whose resend is unanswered too, but not yet overdue itself."""
+    is_resend = (LATER.c.vpd == ITEMS.c.vpd) & (LATER.c.reference == ITEMS.c.reference) & IS_LATER
+    is_awaited = exists().where(is_resend, LATER.c.state == "open", LATER.c.overdue_at.is_(None))
+    is_answered = exists().where(is_resend, LATER.c.state != "open")
+    query = select(func.count(ITEMS.c.reference.distinct())).where(
+        ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ITEMS.c.overdue_at.is_not(None), is_awaited, ~is_answered
+    )
+    return (await connection.scalar(query)) or 0
+
+
 async def count_unmatched(connection: AsyncConnection, vpd: str) -> int:
     """Count the unresolved anomalies."""
     query = select(func.count()).select_from(FINDINGS).where(FINDINGS.c.vpd == vpd, FINDINGS.c.stands)

@@ -3,6 +3,7 @@
 import pytest
 
 from sandbox.esr import record_validation
+from shared.config import WEEKDAYS
 from tests.acceptance.trust import FIRE
 from tests.support.acceptance.holds import WHY
 from tests.support.notifications import run_mail_server
@@ -114,3 +115,13 @@ def test_an_owner_hears_of_a_new_task_once_and_again_on_the_first_day(trust):
     ]
     sent = "".join(mail.get_content() for _, mail in mailbox.mails)
     assert (starter in sent, trust.esr.details(starter)["last_name"] in sent) == (False, False)
+
+
+def test_a_resend_does_not_end_the_incident_of_an_esr_that_does_not_answer(trust):
+    trust.settings |= {"calendar": {"days": list(WEEKDAYS), "latest": "05:00"}, "completions": {"resend_after_days": 1}}
+    (person,) = start(trust)
+    trust.lms.complete(trust.account(person), "FIRE", trust.ago(0))
+    trust.run_nights()
+    trust.run_nights(2, esr_runs=False)
+    assert [change for change, _ in trust.received_by_esr()] == ["NEW", "RESEND"]
+    assert ("answers-overdue", "incident") in list_issues(trust)

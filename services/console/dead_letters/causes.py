@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 import msgspec
@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.dead_letters.wording import describe_kind
 from services.console.issue_store import MAX_COUNTED
 from services.console.store import AnyRow, decode_current
+from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
@@ -42,9 +43,17 @@ async def find_causes(connection: AsyncConnection, trust: TrustConfig, now: date
     """Return a cause for each record, however many files repeat it, and one for each error that is widespread."""
     groups: dict[str, list[AnyRow]] = defaultdict(list)
     for row in await connection.execute(_OPEN, {"vpd": trust.vpd, "now": now}):
-        record = "" if row.message is None else row.subject or row.id
-        groups[f"{row.cause} {record}"].append(row)
+        groups[f"{row.cause} {_identify_error(trust.vpd, row)}"].append(row)
     return [_describe(trust.vpd, subject, rows) for subject, rows in groups.items()]
+
+
+def _identify_error(vpd: str, row: AnyRow) -> str:
+    if row.message is None:
+        return ""
+    people = _list_people(vpd, row)
+    if people and _OWNERS.get(row.type.partition(".")[0]) is Owner.HR:
+        return f"{people[0]} {row.reason}"  # ESR repeats a value in each of the person's date slices
+    return str(row.subject or row.id)
 
 
 def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
@@ -60,6 +69,9 @@ def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
     if owner and newest.code.startswith(_BAD_VALUE_CODES):
         cause.owner = owner
         cause.advice = "Correct the record where it was entered."
+    if cause.owner == Owner.HR:
+        cause.advice = "Correct it in ESR. Until then, a starter may have no account, or a leaver keep theirs."
+        cause.due = rows[0].first_at.astimezone(LONDON).date() + timedelta(days=1)
     return cause
 
 

@@ -189,9 +189,11 @@ def _state_result(issues: int, unavailable: Sequence[str], night: NightStats) ->
         return format_count(issues, "issue needs attention", "issues need attention")
     if unavailable:
         return "status unknown"
+    if night.tasks:
+        return "no incidents"
     if _has_no_file(night):
         return "no files received"
-    return "no incidents" if night.tasks else "no issues"
+    return "no issues"
 
 
 def _has_no_file(night: NightStats) -> bool:

@@ -9,9 +9,9 @@ from typing import Final
 
 from services.console.issues.acknowledgements import Acknowledgement
 from shared.common.clock import LONDON
-from shared.common.counts import format_count
 from shared.contracts.attention.declaration import Category, Owner
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.outcomes import Outcome
 from shared.contracts.attention.tasks import OperatorTask, SetAside, TaskCause, TaskTotals
 
 TIME_ALLOWED: Final = timedelta(days=7)
@@ -167,8 +167,10 @@ def _find_due_day(entry: _Entry, kind: IssueKind, since: datetime) -> date:
 def _describe_consequence(misses: Sequence[TaskCause], people: int) -> str:
     if not misses:
         return ""
-    first = min(misses, key=lambda miss: miss.due or date.max)
+    # Someone who has no account lacks their training because of that.
+    first = min(misses, key=lambda miss: (miss.due or date.max, miss.code != Outcome.STARTERS_READY))
     if people == 1:
         return first.consequence
-    affected = len({miss.person_ids[0] for miss in misses})
-    return f"{format_count(affected, 'person is', 'people are')} affected. The first {first.consequence}"
+    alike = len({miss.person_ids[0] for miss in misses if miss.consequence == first.consequence})
+    subject = "each" if alike == people else "one of them, at least,"
+    return f"{subject} {first.consequence}"

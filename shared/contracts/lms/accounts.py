@@ -382,7 +382,7 @@ COMMANDS: Final = (
         (_PERSON,),
         text=(
             "Person {person_id}: {state}",
-            "Account exists: {made}[. ID number: {idnumber}][. Type: {account_type}][. Suspended{suspended!x}]",
+            "Has its own account: {made}[. Key: {idnumber}][. Type: {account_type}][. Suspended{suspended!x}]",
             "[A change is waiting to be written.{waiting!x}]",
             "[Uses the account {uses_account}]",
             "[Match: {matched}]",

@@ -18,6 +18,8 @@ _ALL_PEOPLE: Final = "array_agg(DISTINCT person_id) AS person_ids, count(*) AS n
 
 def _explain_address(code: str) -> dict[str, str]:
     advice = "Enter a working e-mail address of their own in ESR. The password then follows by itself."
+    if code == AccountCode.A107:
+        advice += " Correct everyone who has this address on the same day, or the last one's password is sent to it."
     return {"meaning": AccountCode[code].meaning, "advice": advice}
 
 

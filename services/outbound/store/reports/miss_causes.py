@@ -36,7 +36,6 @@ def _describe(row: Row[*tuple[Any, ...]], today: date) -> TaskCause:
         code=row.outcome,
         subject=f"{row.person_id} {reason}",
         person_ids=[row.person_id],
-        since=row.since,
         meaning="the bridge knows of no cause",
         advice=_ADVICE.get(reason, ""),
         consequence=reason.phrase + subject,

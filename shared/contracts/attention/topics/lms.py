@@ -335,7 +335,7 @@ CANNOT_SIGN_IN: Final = Declaration(
     "cannot-sign-in",
     since="0.3.0",
     meaning="an account has no working e-mail address, so no password can be sent to its owner",
-    advice="Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
+    advice="Add an address in ESR, or set a password in the LMS and give it to the person.",
     command=NextCommand("accounts waiting", "--warnings"),
     needs_decision=False,
     category=Category.TASK,

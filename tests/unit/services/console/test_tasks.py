@@ -50,7 +50,7 @@ def test_a_miss_gives_its_cause_a_consequence_and_a_due_date():
 
 def test_a_batch_is_one_task_however_many_miss():
     (task,) = build(cause("suspensions", "1", "2"), miss("1", "suspensions"), miss("2", "suspensions"))
-    assert (task.people, task.person_id, task.due) == (2, "", TODAY)
+    assert (task.people, task.consequence, task.due) == (2, "each cannot sign in", TODAY)
 
 
 def test_a_miss_without_a_cause_is_a_task_and_one_from_an_outage_is_not():
