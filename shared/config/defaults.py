@@ -142,6 +142,12 @@ LEAVERS_WORKLIST: Final = ChangedDefault(
     "training that ESR rejected because the person has left is on ESR's worklist (docs/corrections.md)",
 )
 
+STARTERS_NO_JUMP: Final = ChangedDefault(
+    "starters-no-jump",
+    "0.5",
+    "a rise in the requirements that more staff explain needs no decision (docs/requirements.md)",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -157,6 +163,7 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     WORKING_DAYS,
     SUPERSEDED_FAILURES,
     LEAVERS_WORKLIST,
+    STARTERS_NO_JUMP,
 )
 
 

@@ -56,6 +56,7 @@ class Census(msgspec.Struct, frozen=True, kw_only=True):
     day: date
     """The first day that a later change in ESR is expected to affect."""
     version: int = 0
+    people: int | None = None
     empty_files: dict[str, str] = {}
     """The names of full files without requirements, by the name of the last one of their kind that had some."""
 
@@ -80,6 +81,7 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
         lacking.add("source")
     return Census(
         counts=dict(counts),
+        people=len(members),
         titles=titles,
         selectors=dict(_list_selectors(requirements, individuals)),
         names=names,

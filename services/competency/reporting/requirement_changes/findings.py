@@ -8,6 +8,8 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime
 from typing import Final
 
+import msgspec
+
 from services.competency.reporting.requirement_changes.census import Census, compute_checksum
 from shared.contracts.attention.issues import IssueKind
 
@@ -43,6 +45,19 @@ def update_findings(
     merged = {(finding.kind, finding.key): finding for finding in (*candidates, *findings)}
     described = [replace(finding, message=_describe(finding, after)) for finding in merged.values()]
     return [finding for finding in described if finding.message]
+
+
+def allow_for_starters(before: Census, after: Census) -> Census:
+    """Return the earlier census with the rises that more staff explain, such as a rotation's. They are no jump."""
+    if not before.people or not after.people or not before.counts:
+        return before
+    joined = max(after.people - before.people, 0)
+    counts = dict(before.counts)
+    for key, count in after.counts.items():
+        earlier = counts.get(key, 0)
+        if count > earlier:
+            counts[key] = min(count, earlier + joined)
+    return msgspec.structs.replace(before, counts=counts)
 
 
 def _list_new_findings(before: Census | None, unapproved: Census, after: Census, now: datetime) -> Iterator[Finding]:

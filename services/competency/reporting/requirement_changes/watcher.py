@@ -9,9 +9,10 @@ from services.competency.reporting.compliance.requirement_versions import load_v
 from services.competency.reporting.requirement_changes import store
 from services.competency.reporting.requirement_changes.census import Census, compute_checksum, take_census
 from services.competency.reporting.requirement_changes.empty_files import find_empty_files
-from services.competency.reporting.requirement_changes.findings import update_findings
+from services.competency.reporting.requirement_changes.findings import allow_for_starters, update_findings
 from services.competency.versioning.store import REQUIREMENTS
 from shared.config import BridgeConfig, TrustConfig
+from shared.config.defaults import STARTERS_NO_JUMP
 from shared.db.engine import Connection, autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 
@@ -53,14 +54,17 @@ class RequirementWatcher:
                 unapproved = await self._count(connection, trust, state, state.census.version, today)
         inputs = f"{state.data_version}{self._checksums[vpd]}/{today}"
         now = self._work.clock.now().replace(microsecond=0)
-        if not (state.has_findings or update_findings([], state.census, unapproved, census, now)):
+        before = state.census
+        if before and trust.has_default(STARTERS_NO_JUMP):
+            before = allow_for_starters(before, unapproved)
+        if not (state.has_findings or update_findings([], before, unapproved, census, now)):
             async with autocommit(self._work.engine) as connection:
                 await store.save_census(connection, vpd, state, inputs, census)
             return True
         async with self._work.engine.begin() as connection:
             if await store.save_census(connection, vpd, state, inputs, census):
                 findings = await store.load_findings(connection, vpd)
-                updated = update_findings(findings, state.census, unapproved, census, now)
+                updated = update_findings(findings, before, unapproved, census, now)
                 if updated != findings:
                     await store.replace_findings(connection, vpd, updated)
         return True
