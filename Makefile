@@ -124,7 +124,7 @@ five-years: .venv/.ready ## simulate five years with 1,000 people, ESR and Totar
 	@ESRBRIDGE_TEST_PEOPLE=1000 ESRBRIDGE_TEST_DAYS=1826 $(SOAK) tests/service/years/test_five_years.py -q -s
 
 year: .venv/.ready ## simulate a year of a small and a large trust, and count the questions about surges (slow)
-	@$(SOAK) tests/service/outbound/year -m release -q
+	@$(SOAK) tests/service/outbound/surge_year -m release -q
 
 month: .venv/.ready ## simulate a month of 20 trusts with lost, late and damaged files and process crashes (slow)
 	@ESRBRIDGE_TEST_TRUSTS=20 ESRBRIDGE_TEST_PEOPLE=20 ESRBRIDGE_TEST_DAYS=31 $(SOAK) tests/service/month/test_month.py -q -s

@@ -8,7 +8,7 @@ from shared import events
 from shared.lms.writer_port import OperationResult
 from tests.service.outbound.bench import FEED, VPD
 from tests.service.outbound.decisions import count_issues, decide
-from tests.service.outbound.year.trust import InventedTrust
+from tests.service.outbound.surge_year.trust import InventedTrust
 
 HOLD = "lms-completions"
 GO_LIVE = date(2026, 3, 3)

@@ -12,7 +12,7 @@ from shared.config.trust_profiles import load_profiles
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.decisions import apply_stage, count_issues, decide
 from tests.service.outbound.to_esr.bench import LMS
-from tests.service.outbound.year.trust import SPECIALIST_COURSE, YEARS_VALID, InventedTrust
+from tests.service.outbound.surge_year.trust import SPECIALIST_COURSE, YEARS_VALID, InventedTrust
 
 ACCOUNTS = {"jobs": True, "fields": [{"from": "organisation_name", "to": "ward"}]}
 OUTAGE = (date(2026, 5, 12), date(2026, 5, 13), date(2026, 5, 14))
