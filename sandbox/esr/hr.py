@@ -141,7 +141,7 @@ class HumanResources:
         """Hire an applicant as of ``today``, adding new slices under the same person and assignment IDs."""
         number = str(self.ledger.next_number("employee"))
         person, application = self._person(person_id), self._assignments(person_id)[-1]
-        slug = person["contact_email"].partition("@")[0]
+        slug = person.get("contact_email", person_id).partition("@")[0]
         changes = {
             **self._employee_columns(number, slug, today),
             "iat_status": "RECEIVED" if person["iat_status"] == "REQUESTED" else person["iat_status"],

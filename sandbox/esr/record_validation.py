@@ -50,6 +50,9 @@ _COPIED: Final = ("proficiency_level", "certification_date", "certification_meth
 ACCEPTS_EARLIER_TRAINING: Final = "accepts_earlier_training"
 """A ledger setting. Whether ESR loads training dated before a record's first assignment is not published."""
 
+REJECTS_LEAVERS: Final = "rejects_leavers"
+"""A ledger setting. It makes B211 an error instead of a warning, once the person's last day has passed."""
+
 
 @dataclass(frozen=True, slots=True)
 class RecordResult:
@@ -161,7 +164,7 @@ class RecordLoader:
 
     def _check_scope(self, record: RecordValues) -> RecordResult | None:
         if self._has_left(record["person_id"]):
-            return None
+            return self._check_leaver(record["person_id"])
         accepts_earlier = bool(self._ledger.get_setting(ACCEPTS_EARLIER_TRAINING))
         for slice_ in self._ledger.list_for_person("ASA", record["person_id"]):
             in_scope = slice_["system_assignment_status"] not in {"ACTIVE_APL", "TERM_ASSIGN"}
@@ -169,6 +172,13 @@ class RecordLoader:
             if in_scope and has_begun and record["date_from"] <= slice_["effective_end"]:
                 return None
         return _fail("B203", f"No assignment or application in scope on {record['date_from']}")
+
+    def _check_leaver(self, person_id: str) -> RecordResult | None:
+        person = self._ledger.get_latest("PRA", person_id) or {}
+        is_gone = person.get("actual_termination_date", "") < format_day(self._now.date())
+        if is_gone and self._ledger.get_setting(REJECTS_LEAVERS):
+            return _fail("B211", "Person has left")
+        return None
 
     def _load(self, record: RecordValues) -> RecordResult:
         """Store the achievement under a new element id. A correction replaces the original."""

@@ -9,7 +9,7 @@ from random import Random
 from sandbox.catalogue import COMPETENCES
 from sandbox.esr.format import format_day, parse_day
 from sandbox.esr.hr import HumanResources
-from sandbox.esr.record_validation import ACCEPTS_EARLIER_TRAINING
+from sandbox.esr.record_validation import ACCEPTS_EARLIER_TRAINING, REJECTS_LEAVERS
 from sandbox.esr.system import SandboxEsr
 from sandbox.fake_people import ascii_slug
 
@@ -54,6 +54,11 @@ class ScriptedEsr(SandboxEsr):
         """Load training that is dated before a record's first assignment, instead of rejecting it with B203."""
         with self._open() as stores:
             stores.ledger.set_setting(ACCEPTS_EARLIER_TRAINING, "yes")
+
+    def reject_leavers(self) -> None:
+        """Reject training that arrives after a person's last day with B211, instead of loading it with a warning."""
+        with self._open() as stores:
+            stores.ledger.set_setting(REJECTS_LEAVERS, "yes")
 
     def details(self, person: str) -> dict[str, str] | None:
         """Return the columns of a person's latest record, such as ``employee_number`` and ``office_email``."""

@@ -35,6 +35,8 @@ def update_bases(db: sqlite3.Connection, calendar: SiteCalendar, userid: int, re
         if not row["completed"] or row["status"] == "removed" or row["origin"] == "bridge":
             continue
         certifid, day = row["certifid"], calendar.to_day(row["completed"])
+        if courses.get((certifid, day)) == row["basis"]:
+            continue
         earlier_days = read_edits({"userid": userid, "certifid": certifid}).get(day, ())
         basis = "sign-off" if earlier_days else ""
         if any(courses.get((certifid, earlier)) == _PRIOR_LEARNING for earlier in earlier_days):

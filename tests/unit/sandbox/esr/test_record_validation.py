@@ -9,6 +9,7 @@ import pytest
 from sandbox import database
 from sandbox.esr.format import LAYOUTS, FileName, parse_fields, split_lines, split_record
 from sandbox.esr.ledger import Ledger
+from sandbox.esr.record_validation import REJECTS_LEAVERS
 from sandbox.esr.system import SandboxEsr
 
 PUBLISHED = Path(__file__).parent / "published"
@@ -195,6 +196,14 @@ def test_a_completion_of_somebody_who_has_left_is_stored_with_a_warning(trust: E
     zoe = {"person_id": "9000007", "last_name": "Placeholder", "date_from": "20260202", "date_to": ""}
     assert outcome(trust.complete(**zoe)) == ("SUCCESS", "WARNING", "B211")
     assert len(trust.esr.inspect().achievements("9000007")) == 1
+
+
+def test_a_completion_of_somebody_who_has_left_can_be_rejected_instead(trust: EsrRig) -> None:
+    with trust.esr._open() as stores:
+        stores.ledger.set_setting(REJECTS_LEAVERS, "yes")
+    zoe = {"person_id": "9000007", "last_name": "Placeholder", "date_from": "20260202", "date_to": ""}
+    assert outcome(trust.complete(**zoe)) == ("FAIL", "ERROR", "B211")
+    assert not trust.esr.inspect().achievements("9000007")
 
 
 def test_a_reference_is_loaded_once_however_often_it_comes(trust: EsrRig) -> None:
