@@ -16,7 +16,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years month nights dialects cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years year surges month nights dialects cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -123,7 +123,11 @@ tenants: .venv/.ready ## test trust isolation with 100,000 attempts to access an
 five-years: .venv/.ready ## simulate five years with 1,000 people, ESR and Totara (slow)
 	@ESRBRIDGE_TEST_PEOPLE=1000 ESRBRIDGE_TEST_DAYS=1826 $(SOAK) tests/service/years/test_five_years.py -q -s
 
-year: .venv/.ready ## simulate a year of a small and a large trust, and count the questions about surges (slow)
+year: .venv/.ready ## run three trusts unattended for a year, or with STAFF=600 NIGHTS=45 SEED=2 (slow)
+	@ESRBRIDGE_TEST_REGION_STAFF=$(or $(STAFF),100) ESRBRIDGE_TEST_REGION_NIGHTS=$(or $(NIGHTS),365) \
+		ESRBRIDGE_TEST_REGION_SEED=$(or $(SEED),1) $(SOAK) tests/region -q -s --tb line
+
+surges: .venv/.ready ## simulate a year of a small and a large trust, and count the questions about surges (slow)
 	@$(SOAK) tests/service/outbound/surge_year -m release -q
 
 month: .venv/.ready ## simulate a month of 20 trusts with lost, late and damaged files and process crashes (slow)

@@ -1,4 +1,4 @@
-"""The default limits on surges leave ordinary nights unattended, and catch accidents. `make year` runs whole years."""
+"""The default limits on surges leave ordinary nights unattended, and catch accidents. `make surges` runs this."""
 
 from datetime import date, datetime, time, timedelta
 
@@ -11,10 +11,12 @@ from shared import events
 from shared.config.trust_profiles import load_profiles
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.decisions import apply_stage, count_issues, decide
-from tests.service.outbound.to_esr.bench import LMS
 from tests.service.outbound.surge_year.trust import SPECIALIST_COURSE, YEARS_VALID, InventedTrust
+from tests.service.outbound.to_esr.bench import LMS
 
 ACCOUNTS = {"jobs": True, "fields": [{"from": "organisation_name", "to": "ward"}]}
+GO_LIVE = date(2026, 3, 3)
+DAYS = 365
 OUTAGE = (date(2026, 5, 12), date(2026, 5, 13), date(2026, 5, 14))
 
 
@@ -104,27 +106,21 @@ class Nights:
         ]
 
 
-@pytest.mark.parametrize(
-    ("size", "go_live", "days"),
-    [
-        (150, date(2026, 8, 1), 7),
-        pytest.param(300, date(2026, 3, 3), 365, marks=pytest.mark.release),
-        pytest.param(12_000, date(2026, 3, 3), 365, marks=[pytest.mark.release, pytest.mark.timeout(0)]),
-    ],
-    ids=["rotation-week", "small-year", "large-year"],
-)
-async def test_limits_ask_at_most_twice_a_year_and_catch_every_accident(bench, tmp_path, capsys, size, go_live, days):
+@pytest.mark.release
+@pytest.mark.timeout(0)
+@pytest.mark.parametrize("size", [300, 12_000])
+async def test_limits_ask_at_most_twice_a_year_and_catch_every_accident(bench, tmp_path, capsys, size):
     trust = InventedTrust(size, seed=1)
     for days_ago in range(365, 0, -1):
-        trust.train(go_live - timedelta(days_ago))
-    accidents = {days * number // 7: accident for number, accident in enumerate(ACCIDENTS, 1)}
+        trust.train(GO_LIVE - timedelta(days_ago))
+    accidents = {DAYS * number // 7: accident for number, accident in enumerate(ACCIDENTS, 1)}
     async with bench(accounts=ACCOUNTS, mode="plan") as outbound:
         nights = Nights(outbound, trust, tmp_path)
-        await nights.run(go_live)
+        await nights.run(GO_LIVE)
         await nights.approve_stages()
         genuine = set()
-        for number in range(days):
-            day = go_live + timedelta(number)
+        for number in range(DAYS):
+            day = GO_LIVE + timedelta(number)
             trust.live(day)
             genuine.update(event.key for event in trust.completions if type(event) is events.CertificationCompleted)
             await nights.run(day)
@@ -132,6 +128,6 @@ async def test_limits_ask_at_most_twice_a_year_and_catch_every_accident(bench, t
             if number in accidents:
                 await nights.stage(accidents[number], day)
     with capsys.disabled():
-        print(f"{size} staff, {days} nights, {len(nights.sent)} sent, questions: {nights.questions}")  # noqa: T201
+        print(f"{size} staff, {DAYS} nights, {len(nights.sent)} sent, questions: {nights.questions}")  # noqa: T201
     assert not genuine - nights.sent
-    assert len(nights.questions) <= 2 * days // 365
+    assert len(nights.questions) <= 2

@@ -1,0 +1,52 @@
+"""The region's bridge: one folder, set up by ``init``. After go-live, its only command is ``once``."""
+
+from pathlib import Path
+
+import yaml
+
+from tests.acceptance.trust import run_command
+from tests.region import rates
+from tests.region.hospital import Hospital
+from tests.support.cli import run_cli
+from tests.support.serving import UNTHROTTLED
+
+WHY = ("--why", "agreed by the project board")
+
+
+class Bridge:
+    def __init__(self, folder: Path, clock) -> None:
+        self._folder = folder
+        self._clock = clock
+
+    def configure(self, hospitals: list[Hospital], **changes: str) -> None:
+        """Join what ``init`` writes for each trust, adding only the mappings and an unlimited rate of calls."""
+        mappings = [
+            {"competence_id": course.competence_id, "certification": name} for name, course in rates.COURSES.items()
+        ]
+        trusts = []
+        for hospital in hospitals:
+            settings = self._run_init(hospital)
+            (trust,) = settings["trusts"]
+            trust["lms"] |= UNTHROTTLED
+            trusts.append(trust | {"mappings": mappings} | changes)
+        (self._folder / "bridge.yaml").write_text(yaml.safe_dump(settings | {"trusts": trusts}), encoding="utf-8")
+
+    def go_live(self, vpd: str) -> None:
+        self._run("plan", "--trust", vpd)
+        for stage in ("accounts", "training", "completions"):
+            self._run("apply", "--trust", vpd, "--stage", stage, *WHY)
+        self._run("go-live start", "--trust", vpd, *WHY)
+
+    def run_night(self) -> dict:
+        return self._run("once")
+
+    def _run_init(self, hospital: Hospital) -> dict:
+        folder = self._folder.with_name(f"init-{hospital.vpd}")
+        options = ["--vpd", hospital.vpd, "--name", f"Trust {hospital.vpd}", "--requirements", "lms", "--no-ask"]
+        run_cli(
+            "init", folder, *options, "--lms-url", hospital.lms.site.lms_settings["url"], *hospital.lms.init_options
+        )
+        return yaml.safe_load((folder / "bridge.yaml").read_text(encoding="utf-8"))
+
+    def _run(self, command: str, *options: str) -> dict:
+        return run_command(self._folder, self._clock.now(), command, *options, "--json", code=None)

@@ -1,0 +1,125 @@
+"""One trust of the region: its people, its ESR and its LMS, and what the two held this morning."""
+
+from collections import defaultdict
+from datetime import date, timedelta
+from pathlib import Path
+
+from sandbox.esr.format import parse_day
+from tests.acceptance.esr import ScriptedEsr
+from tests.region import rates
+from tests.region.diary import is_working_day
+from tests.region.people import NEVER, Member, Training
+from tests.region.sites import Account, Lms
+
+COURSE_BY_COMPETENCE = {course.competence_id: name for name, course in rates.COURSES.items()}
+
+
+class Hospital:
+    def __init__(self, esr: ScriptedEsr, lms: Lms, folder: Path, clock, *, has_daily_files: bool) -> None:
+        self.vpd = folder.name
+        self.esr = esr
+        self.lms = lms
+        self.members: list[Member] = []
+        self.by_person_id: dict[str, Member] = {}
+        self.by_idnumber: dict[str, Member] = {}
+        self.accounts: dict[Member | None, list[Account]] = defaultdict(list)
+        self.in_esr: dict[Member, dict[Training, date]] = defaultdict(dict)
+        """Each achievement's expiry, as of ESR's last file."""
+        self.sends_files = True
+        self.loads_files = True
+        self.can_learn = True
+        self.is_lms_reachable = True
+        self.last_file_on = date.min
+        self.exchanged_until = date.min
+        """What happened before this day has had time to reach the other system."""
+        self.file_days: list[date] = []
+        self.mass_leaving_days: set[date] = set()
+        self._has_daily_files = has_daily_files
+        self._folder = folder
+        self._owners: dict[int, Member | None] = {}
+        self._password_addresses: set[str] = set()
+        self._clock = clock
+        self._lms_read_on = date.min
+        (folder / "from-esr").mkdir(parents=True)
+
+    @property
+    def today(self) -> date:
+        return self._clock.today()
+
+    def register(self, member: Member, person_id: str) -> None:
+        """Note the numbers of a record, by which its account is recognised when it first appears."""
+        self.by_person_id[person_id] = member
+        self.by_idnumber[f"{self.vpd}-{person_id}"] = member
+        if number := self.esr.details(person_id).get("employee_number"):
+            self.by_idnumber[number] = member
+
+    def list_settled(self, today: date, *groups: str) -> list[Member]:
+        """Return those who are neither arriving nor leaving."""
+        working = [member for member in self.members if member.group in groups and member.works_on(today)]
+        return [member for member in working if not member.is_moving and member.employment.hire_entered_on < today]
+
+    def enter_in_esr(self, member: Member, training: Training) -> str:
+        member.entered[training] = NEVER
+        competence_id = rates.COURSES[training.course].competence_id
+        return self.esr.add(member.person_id, competence_id, training.day, training.expires_on)
+
+    def read_esr_training(self, member: Member) -> set[Training]:
+        return {_to_training(row) for row in self.esr.inspect().achievements(member.person_id)}
+
+    def run_esr(self) -> None:
+        now = self._clock.now()
+        today = now.date()
+        if not self._has_daily_files and not is_working_day(today):
+            return
+        outgoing = self._folder / "from-esr"
+        if self.loads_files:
+            self.esr.confirm_completions(self._folder / "to-esr", outgoing, now - timedelta(hours=8))
+        if not self.sends_files:
+            return
+        if not self.file_days:
+            self.esr.write_full(outgoing, today)
+        elif not self.esr.write_requested(outgoing, now):
+            self.esr.write_changes(outgoing, today, with_faults=False)
+        if self.loads_files:
+            self.exchanged_until = self._lms_read_on
+        self.last_file_on = today
+        self.file_days.append(today)
+        self._observe_esr(today)
+
+    def has_sent(self, entered_on: date) -> bool:
+        return entered_on < self.last_file_on
+
+    def observe_lms(self) -> None:
+        if self.is_lms_reachable:
+            self._lms_read_on = self.today
+        self.accounts.clear()
+        for account in self.lms.read_accounts():
+            owner = self._owners.setdefault(account.id, self.by_idnumber.get(account.idnumber))
+            self.accounts[owner].append(account)
+        self._password_addresses = self.lms.list_password_addresses()
+
+    def list_open_accounts(self, member: Member) -> list[Account]:
+        return [account for account in self.accounts[member] if account.is_open]
+
+    def find_usable_account(self, member: Member) -> Account | None:
+        """Return an open account that they have used before, or whose password went to an address of their own."""
+        has_password = bool({member.home_address, member.work_address} & self._password_addresses)
+        for account in self.list_open_accounts(member):
+            if account.is_used or has_password:
+                return account
+        return None
+
+    def find_esr_expiry(self, member: Member, course: str) -> date:
+        expiries = [expiry for training, expiry in self.in_esr[member].items() if training.course == course]
+        return max(expiries, default=date.min)
+
+    def _observe_esr(self, today: date) -> None:
+        self.in_esr.clear()
+        for row in self.esr.inspect().records_on("CMA", today):
+            if "person_id" in row:
+                member = self.by_person_id[row["person_id"]]
+                self.in_esr[member][_to_training(row)] = parse_day(row["date_to"])
+
+
+def _to_training(row: dict[str, str]) -> Training:
+    return Training(COURSE_BY_COMPETENCE[row["competence_id"]], parse_day(row["date_from"]))

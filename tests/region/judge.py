@@ -1,0 +1,118 @@
+"""Compares what the bridge says about one trust each morning with the ground truth."""
+
+from tests.region import truth
+from tests.region.faults import Fault
+from tests.region.findings import Findings
+from tests.region.hospital import Hospital
+from tests.region.people import NEVER, Member
+from tests.region.reader import Reader
+
+
+class Judge:
+    def __init__(self, hospital: Hospital, reader: Reader, findings: Findings) -> None:
+        self._hospital = hospital
+        self._reader = reader
+        self._findings = findings
+        self._fault: Fault | None = None
+        self._repaired_on = NEVER
+        self._issues: list[dict] = []
+        self._decisions: set[str] = set()
+        self._differences: set[tuple[str, Member]] = set()
+
+    def expect(self, fault: Fault) -> None:
+        self._fault = fault
+        self._repaired_on = NEVER
+
+    def note_repair(self) -> None:
+        self._repaired_on = self._hospital.today
+
+    def judge_morning(self, status: dict) -> None:
+        hospital = self._hospital
+        if self._repaired_on < hospital.exchanged_until:
+            self._fault = None
+        issues = status["needs_somebody"]
+        if self._fault:
+            self._check_fault(self._fault, issues)
+        else:
+            self._check_ordinary(issues)
+        if issues != self._issues:
+            self._count_decisions()
+        self._issues = issues
+        for falsehood in truth.list_falsehoods(hospital):
+            is_early_part = self._fault and self._fault.has_parts and falsehood.endswith(truth.SUSPENDED)
+            kind = f"let through by the {self._fault.name}" if is_early_part else "false"
+            self._findings.disagree(kind, hospital, falsehood)
+        cases = list(truth.list_cases(hospital))
+        self._tally(cases)
+        if not self._fault:
+            self._compare_misses(status["outcomes"], cases)
+
+    def _check_ordinary(self, issues: list[dict]) -> None:
+        for issue in issues:
+            self._findings.issue_mornings[f"{issue['category']} {issue['what']}"] += 1
+            if issue["category"] == "incident":
+                self._findings.disagree("incident without a fault", self._hospital, issue["what"])
+
+    def _check_fault(self, fault: Fault, issues: list[dict]) -> None:
+        if fault.name in self._findings.faults:
+            return
+        morning = (self._hospital.today - fault.day).days
+        before = {(issue["what"], issue["code"]): issue["number"] for issue in self._issues}
+        signs = []
+        for issue in issues:
+            has_grown = issue["number"] > before.get((issue["what"], issue["code"]), 0)
+            if has_grown and (issue["category"] == "incident" or issue["what"] == fault.hold):
+                signs.append(issue["what"])
+        if signs:
+            self._findings.faults[fault.name] = f"morning {morning}: {', '.join(signs)}"
+        elif morning > fault.shows_after:
+            self._findings.disagree("fault unnoticed", self._hospital, fault.name)
+
+    def _tally(self, cases: list[truth.Case]) -> None:
+        is_outage = self._fault and not self._fault.hold and self._repaired_on == NEVER
+        for case in cases:
+            tally = self._findings.outcomes[case.outcome]
+            tally.everyone.add(case.member)
+            if case.miss:
+                tally.missed.add(case.member)
+            if is_outage or not case.is_allowed:
+                continue
+            tally.allowed.add(case.member)
+            if case.miss:
+                tally.missed_though_allowed.add(case.member)
+                self._findings.disagree(case.outcome, self._hospital, f"{case.member} {case.miss}")
+
+    def _count_decisions(self) -> None:
+        tasks = [task for task in self._reader.list_tasks(self._hospital.vpd) if task["needs_decision"]]
+        staged_kinds = (self._fault.hold, "requirements-jump") if self._fault else ()
+        for task in tasks:
+            if task["owner"] != "hr" and task["key"] not in self._decisions:
+                counter = self._findings.staged_decisions if task["what"] in staged_kinds else self._findings.decisions
+                counter[f"{task['what']} {task['code']}"] += 1
+        self._decisions = {task["key"] for task in tasks}
+
+    def _compare_misses(self, figures: list[dict], cases: list[truth.Case]) -> None:
+        """The bridge looks before the LMS's cron runs, and the truth after it, so they may differ for one morning."""
+        hospital = self._hospital
+        true = {(case.outcome, case.member): case.miss for case in cases if case.miss and case.is_known}
+        reported = self._read_misses(figures)
+        differences = {key for key in true.keys() ^ reported.keys() if not truth.is_unknowable(hospital, *key)}
+        counts = self._findings.counts
+        counts["misses on a morning: agreed"] += len(true.keys() & reported.keys())
+        counts["misses on a morning: differ for the first time"] += len(differences - self._differences)
+        for key in differences:
+            outcome, member = key
+            text = f"unreported: {true[key]}" if key in true else f"untrue: {reported[key]}"
+            kind = "misses differ" if key in self._differences else "misses differ for one morning"
+            self._findings.disagree(kind, hospital, f"{member} {outcome} {text}")
+        self._differences = differences
+
+    def _read_misses(self, figures: list[dict]) -> dict[tuple[str, Member], str]:
+        hospital = self._hospital
+        for figure in figures:
+            if not figure["verified"]:
+                self._findings.disagree("misses differ", hospital, figure["text"])
+        if not any(figure["missed"] for figure in figures):
+            return {}
+        misses = [miss for miss in self._reader.list_misses(hospital.vpd) if not miss["is_upcoming"]]
+        return {(miss["outcome"], hospital.by_person_id[miss["person_id"]]): miss["reason"] for miss in misses}

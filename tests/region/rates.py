@@ -1,0 +1,64 @@
+"""How the region's people behave. Every rate is an assumption, and docs/tests.md lists them.
+
+A float is a share, and a range is a number of days.
+"""
+
+from datetime import date
+
+from sandbox.catalogue import NATIONAL
+
+GO_LIVE = date(2026, 7, 27)
+BANK_HOLIDAYS = {
+    date(2026, 8, 31), date(2026, 12, 25), date(2026, 12, 28), date(2027, 1, 1),
+    date(2027, 3, 26), date(2027, 3, 29), date(2027, 5, 3), date(2027, 5, 31),
+}  # fmt: skip
+
+# Of the staff
+DOCTORS = 0.06
+BANK_STAFF = 0.10
+YEARLY_TURNOVER = 0.12
+YEARLY_NEW_SURNAMES = 0.02
+YEARLY_DUPLICATES = 0.005
+CLEANSE_DAY = date(2026, 11, 17)
+CLEANSED_BANK_STAFF = 0.5
+
+# Of the doctors
+ROTATIONS = {date(2026, 8, 5): 1.0, date(2026, 12, 2): 0.2, date(2027, 2, 3): 0.5, date(2027, 4, 7): 0.2}
+LEAVE_THE_REGION = 0.25
+WORKED_AT_NEXT_TRUST = 0.25
+RETURN_UNDER_NEW_ID = 0.5
+
+# Of the starters
+OFFER_DAYS = range(21, 43)
+HIRE_NOTICE_DAYS = range(1, 11)
+LATE_HIRES = 0.10
+LATE_HIRE_DAYS = range(11)
+WITHDRAWN_OFFERS = 0.05
+ADDRESSES = {"own": 0.91, "missing": 0.03, "ward": 0.03, "agency": 0.03}
+HR_CORRECTION_DAYS = range(5, 41)
+FORMER_STUDENTS = 0.05
+TWINS = 0.005
+BRING_TRAINING = 0.4
+TRANSFER_NOTICE_DAYS = range(1, 15)
+LATE_TRANSFERS = 0.2
+LATE_TRANSFER_DAYS = range(1, 29)
+
+# Of the leavers
+LEAVING_NOTICE_DAYS = range(7, 29)
+BACKDATED_LEAVERS = 0.15
+BACKDATED_DAYS = range(1, 31)
+
+# Of the training
+_CERTIFICATIONS = ("FIRE-2Y", "SGA-L1-3Y", "RESUS-L2-ADULT-1Y", "IPC-L2-1Y", "IG-1Y", "MH-L1-3Y")
+COURSES = {course.certification: course for course in NATIONAL if course.certification in _CERTIFICATIONS}
+VALID_AT_FIRST = 0.9
+RENEWAL_WINDOW_DAYS = 31
+DONE_ON_A_WORKING_DAY = 0.05
+DONE_ON_ANOTHER_DAY = 0.01
+DONE_ON_A_DOCTORS_LAST_DAY = 0.5
+STARTER_EFFORT = 4
+STARTER_DAYS = 30
+CLASSES_ENTERED_IN_ESR = 0.2
+CLASS_ENTRY_DAYS = range(8)
+TYPING_ERRORS = 0.01
+TYPING_CORRECTION_DAYS = range(2, 15)
