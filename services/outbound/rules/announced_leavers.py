@@ -1,5 +1,6 @@
 """Leavers whose date was known in good time have a higher limit, because anyone could have objected."""
 
+from dataclasses import replace
 from typing import Final
 
 from services.outbound.rules.batches import Allowance
@@ -10,6 +11,8 @@ ANNOUNCED: Final = "announced"
 UNANNOUNCED: Final = "unannounced"
 _CEILING_FACTOR: Final = 8
 _MAX_SHARE: Final = 0.2
+_LIMITS_IN_FOUR_WEEKS: Final = 3
+"""By default 6 % of the accounts, which is about half a year's leavers."""
 
 
 def compute_ceiling(limit: int, accounts: int) -> int:
@@ -21,6 +24,6 @@ def compute_ceiling(limit: int, accounts: int) -> int:
 def compute_leaver_allowances(limit: int, accounts: int) -> dict[str, Allowance]:
     """Return the allowance of each group, so that neither holds the other back."""
     ceiling = compute_ceiling(limit, accounts)
-    unannounced = Allowance.from_limit(limit)
+    unannounced = replace(Allowance.from_limit(limit), four_weekly=limit * _LIMITS_IN_FOUR_WEEKS)
     month_end = min(limit, 2 * unannounced.ordinary)
     return {ANNOUNCED: Allowance(ceiling, ceiling, month_end), UNANNOUNCED: unannounced}

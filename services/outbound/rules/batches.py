@@ -1,7 +1,7 @@
 """Lets ordinary work pass a batch that waits, and still catches an accident that arrives in daily parts.
 
 A batch is what was held on one day. With what went ahead, it lowers the limit for a week, but never below an ordinary
-day's work.
+day's work. Parts as small as that are stopped only by a total for four weeks.
 """
 
 from collections import Counter
@@ -15,6 +15,7 @@ from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits
 from services.outbound.rules.admission import count_by_group
 
 WEEK: Final = timedelta(days=7)
+FOUR_WEEKS: Final = 4 * WEEK
 ORDINARY_SHARE: Final = 0.25
 """The part of a daily limit that is left whatever the week has brought."""
 
@@ -26,6 +27,8 @@ class Allowance:
     daily: int
     weekly: int
     ordinary: int
+    four_weekly: int | None = None
+    """A total that ends even the ordinary allowance."""
 
     @classmethod
     def from_limit(cls, limit: int, ordinary_share: float = ORDINARY_SHARE) -> Self:
@@ -54,3 +57,22 @@ def compute_todays_limits(allowances: Mapping[str, Allowance], admitted: Counter
         left = min(allowance.daily, allowance.weekly - admitted[group]) - held[group]
         limits[group] = max(allowance.ordinary, left)
     return limits
+
+
+def count_earlier(admitted: Mapping[date, Counter[str]], today: date, period: timedelta) -> Counter[str]:
+    """Add up what went ahead on the earlier days of a period that ends today."""
+    total: Counter[str] = Counter()
+    for day, counts in admitted.items():
+        if today - period < day < today:
+            total.update(counts)
+    return total
+
+
+def cap_limits(limits: Limits, allowances: Mapping[str, Allowance], admitted: Counter[str]) -> Limits:
+    """Lower each limit to what is left of its total for four weeks."""
+    capped = dict(limits)
+    for group, allowance in allowances.items():
+        if allowance.four_weekly is not None:
+            left = max(allowance.four_weekly - admitted[group], 0)
+            capped[group] = min(limits[group], left)
+    return capped

@@ -5,7 +5,16 @@ from datetime import datetime
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldKind, HoldState, Limits, Verdict
 from services.outbound.rules.admission import apply_limits, count_by_group
-from services.outbound.rules.batches import Allowance, compute_todays_limits, count_recently_held, list_todays
+from services.outbound.rules.batches import (
+    FOUR_WEEKS,
+    WEEK,
+    Allowance,
+    cap_limits,
+    compute_todays_limits,
+    count_earlier,
+    count_recently_held,
+    list_todays,
+)
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
 from shared.config.defaults import SEPARATE_BATCHES
@@ -52,8 +61,10 @@ class HoldSource:
             return apply_limits(undecided, limits, used)
         todays = list_todays(undecided, self.today)
         allowances = await self.compute_allowances(used + count_by_group(todays), limit)
-        earlier = await hold_store.count_earlier_in_week(self.connection, self.vpd, self.kind, self.today)
+        admitted = await hold_store.count_by_day(self.connection, self.vpd, self.kind, self.today)
+        earlier = count_earlier(admitted, self.today, WEEK)
         limits = compute_todays_limits(allowances, earlier, count_recently_held(undecided, self.today))
+        limits = cap_limits(limits, allowances, count_earlier(admitted, self.today, FOUR_WEEKS))
         return apply_limits(todays, limits, used)
 
     async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
@@ -61,7 +72,7 @@ class HoldSource:
         counts = count_by_group(changes)
         await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, counts)
         if self.trust.has_default(SEPARATE_BATCHES):
-            await hold_store.add_to_week(self.connection, self.vpd, self.kind, self.today, counts)
+            await hold_store.add_to_weeks(self.connection, self.vpd, self.kind, self.today, counts)
 
     async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
         """Return each group's allowance. By default, it follows from the daily limit."""

@@ -1,6 +1,6 @@
 """Stores held changes, the lists that were shown, and the day's count towards each limit."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 from datetime import date, datetime
 from operator import attrgetter
@@ -10,7 +10,7 @@ from sqlalchemy import ColumnElement, Table, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.holds import KINDS_SINCE_0_4, HeldChange, Hold, HoldKind
-from services.outbound.rules.batches import WEEK
+from services.outbound.rules.batches import FOUR_WEEKS
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_UNDECIDED
 from services.outbound.store.schema import GUARDS, HELD_CHANGES, HELD_SURGES, HOLD_LISTS
@@ -75,28 +75,27 @@ async def add_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, da
     await counter_store.replace_family(connection, vpd, _name_counters(kind), counters)
 
 
-async def count_earlier_in_week(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
-    """Return how many changes of each group have gone ahead without approval in the six days before a day."""
-    counts: Counter[str] = Counter()
-    for name, count in (await _load_week(connection, vpd, kind, day)).items():
+async def count_by_day(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> dict[date, Counter[str]]:
+    """Return how many changes of each group have gone ahead without approval, on each day of the last four weeks."""
+    counts: dict[date, Counter[str]] = defaultdict(Counter)
+    for name, count in (await _load_weeks(connection, vpd, kind, day)).items():
         admitted_on, _, group = name.partition(" ")
-        if admitted_on < day.isoformat():
-            counts[group] += count
+        counts[date.fromisoformat(admitted_on)][group] += count
     return counts
 
 
-async def add_to_week(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
-    """Add to the week's counts, and forget older days. The caller must hold the kind's lock."""
+async def add_to_weeks(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
+    """Add to the counts of four weeks, and forget older days. The caller must hold the kind's lock."""
     if not more:
         return
-    counters = await _load_week(connection, vpd, kind, day)
+    counters = await _load_weeks(connection, vpd, kind, day)
     counters.update({f"{day} {group}": count for group, count in more.items()})
     await counter_store.replace_family(connection, vpd, _WEEK_PREFIX.format(kind), counters)
 
 
-async def _load_week(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
+async def _load_weeks(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
     counters = await counter_store.load_family(connection, vpd, _WEEK_PREFIX.format(kind))
-    before = (day - WEEK).isoformat()
+    before = (day - FOUR_WEEKS).isoformat()
     return Counter({name: count for name, count in counters.items() if name.partition(" ")[0] > before})
 
 
