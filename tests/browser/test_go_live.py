@@ -88,7 +88,8 @@ def load_and_map(checker, full_file):
     page.fill("#why", "as proposed")
     page.keyboard.press("Enter")
     page.wait_for_url("**/preview")
-    page.get_by_role("link", name="Approvals").click()
+    page.get_by_role("link", name="Tasks", exact=True).click()
+    page.get_by_role("link", name="everything on hold").click()
     checker.check("inbox-draft")
     page.get_by_role("link", name="Preview and apply the draft mappings").click()
     page.fill("#apply-why", "agreed by the learning team")
@@ -111,7 +112,8 @@ def review(checker):
     expect(first.locator("strong")).not_to_contain_text("Person ")
     ward = first.locator(".app-aside").inner_text().rpartition(", person ")[0]
 
-    page.get_by_role("link", name="Approvals").click()
+    page.get_by_role("link", name="Tasks", exact=True).click()
+    page.get_by_role("link", name="everything on hold").click()
     checker.check("inbox-go-live")
     page.get_by_role("radio", name="Link account 4 ").check()
     page.locator(".app-row", has_text="person 9000003").get_by_role("radio", name="Create a new account").check()
