@@ -39,6 +39,8 @@ UNAUDITED_POSTS = {
     "ingest.SEND_COMPLETIONS",
     "ingest.SEND_NON_STAFF",
     "approvals.ADMIT_ERASURES",
+    "failed_lines.CLOSE_SUPERSEDED",
+    "tasks.GET_STAFF_LABELS",  # the console audits the list that shows the names
 }
 """Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
 UNAUDITED_POSTS |= {"recalls.LIST_SENT", "recalls.LIST_COPIES", "recalls.LIST_FILE_NUMBERS"}  # reads between services

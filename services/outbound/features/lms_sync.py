@@ -9,6 +9,7 @@ from services.outbound.store.reports import backlogs, issue_store
 from services.outbound.store.to_lms import site_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
+from shared.config.defaults import RETURNERS
 from shared.db.engine import autocommit
 from shared.platform.features.declaration import Erasure, Feature, IssueCheck, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -92,7 +93,8 @@ async def _end_backoff(context: Context) -> int:
 async def _count_by_state(request: StatusRequest) -> Json:
     from services.outbound.store.reports import report_store
 
-    counts = await report_store.count_by_state(request.connection, request.vpd)
+    with_undecided = request.trust.has_default(RETURNERS)
+    counts = await report_store.count_by_state(request.connection, request.vpd, with_undecided=with_undecided)
     return {
         "accounts": counts["accounts"],
         "certifications": counts["certification"],

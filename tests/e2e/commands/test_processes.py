@@ -58,6 +58,7 @@ CASES = [
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
     ("completions worklist FOLDER --json", 0, "[]"),
+    ("tasks list FOLDER --json", 0, "totals"),
     ("completions recall show FOLDER 1", 2, "there is no recall 1"),
     ("notify test http://127.0.0.1:1 --trust 999", 2, "set ESRBRIDGE_API_TOKEN"),
 ]
