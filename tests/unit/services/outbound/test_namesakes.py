@@ -1,4 +1,4 @@
-"""Only a dormant account that shares nothing but names is passed over, and only for a starter."""
+"""Only a dormant account that shares nothing but names is ignored, and only for a starter."""
 
 from dataclasses import replace
 from datetime import date
