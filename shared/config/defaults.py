@@ -148,6 +148,14 @@ STARTERS_NO_JUMP: Final = ChangedDefault(
     "a rise in the requirements that more staff explain needs no decision (docs/requirements.md)",
 )
 
+REMOVALS_WITHDRAWN: Final = ChangedDefault(
+    "removals-withdrawn",
+    "0.5",
+    "training that ESR deletes or ends early from then on is withdrawn from the LMS, unless the mappings have "
+    "'on_removal: report' (docs/corrections.md)",
+    concerns=lambda trust: not trust.sets_on_removal,
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -164,6 +172,7 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SUPERSEDED_FAILURES,
     LEAVERS_WORKLIST,
     STARTERS_NO_JUMP,
+    REMOVALS_WITHDRAWN,
 )
 
 

@@ -217,7 +217,10 @@ class MappingSet(_Section):
     basis: BasisRules = BasisRules()
     """What happens to completions that may not be training, such as waivers."""
     on_removal: Literal["report", "withdraw"] = "report"
-    """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn."""
+    """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn.
+
+    With defaults 0.5, it is withdrawn unless this is set.
+    """
     unassigned: Literal["assign", "evidence"] = "assign"
     """For someone who is not assigned to the certification: record the training, or keep evidence until they are."""
 
@@ -227,6 +230,11 @@ class MappingSet(_Section):
         if len(named) != len(set(named)):
             raise ValueError("a certification has more than one renewal")
         return self
+
+    @property
+    def sets_on_removal(self) -> bool:
+        """Whether ``on_removal`` was given. Otherwise the version of the trust's defaults decides."""
+        return "on_removal" in self.model_fields_set
 
     @property
     def rules(self) -> tuple[Any, ...]:
@@ -328,12 +336,17 @@ def mappings_from_config(trust: MappingSet | None) -> MappingSet:
     if "for_esr" not in trust.model_fields_set:
         possibly_local = [row for row in trust.mappings if row.competence_id or not parse_core_skill(row.competence)]
         values["for_esr"] = tuple(dict.fromkeys(row.competence_reference for row in possibly_local))
+    if not trust.sets_on_removal:
+        del values["on_removal"]
     return MappingSet(**values)
 
 
 def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
-    """Return a set as JSON, omitting defaults."""
-    return mapping_set.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+    """Return a set as JSON, omitting the defaults that are the same for every trust."""
+    document = mapping_set.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+    if mapping_set.sets_on_removal:
+        document["on_removal"] = mapping_set.on_removal
+    return document
 
 
 def mappings_to_yaml(mapping_set: MappingSet) -> str:

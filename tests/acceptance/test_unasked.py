@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from tests.acceptance.established import add_old_account, establish, read_number
 from tests.acceptance.trust import FIRE, account, add_years
 from tests.support.acceptance.holds import decide, list_holds
@@ -89,3 +91,30 @@ def test_mistyped_expiry_needs_one_decision(trust):
     decide(trust, "reject", list_holds(trust)["esr-completions"])
     trust.run_nights()
     assert (trust.people_needing_attention(), trust.received_by_esr()) == (set(), [])
+
+
+@pytest.mark.parametrize("kept_by", ["", "settings", "draft"])
+def test_training_that_esr_removes_stops_counting_in_the_lms_unless_the_trust_keeps_it(trust, kept_by):
+    trust.settings["defaults"] = "0.5"
+    if kept_by == "settings":
+        trust.settings["on_removal"] = "report"
+    deleted, ended, learner = people = [trust.employ() for _ in range(3)]
+    day = trust.ago(40)
+    elements = {person: trust.esr.add(person, FIRE, day) for person in (deleted, ended)}
+    trust.run_nights()
+    if kept_by == "draft":
+        trust.apply_mappings(on_removal="report")
+    trust.lms.complete(trust.account(learner), "FIRE", day)
+    trust.run_nights(2)
+
+    trust.esr.edit(elements[ended], date_to=trust.ago(1))
+    for element in (elements[deleted], *trust.esr.elements(learner, FIRE)):
+        trust.esr.delete(element)
+    trust.run_nights()
+    kept = day if kept_by else None
+    assert [trust.lms.certified_on(trust.account(person), "FIRE") for person in people] == [kept, kept, day]
+    assert trust.people_needing_attention() == (set(people) if kept_by else {learner})
+
+    trust.esr.add(deleted, FIRE, day)
+    trust.run_nights()
+    assert trust.lms.certified_on(trust.account(deleted), "FIRE") == day

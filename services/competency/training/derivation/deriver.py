@@ -37,7 +37,7 @@ from services.competency.training.translation.spelling import respell_certificat
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.defaults import SHORT_RECORDS_END
+from shared.config.defaults import REMOVALS_WITHDRAWN, SHORT_RECORDS_END
 from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
@@ -64,6 +64,7 @@ class DecisionDeriver:
         self._facts = facts
         self._clock = clock
         self._ending_short_records = {trust.vpd for trust in config.trusts if trust.has_default(SHORT_RECORDS_END)}
+        self._withdrawing = {trust.vpd for trust in config.trusts if trust.has_default(REMOVALS_WITHDRAWN)}
         built_in = list_profiles()
         self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
         """The trusts whose ESR may not know our references, so that ``outbound`` needs to see its records."""
@@ -71,6 +72,12 @@ class DecisionDeriver:
     def summarise(self, vpd: str, active: Iterable[Decision], ever: Iterable[Decision]) -> TrainingHistory:
         """Return a person's training history. ``ever`` includes the removed decisions."""
         return summarise_history(active, list_sent_competences(ever) if vpd in self.with_own_profile else ())
+
+    def withdraws_removed(self, vpd: str, mappings: MappingSet) -> bool:
+        """Whether the LMS loses its copy of an achievement that ESR removes."""
+        if mappings.sets_on_removal:
+            return mappings.on_removal == "withdraw"
+        return vpd in self._withdrawing
 
     def configured_mappings(self, vpd: str) -> MappingSet:
         """Return the mappings currently in ``bridge.yaml``."""
@@ -128,7 +135,7 @@ class DecisionDeriver:
                 continue
             # Long histories take seconds in all, during which calls to the broker would time out.
             await asyncio.sleep(0)
-            withdraws = mappings[vpd].on_removal == "withdraw"
+            withdraws = self.withdraws_removed(vpd, mappings[vpd])
             cause = _latest_cause(affected[key], person.facts)
             decided = self._derive_person(person, _Publisher(uow, key, cause, withdraws, state.recalls, changes), day)
             if state.links.links or state.shared_with:
