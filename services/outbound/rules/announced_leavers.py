@@ -11,8 +11,8 @@ ANNOUNCED: Final = "announced"
 UNANNOUNCED: Final = "unannounced"
 _CEILING_FACTOR: Final = 8
 _MAX_SHARE: Final = 0.2
-_LIMITS_IN_FOUR_WEEKS: Final = 3
-"""By default 6 % of the accounts, which is about half a year's leavers."""
+_LIMITS_IN_FOUR_WEEKS: Final = 2
+"""By default 4 % of the accounts, which is about four months' leavers."""
 
 
 def compute_ceiling(limit: int, accounts: int) -> int:

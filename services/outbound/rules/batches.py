@@ -59,20 +59,28 @@ def compute_todays_limits(allowances: Mapping[str, Allowance], admitted: Counter
     return limits
 
 
-def count_earlier(admitted: Mapping[date, Counter[str]], today: date, period: timedelta) -> Counter[str]:
+def compute_limits_after(
+    allowances: Mapping[str, Allowance], admitted: Mapping[date, Counter[str]], held: Counter[str], today: date
+) -> Limits:
+    """Return each group's limit, given what was admitted on each day of four weeks and what was held in this one.
+
+    The total for four weeks applies only while the parts keep coming, or it would stop ordinary work long afterwards.
+    """
+    in_week = _count_earlier(admitted, today, WEEK)
+    in_four_weeks = _count_earlier(admitted, today, FOUR_WEEKS)
+    limits = dict(compute_todays_limits(allowances, in_week, held))
+    for group, allowance in allowances.items():
+        is_busy = in_week[group] + held[group] > allowance.ordinary
+        if is_busy and allowance.four_weekly is not None:
+            left = max(allowance.four_weekly - in_four_weeks[group], 0)
+            limits[group] = min(limits[group], left)
+    return limits
+
+
+def _count_earlier(admitted: Mapping[date, Counter[str]], today: date, period: timedelta) -> Counter[str]:
     """Add up what went ahead on the earlier days of a period that ends today."""
     total: Counter[str] = Counter()
     for day, counts in admitted.items():
         if today - period < day < today:
             total.update(counts)
     return total
-
-
-def cap_limits(limits: Limits, allowances: Mapping[str, Allowance], admitted: Counter[str]) -> Limits:
-    """Lower each limit to what is left of its total for four weeks."""
-    capped = dict(limits)
-    for group, allowance in allowances.items():
-        if allowance.four_weekly is not None:
-            left = max(allowance.four_weekly - admitted[group], 0)
-            capped[group] = min(limits[group], left)
-    return capped

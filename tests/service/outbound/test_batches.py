@@ -40,10 +40,10 @@ async def test_accidents_wait_and_ordinary_days_pass(bench):
             assert await list_held_days(outbound, kind, accident_and_tail | daily_parts) == [0, 2, 101, 103, 107], kind
 
 
-async def test_suspensions_in_ordinary_parts_wait_once_four_weeks_have_had_three_limits(bench):
-    small_parts = dict.fromkeys(range(14), 2)
+async def test_suspensions_in_ordinary_parts_wait_from_twice_the_limit_until_they_stop(bench):
+    small_parts = dict.fromkeys(range(11), 2)
     async with bench(defaults="0.5", **LIMITS_OF_8) as outbound:
-        assert await list_held_days(outbound, HoldKind.SUSPENSIONS, small_parts | {27: 1, 28: 2}) == [12, 13, 27]
+        assert await list_held_days(outbound, HoldKind.SUSPENSIONS, small_parts | {17: 2}) == [8, 9, 10]
 
 
 async def test_earlier_defaults_count_one_day_and_everything_held(bench):

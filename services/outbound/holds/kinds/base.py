@@ -5,16 +5,7 @@ from datetime import datetime
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldKind, HoldState, Limits, Verdict
 from services.outbound.rules.admission import apply_limits, count_by_group
-from services.outbound.rules.batches import (
-    FOUR_WEEKS,
-    WEEK,
-    Allowance,
-    cap_limits,
-    compute_todays_limits,
-    count_earlier,
-    count_recently_held,
-    list_todays,
-)
+from services.outbound.rules.batches import Allowance, compute_limits_after, count_recently_held, list_todays
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
 from shared.config.defaults import SEPARATE_BATCHES
@@ -62,9 +53,7 @@ class HoldSource:
         todays = list_todays(undecided, self.today)
         allowances = await self.compute_allowances(used + count_by_group(todays), limit)
         admitted = await hold_store.count_by_day(self.connection, self.vpd, self.kind, self.today)
-        earlier = count_earlier(admitted, self.today, WEEK)
-        limits = compute_todays_limits(allowances, earlier, count_recently_held(undecided, self.today))
-        limits = cap_limits(limits, allowances, count_earlier(admitted, self.today, FOUR_WEEKS))
+        limits = compute_limits_after(allowances, admitted, count_recently_held(undecided, self.today), self.today)
         return apply_limits(todays, limits, used)
 
     async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
