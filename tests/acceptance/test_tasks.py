@@ -4,6 +4,7 @@ import pytest
 
 from sandbox.esr import record_validation
 from shared.config import WEEKDAYS
+from tests.acceptance.established import establish, read_number
 from tests.acceptance.trust import FIRE
 from tests.support.acceptance.holds import WHY
 from tests.support.notifications import run_mail_server
@@ -125,3 +126,23 @@ def test_a_resend_does_not_end_the_incident_of_an_esr_that_does_not_answer(trust
     trust.run_nights(2, esr_runs=False)
     assert [change for change, _ in trust.received_by_esr()] == ["NEW", "RESEND"]
     assert ("answers-overdue", "incident") in list_issues(trust)
+
+
+def test_hr_is_told_the_name_of_a_starter_whose_only_record_failed(trust):
+    start(trust)
+    starter = trust.esr.add_employee(trust.ago(-2))
+    trust.esr.edit_person(starter, date_of_birth="19900231")
+    trust.run_nights()
+    details = trust.esr.details(starter)
+    (masked,), (revealed,) = list_tasks(trust), list_tasks(trust, "--reveal")
+    assert not masked.keys() & {"name", "employee_number"}
+    assert revealed["name"] == f"{details['first_name']} {details['last_name']}"
+    assert revealed["employee_number"] == details["employee_number"]
+
+
+def test_a_linked_account_with_a_placeholder_address_is_a_task(trust):
+    person, *_ = establish(trust)
+    trust.esr.edit_person(person, **NO_ADDRESS)
+    trust.lms.edit_account(trust.lms.account(read_number(trust, person)).id, email="someone@no-mail.invalid")
+    trust.run_nights(2)
+    assert [(task["person_id"], task["consequence"]) for task in list_tasks(trust)] == [(person, "cannot sign in")]

@@ -29,7 +29,7 @@ def make_tasks_router(context: Context, client: ServiceClient, read_own_issues: 
         report = await collect(vpd)
         selected = select_tasks(report.tasks, query.owner, set_aside=query.set_aside)
         return contract.TaskList(
-            tasks=await label_tasks(client, vpd, selected, reveal=query.reveal),
+            tasks=await label_tasks(client, context.work, vpd, selected, reveal=query.reveal),
             totals=count_tasks(report.tasks, context.clock.today()),
             unread=report.unread,
         )

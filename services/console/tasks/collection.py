@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from services.console.dead_letters.labels import load_labels
 from services.console.issues.collection import AttentionReport
 from services.console.peers import SERVICES
 from services.console.tasks.rules import TaskSources
@@ -43,7 +44,7 @@ async def collect_tasks(
 
 
 async def label_tasks(
-    client: ServiceClient, vpd: str, tasks: Sequence[OperatorTask], *, reveal: bool
+    client: ServiceClient, work: UnitOfWorkFactory, vpd: str, tasks: Sequence[OperatorTask], *, reveal: bool
 ) -> list[OperatorTask]:
     """Add each person's ward and, with ``reveal``, their name and number. Without ``outbound``, IDs have to do."""
     person_ids = sorted({task.person_id for task in tasks} - {""})
@@ -53,6 +54,10 @@ async def label_tasks(
         labels = await client.call(GET_STAFF_LABELS.at(vpd), person_ids=person_ids, reveal=reveal)
     except ServiceError:
         return list(tasks)
+    unknown = set(person_ids) - labels.keys()
+    if reveal and unknown:
+        async with work.reading() as connection:
+            labels |= await load_labels(connection, vpd, unknown)
     return [task.model_copy(update=dict(labels.get(task.person_id, ()))) for task in tasks]
 
 

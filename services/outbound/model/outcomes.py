@@ -110,6 +110,8 @@ class Obstacles(msgspec.Struct, frozen=True, gc=False):
     """What the bridge knows to be in a person's way. It explains a miss, and never decides whether there is one."""
 
     has_question: bool = False
+    awaits_address: bool = False
+    """Whether HR has a task to enter an address, which the bridge would then write."""
     is_pending: bool = False
     refused: str = ""
     has_refused_job: bool = False

@@ -86,10 +86,7 @@ def _find_sign_in_miss(facts: PersonFacts, site: SiteFacts, first_day: date) -> 
     if account.auth == "nologin":
         return replace(miss, reason=MissReason.CANNOT_SIGN_IN)
     if _lacks_password(row, account):
-        # HR can put it right only if the bridge writes the address.
-        awaits_address = row.seen is not None and is_stand_in_address(row.seen.email)
-        cause = IssueKind.CANNOT_SIGN_IN if awaits_address else ""
-        return replace(miss, reason=MissReason.CANNOT_SIGN_IN, cause=cause, is_ordinary=True)
+        return replace(miss, reason=MissReason.CANNOT_SIGN_IN, is_ordinary=True)
     return None
 
 

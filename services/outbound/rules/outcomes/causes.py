@@ -36,6 +36,8 @@ def explain(miss: Miss, obstacles: Obstacles, account_miss: Miss | None, now: da
         cause = _explain_training(miss, obstacles, account_miss)
     elif miss.reason is MissReason.NOTHING_ASSIGNED:
         cause = _explain_job(obstacles)
+    elif miss.reason is MissReason.CANNOT_SIGN_IN and obstacles.awaits_address:
+        cause = _Cause(IssueKind.CANNOT_SIGN_IN)
     else:
         cause = _explain_account(miss, obstacles)
     age = now - miss.since
@@ -75,7 +77,7 @@ def _explain_training(miss: Miss, obstacles: Obstacles, account_miss: Miss | Non
     if miss.reason is not MissReason.NOT_IN_LMS:
         return _explain_validity(miss, obstacles)
     if account_miss and account_miss.reason in (MissReason.NO_ACCOUNT, MissReason.SUSPENDED):
-        return _Cause(account_miss.cause)  # one cause makes at most one incident
+        return _Cause(account_miss.cause or IssueKind.OUTCOME_MISSED)  # one cause makes one task or incident
     if miss.subject in obstacles.refused_training:
         return _Cause(IssueKind.LEARNING_REFUSED, is_ordinary=False)
     if miss.subject not in obstacles.pending_training:

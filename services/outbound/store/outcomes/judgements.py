@@ -10,8 +10,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.outcomes import RECENT_DAYS, Obstacles, StoredInputs
 from services.outbound.rules.outcomes.tally import Judgement
+from services.outbound.store.conditions import HAS_WAY_IN
 from services.outbound.store.outcomes.news import IS_DUE
-from services.outbound.store.schema import HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
+from services.outbound.store.schema import CANNOT_SIGN_IN, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
 from shared.db.bulk import to_json
 
 REST_MINUTES: Final = 10
@@ -98,6 +99,7 @@ WITH held AS (
 SELECT a.person_id, a.dirty OR a.kept_open_since IS NOT NULL AS is_pending, a.refused,
     a.jobs_refused <> '' AS has_refused_job, COALESCE(held.kinds, '{{}}') AS holds,
     EXISTS (SELECT FROM outbound.matches WHERE {_OF_PERSON} AND {IS_QUESTION} OFFSET 0) AS has_question,
+    ({CANNOT_SIGN_IN} AND NOT {HAS_WAY_IN}) IS TRUE AS awaits_address,
     ARRAY({_CERTIFICATIONS} AND {REFUSED_LEARNING}) AS refused_training,
     ARRAY({_CERTIFICATIONS} AND state = 'wanted') AS pending_training,
     COALESCE((SELECT jsonb_object_agg(

@@ -104,6 +104,13 @@ def test_resend_does_not_end_a_miss():
     )
 
 
+def test_missing_account_explains_the_missing_training_even_if_nothing_explains_it():
+    tally = OutcomeTally(TrustConfig(vpd="999"), StoredInputs(), RunResult(), NOW, has_own_completions=True)
+    tally.add(ROW, build_records(None, deliveries=[FIRE]))
+    causes = {miss.reason: miss.cause for miss in tally.conclude({}, uses_import=False).misses}
+    assert causes == {"no-account": "", "not-in-lms": "outcome-missed"}
+
+
 def judge_nights(*assigned_people):
     """Return (missed, failing) of 40 employees, given how many are assigned anything each night, or None if unread."""
     last = StoredInputs()

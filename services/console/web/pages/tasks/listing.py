@@ -105,7 +105,7 @@ async def _find_task(context: PageRequest) -> OperatorTask:
 async def _label(context: PageRequest, tasks: Sequence[OperatorTask]) -> list[OperatorTask]:
     """Add names if the user has the right to them. That is audited."""
     reveal = context.caller.organisations_for(context.vpd, LIST_TASKS.reveal_right) is None
-    labelled = await label_tasks(context.site.client, context.vpd, tasks, reveal=reveal)
+    labelled = await label_tasks(context.site.client, context.site.work, context.vpd, tasks, reveal=reveal)
     if any(task.name for task in labelled):
         await record_action(context, LIST_TASKS.at(context.vpd), {"reveal": True}, "done")
     return labelled
