@@ -146,3 +146,14 @@ def test_a_linked_account_with_a_placeholder_address_is_a_task(trust):
     trust.lms.edit_account(trust.lms.account(read_number(trust, person)).id, email="someone@no-mail.invalid")
     trust.run_nights(2)
     assert [(task["person_id"], task["consequence"]) for task in list_tasks(trust)] == [(person, "cannot sign in")]
+
+
+def test_a_returners_earlier_training_is_on_the_worklist_and_is_no_miss_of_the_lms(trust):
+    (leaver,) = start(trust)
+    trust.esr.add(leaver, FIRE, trust.ago(100))
+    trust.esr.terminate(leaver, trust.ago(0))
+    trust.run_nights()
+    trust.esr.add_employee(trust.ago(-1), same_person_as=leaver)
+    trust.run_nights(4)
+    assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"]
+    assert trust.run("outcomes", "--json") == []

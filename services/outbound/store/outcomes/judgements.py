@@ -57,6 +57,10 @@ _IS_MEANT_FOR_ESR: Final = (
 )
 """SQL condition: it is not of non-staff, outdated history, rejected by an operator or kept back as no training."""
 
+_IS_FROM_EARLIER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts a
+    WHERE (a.vpd, a.person_id) = (:vpd, progress.person_id) AND a.own_person->>'hire_date' > progress.achieved_on)"""
+"""SQL condition: it predates one of a person's several records, so ESR had it before, or it is judged on the other."""
+
 _COMPLETIONS: Final = f"""
 SELECT * FROM (
     SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
@@ -72,7 +76,8 @@ SELECT * FROM (
             FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
     FROM outbound.completions c WHERE vpd = :vpd AND {_IS_MEANT_FOR_ESR} AND content->>'certification' IS NOT NULL
         AND (NOT {_IS_CONFIRMED} OR content->>'achieved_on' > :too_old) OFFSET 0
-) progress WHERE NOT is_in_esr OR achieved_on > :too_old ORDER BY achieved_on, state, code"""
+) progress WHERE CASE WHEN is_in_esr THEN achieved_on > :too_old ELSE NOT {_IS_FROM_EARLIER_RECORD} END
+ORDER BY achieved_on, state, code"""
 
 _BEGIN: Final = text(f"""
 INSERT INTO outbound.outcome_checks (vpd, begun_on) VALUES (:vpd, :day)
