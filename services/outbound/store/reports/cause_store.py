@@ -23,6 +23,16 @@ def _explain_address(code: str) -> dict[str, str]:
     return {"meaning": AccountCode[code].meaning, "advice": advice}
 
 
+def _explain_refusal(code: str) -> dict[str, str]:
+    value = {"username-taken": "user name", "email-taken": "e-mail address"}.get(code)
+    if value is None:
+        return {}
+    return {
+        "meaning": f"another account in the LMS has this person's {value}",
+        "advice": f"Search the LMS for the {value}. Link that account if it is theirs, and otherwise change it there.",
+    }
+
+
 def _explain_completion(code: str) -> dict[str, str]:
     from shared.contracts.completions.confirmation_codes.descriptions import describe_code  # noqa: PLC0415 - rarely used
 
@@ -49,6 +59,7 @@ ACCOUNTS: Final = (
     CauseQuery(
         IssueKind.ACCOUNTS_REFUSED,
         f"SELECT {_ONE_PERSON}, refused AS code FROM outbound.accounts WHERE vpd = :vpd AND refused <> ''",
+        _explain_refusal,
     ),
     CauseQuery(
         IssueKind.JOBS_REFUSED,
