@@ -118,3 +118,25 @@ def test_training_that_esr_removes_stops_counting_in_the_lms_unless_the_trust_ke
     trust.esr.add(deleted, FIRE, day)
     trust.run_nights()
     assert trust.lms.certified_on(trust.account(deleted), "FIRE") == day
+
+
+def test_unused_account_is_invited_again_at_an_address_that_was_entered_in_the_lms(trust):
+    trust.settings["defaults"] = "0.5"
+    people = {name: trust.esr.add_applicant(trust.ago(-30)) for name in ("only", "first", "hired", "missing")}
+    for name, person in people.items():
+        address = "" if name == "missing" else f"{name}@agency.example"
+        trust.esr.edit_person(person, office_email="", contact_email=address)
+    people["repaired"] = trust.esr.add_employee(trust.ago(5))
+    trust.run_nights()
+
+    for name, person in people.items():
+        trust.lms.edit_account(trust.lms.account(trust.account(person)).id, email=f"{name}@home.example")
+    trust.esr.edit_person(people["first"], contact_email="first@home.example")
+    trust.esr.hire(people["hired"])
+    trust.esr.edit_person(people["hired"], office_email="")
+    trust.run_nights(3)
+
+    invited = [
+        email.address for email in trust.lms.emails() if "@home." in email.address and "New user" in email.subject
+    ]
+    assert sorted(invited) == [f"{name}@home.example" for name in ("first", "hired", "missing", "only")]

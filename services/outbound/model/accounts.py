@@ -92,6 +92,8 @@ class AccountRow:
     """Whether it is due to close in favour of an account that someone has suspended or removed in the LMS."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
+    has_edited_address: bool = False
+    """Whether one of those values is an address that needs an invitation."""
     convention: IdnumberConvention | None = None
     """The trust's, which is the same in all of its rows."""
 

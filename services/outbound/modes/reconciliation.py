@@ -21,6 +21,7 @@ from services.outbound.modes.outcomes import OutcomeJudge
 from services.outbound.rules.drift import ObservedState, decide_drift
 from services.outbound.rules.idnumber_convention import IdnumberTally
 from services.outbound.rules.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
+from services.outbound.rules.login_emails import has_edited_address, keeps_edited_address
 from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.rules.tracking import track
 from services.outbound.store.accounts import account_store, convention_store, people_store
@@ -247,9 +248,11 @@ class Reconciler(SiteObserver):
         return msgspec.structs.replace(result, limit=self._trust.reconciliation.get_daily_limit(result.records))
 
     async def _note_identifiers(self, page: Sequence[_Subject], tally: IdnumberTally) -> None:
-        """Count the accounts' idnumbers, and store the idnumbers and user names that the LMS has changed."""
+        """Count the accounts' idnumbers, and store the idnumbers, user names and addresses that the LMS has changed."""
         changed = {}
         usernames = {}
+        addresses = {}
+        today = self._work.clock.today()
         for subject in page:
             row = subject.row
             observed = subject.observed.account
@@ -258,10 +261,14 @@ class Reconciler(SiteObserver):
                 changed[row.person_id] = {name: getattr(row.seen, name) for name in _OBSERVED_VALUES}
             if observed and is_renamed_by_import(self._trust, row, observed):
                 usernames[row.person_id] = observed.username
-        if changed or usernames:
+            is_edited = observed and has_edited_address(self._trust, row, observed, today)
+            if observed and is_edited and keeps_edited_address(self._trust, row):
+                addresses[row.person_id] = observed.email
+        if changed or usernames or addresses:
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.OBSERVE, changed)
                 await account_store.apply(connection, self._vpd, Transition.TELL_USERNAME, usernames)
+                await account_store.apply(connection, self._vpd, Transition.INVITE_AT_ADDRESS, addresses)
 
     async def _update_convention(self, tally: IdnumberTally, stored: IdnumberConvention | None) -> None:
         convention = tally.find_convention(make_idnumber(self._vpd, ""))

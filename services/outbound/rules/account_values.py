@@ -117,6 +117,12 @@ def uses_shared_address(row: AccountRow, account: Account) -> bool:
     return row.has_shared_address and account.email.strip().lower() == row.person.email.strip().lower()
 
 
+def is_work_address_from_esr(row: AccountRow, address: str) -> bool:
+    """Whether an address is ESR's office address. What an administrator enters may be better than any other."""
+    is_from_esr = bool(address) and address == row.person.email and not is_stand_in_address(address)
+    return is_from_esr and not row.person.has_home_email
+
+
 def _list_unusable_values(trust: TrustConfig, row: AccountRow, source: Account) -> Mapping[str, str]:
     """Return the user name and e-mail address that another account holds, or that come from a shared address."""
     if not row.has_shared_address:

@@ -22,7 +22,7 @@ from services.outbound.model.accounts import (
 )
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
 from services.outbound.model.holds import HoldKind
-from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
+from services.outbound.model.keys import make_stand_in_address
 from services.outbound.model.limits import NoLimit, limit_by
 from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.account_values import (
@@ -30,11 +30,11 @@ from services.outbound.rules.account_values import (
     build_update,
     is_suspended_by_lms,
     list_owned_by_lms,
-    uses_shared_address,
 )
-from services.outbound.rules.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates, is_reviewed
+from services.outbound.rules.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates
 from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.idnumbers import apply_idnumber_change, decide_idnumber
+from services.outbound.rules.login_emails import list_emails
 from services.outbound.rules.ownership import (
     keeps_idnumber,
     list_lms_owned,
@@ -43,7 +43,6 @@ from services.outbound.rules.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VA
 from services.outbound.rules.updates import list_account_updates
 from shared.codes import AccountCode
 from shared.config import TrustConfig
-from shared.config.defaults import NEW_INVITATIONS
 from shared.lms.linking_port import AccountLink, IdnumberChange
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, OperationResult
@@ -160,6 +159,8 @@ def record_no_change(trust: TrustConfig, decision: AccountDecision, day: date) -
     result.warnings = decision.warnings
     if row.is_refreshed:
         result.account = row.seen
+    if row.has_edited_address:
+        result.login_messages = ("invitation",)
     if decision.steps:
         result.look_on = day + timedelta(days=1)
     if decision.desired.suspended and row.suspension is Suspension.BEFORE_LINK:
@@ -237,7 +238,7 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
     if current is None:
         if desired.suspended or row.matched not in (MatchState.NEW, MatchState.OWN):
             return None
-        emails = _list_emails(trust, row, desired, day)
+        emails = list_emails(trust, row, desired, day)
         return AccountChange(row.person_id, "ensure_account", desired, NoLimit.STARTER, source=source, emails=emails)
     if desired.suspended:
         return _choose_closing_step(trust, row, current, desired)
@@ -261,7 +262,7 @@ def _choose_update(trust: TrustConfig, row: AccountRow, desired: Account, day: d
     depends_on = depend_on_updates(HoldKind.ACCOUNT_UPDATES, updates, row.reviewed_until, day)
     reason = NoLimit.REVIEWED if updates else NoLimit.ADDITION
     return build_update(
-        row, desired, limit_by(depends_on, otherwise=reason), emails=_list_emails(trust, row, desired, day)
+        row, desired, limit_by(depends_on, otherwise=reason), emails=list_emails(trust, row, desired, day)
     )
 
 
@@ -295,27 +296,3 @@ def _build_final_values(trust: TrustConfig, row: AccountRow, current: Account, d
     if "email" not in owned:
         final = replace(final, email=make_stand_in_address(final.idnumber), has_work_email=False)
     return final
-
-
-def _list_emails(trust: TrustConfig, row: AccountRow, after: Account, day: date) -> tuple[str, ...]:
-    """Return the kinds of message that a person needs after a change, to be able to sign in with a password."""
-    before = row.seen
-    if after.auth != "manual" or is_stand_in_address(after.email) or uses_shared_address(row, after):
-        return ()
-    if before is None:
-        return ("password",)
-    had_no_password = before.auth not in ("", "manual")
-    was_unreachable = before.email.casefold() == make_stand_in_address(before.idnumber).casefold()
-    has_new_address = before.email.strip().casefold() not in ("", after.email.strip().casefold())
-    is_invited_again = has_new_address and _may_invite_again(trust, row, day)
-    is_due = {
-        "invitation": was_unreachable or had_no_password or is_invited_again,
-        "username": before.username != after.username,
-    }
-    return tuple(kind for kind, due in is_due.items() if due)
-
-
-def _may_invite_again(trust: TrustConfig, row: AccountRow, day: date) -> bool:
-    """Only a plugin can, and it skips an account that has been used. Linking an account leaves its password alone."""
-    is_takeover = row.is_linked and is_reviewed(row.reviewed_until, day)
-    return trust.has_default(NEW_INVITATIONS) and trust.lms.stores_links and not is_takeover

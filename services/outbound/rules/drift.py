@@ -21,8 +21,7 @@ from services.outbound.model.drift import (
     join_names,
 )
 from services.outbound.model.drift import DifferenceCode as Code
-from services.outbound.model.keys import is_stand_in_address
-from services.outbound.rules.account_values import list_owned_by_lms
+from services.outbound.rules.account_values import is_work_address_from_esr, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.idnumbers import find_idnumber_edit
 from services.outbound.rules.training_drift import TrainingComparison
@@ -127,9 +126,7 @@ def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Accoun
     row, is_leaver = decision.row, decision.desired.suspended
     if not (last.suspended or current.suspended):
         edits = () if decision.steps or is_leaver else _list_edits(trust, row, last, current)
-        # Whatever an administrator enters may be better than a stand-in or a home address.
-        is_from_esr = bool(last.email) and last.email == row.person.email and not is_stand_in_address(last.email)
-        if not is_from_esr or row.person.has_home_email:
+        if not is_work_address_from_esr(row, last.email):
             edits = tuple(edit for edit in edits if edit.name != "email")
         return [Drift(row.person_id, Code.ACCOUNT_CHANGED, reference=join_names(edits), values=edits)] if edits else []
     if last.suspended == current.suspended or "suspended" in list_owned_by_lms(trust, row):

@@ -12,6 +12,7 @@ from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.drift import add_edits
 from services.outbound.rules.idnumbers import find_idnumber_edit, observe_idnumber
+from services.outbound.rules.login_emails import has_edited_address
 from services.outbound.rules.ownership import refresh_lms_values
 from services.outbound.rules.unique_values import list_taken
 from services.outbound.store.accounts import account_store, people_store
@@ -55,7 +56,7 @@ class AccountReader(SyncWorker):
             decision = decisions[row.person_id] if row is stale[key] else decide_account(trust, row, abilities, day)
             row = add_edits(trust, replace(decision, row=row), observed)
             if self._keeps_values(decision):
-                row = self._refresh(row, observed)
+                row = self._refresh(row, observed, day)
             decisions[row.person_id] = decide_account(trust, row, abilities, day)
         return decisions
 
@@ -130,7 +131,7 @@ class AccountReader(SyncWorker):
         keeps_values = list_owned_by_lms(self._trust, row) or is_stand_in_address(desired.email) or not has_work_email
         return bool(keeps_values) and not desired.suspended and (desired != row.seen or row.has_failed_update)
 
-    def _refresh(self, row: AccountRow, observed: Candidate) -> AccountRow:
+    def _refresh(self, row: AccountRow, observed: Candidate, day: date) -> AccountRow:
         if row.seen is None:
             return row
         owned = list_owned_by_lms(self._trust, row)
@@ -139,7 +140,8 @@ class AccountReader(SyncWorker):
             seen = replace(seen, own_idnumber=observed.own_idnumber, is_imported=observed.is_imported)
         if "suspended" in owned:
             seen = replace(seen, suspended=observed.suspended)
-        return replace(row, seen=seen, is_refreshed=True)
+        is_edited = has_edited_address(self._trust, row, observed, day)
+        return replace(row, seen=seen, is_refreshed=True, has_edited_address=is_edited)
 
 
 async def search_lost_accounts(driver: ReadsAccounts, lost: Sequence[Account]) -> list[SearchResult]:

@@ -41,6 +41,12 @@ class Transition(Enum):
     login_messages = trim(login_messages || ' username')""",
         "a.seen IS NOT NULL",
     )
+    INVITE_AT_ADDRESS = (
+        """seen = seen || jsonb_build_object('email', t.value, 'has_work_email', true), dirty = true,
+    login_messages = trim(login_messages || ' invitation')""",
+        "a.seen IS NOT NULL AND a.seen->'previous'->'email' IS DISTINCT FROM t.value",
+    )
+    """A restored LMS shows the previous address again, which must not get another password."""
     REFUSE = ("refused = t.value #>> '{}'", "true")
     REFUSE_LATER = (
         """refused = :code, seen = CASE WHEN CAST(seen->>'suspended' AS boolean)

@@ -1,0 +1,60 @@
+"""Decides which e-mails a person needs to be able to sign in with a password."""
+
+from datetime import date
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
+from services.outbound.rules.account_values import is_work_address_from_esr, list_owned_by_lms, uses_shared_address
+from services.outbound.rules.dependencies import is_reviewed
+from services.outbound.rules.ownership import is_working_address
+from services.outbound.rules.surges import is_starter
+from shared.config import TrustConfig
+from shared.config.defaults import NEW_INVITATIONS
+from shared.lms.writer_port import Account, Candidate
+
+
+def list_emails(trust: TrustConfig, row: AccountRow, after: Account, day: date) -> tuple[str, ...]:
+    """Return the kinds of message that a person needs after a change to their account."""
+    before = row.seen
+    if after.auth != "manual" or is_stand_in_address(after.email) or uses_shared_address(row, after):
+        return ()
+    if before is None:
+        return ("password",)
+    had_no_password = before.auth not in ("", "manual")
+    was_unreachable = before.email.casefold() == make_stand_in_address(before.idnumber).casefold()
+    has_new_address = before.email.strip().casefold() not in ("", after.email.strip().casefold())
+    is_invited_again = row.has_edited_address or (has_new_address and _may_invite_again(trust, row, day))
+    is_due = {
+        "invitation": was_unreachable or had_no_password or is_invited_again,
+        "username": before.username != after.username,
+    }
+    return tuple(kind for kind, due in is_due.items() if due)
+
+
+def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate, day: date) -> bool:
+    """Whether the LMS has given a starter's unused account another address, to which no password has been sent.
+
+    Other staff are left out, or raising the defaults would replace the password of every old account with such an edit.
+    """
+    if row.seen is None or row.is_linked or not _may_invite_again(trust, row, day):
+        return False
+    # With a message pending, an import may have yet to write the address that the bridge sent.
+    if row.login_messages or not is_starter(row.person, day):
+        return False
+    address = observed.email.strip().casefold()
+    is_new = is_working_address(address) and row.seen.email.strip().casefold() not in ("", address)
+    is_shared = row.has_shared_address and address == row.person.email.strip().casefold()
+    is_unused = observed.auth == "manual" and observed.last_login == "" and not observed.suspended
+    return is_new and is_unused and not is_shared
+
+
+def keeps_edited_address(trust: TrustConfig, row: AccountRow) -> bool:
+    """Whether an address that is entered in the LMS stays, instead of being repaired."""
+    is_from_esr = row.seen is not None and is_work_address_from_esr(row, row.seen.email)
+    return "email" in list_owned_by_lms(trust, row) or not is_from_esr
+
+
+def _may_invite_again(trust: TrustConfig, row: AccountRow, day: date) -> bool:
+    """Only a plugin can, and it skips an account that has been used. Linking an account leaves its password alone."""
+    is_takeover = row.is_linked and is_reviewed(row.reviewed_until, day)
+    return trust.has_default(NEW_INVITATIONS) and trust.lms.stores_links and not is_takeover
