@@ -5,7 +5,7 @@ import pytest
 from sandbox.esr import record_validation
 from shared.config import WEEKDAYS
 from tests.acceptance.established import establish, read_number
-from tests.acceptance.trust import FIRE
+from tests.acceptance.trust import FIRE, add_years
 from tests.support.acceptance.holds import WHY
 from tests.support.notifications import run_mail_server
 
@@ -157,3 +157,22 @@ def test_a_returners_earlier_training_is_on_the_worklist_and_is_no_miss_of_the_l
     trust.run_nights(4)
     assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"]
     assert trust.run("outcomes", "--json") == []
+
+
+@pytest.mark.parametrize("days_ago", [40, 2])
+def test_a_correction_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, days_ago):
+    trust.esr.reject_leavers()
+    (person,) = start(trust)
+    wrong, right = trust.ago(10), trust.ago(days_ago)
+    trust.lms.complete(trust.account(person), "FIRE", wrong)
+    trust.run_nights(2)
+    trust.esr.terminate(person, trust.ago(1))
+    trust.lms.redate(trust.account(person), "FIRE", wrong, right)
+    trust.run_nights(2)
+    (entry,) = trust.run("completions worklist", "--json")
+    assert (entry["action"], entry["date_from"], entry["new_date_from"]) == ("change", str(wrong), str(right))
+
+    (element,) = trust.esr.elements(person, FIRE)
+    trust.esr.edit(element, date_from=right, date_to=add_years(right, 2))
+    trust.run_nights()
+    assert list_tasks(trust) == []

@@ -165,16 +165,25 @@ NOT_EMPLOYED_CODES: Final = ("B203", "B211")
 """ESR's interface takes no training for a leaver, or from a day without an assignment, such as a returner's."""
 
 REJECTED_FOR_LEAVERS: Final = f"""
-SELECT c.vpd, c.person_id, c.key, c.code, c.content, max(i.reference) AS reference
-FROM outbound.items i JOIN outbound.completions c USING (vpd, person_id, key)
-WHERE i.vpd = ANY(CAST(:listing_leavers AS text[])) AND i.state = 'rejected' AND i.code IN {NOT_EMPLOYED_CODES}
-    AND (c.state, c.code) = ('rejected', i.code) AND NOT (c.withdrawn OR c.barred OR c.asked)
-    AND COALESCE(CAST(NULLIF(c.content->>'expires_on', '') AS date) >= CAST(:day AS date), true)
+SELECT c.vpd, c.person_id, c.key, c.code, c.content, r.reference, loaded.content AS held, loaded.esr_record_id
+FROM (SELECT vpd, person_id, key, code, max(reference) AS reference FROM outbound.items
+    WHERE vpd = ANY(CAST(:listing_leavers AS text[])) AND state = 'rejected' AND code IN {NOT_EMPLOYED_CODES}
+    GROUP BY 1, 2, 3, 4) r
+JOIN outbound.completions c USING (vpd, person_id, key, code)
+LEFT JOIN LATERAL (SELECT i.change, i.content, i.esr_record_id FROM outbound.items i
+    WHERE (i.vpd, i.person_id, i.key, i.state) = (c.vpd, c.person_id, c.key, 'confirmed')
+    ORDER BY i.file_number DESC, i.position DESC LIMIT 1) loaded ON loaded.change <> 'withdrawal'
+WHERE c.state = 'rejected' AND NOT (c.withdrawn OR c.barred OR c.asked)
+    AND (COALESCE(CAST(NULLIF(c.content->>'expires_on', '') AS date) >= CAST(:day AS date), true)
+        OR CAST(NULLIF(loaded.content->>'expires_on', '') AS date) >= CAST(:day AS date))
     AND NOT EXISTS (SELECT FROM outbound.mirrors m WHERE NOT m.ended AND m.completed_on >= c.content->>'achieved_on'
+        AND m.completed_on IS DISTINCT FROM loaded.content->>'achieved_on'
         AND (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id'))
-GROUP BY c.vpd, c.person_id, c.key
 """
-"""Valid training that ESR rejected with those codes, and that nobody has entered there by hand."""
+"""Valid training that ESR rejected with those codes, and that nobody has entered there by hand.
+
+If it was a correction, ``held`` is the wrong record that ESR still has.
+"""
 
 IS_FOR_WORKLIST: Final = f"""(c.vpd = ANY(CAST(:listing_leavers AS text[])) AND c.code IN {NOT_EMPLOYED_CODES}
     AND NOT (c.withdrawn OR c.barred))"""

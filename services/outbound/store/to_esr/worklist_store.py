@@ -32,7 +32,12 @@ async def list_additions(
 ) -> list[WorklistEntry]:
     """Return the training of leavers that ESR's interface rejected. Their next employer needs it."""
     rows = await connection.execute(_ADDITIONS, build_worklist_parameters(trusts, now))
-    return [_to_addition(row) for row in rows]
+    return [_to_correction(row) if row.held else _to_addition(row) for row in rows]
+
+
+def _to_correction(row: Row[Any]) -> WorklistEntry:
+    task = EsrTask(row.reference, row.esr_record_id, parse_content(row.held), row.code, parse_content(row.content))
+    return _describe_task(row, task, "ESR rejected the correction as the person has left or had no post that day")
 
 
 def _to_addition(row: Row[Any]) -> WorklistEntry:
@@ -57,6 +62,10 @@ def _to_addition(row: Row[Any]) -> WorklistEntry:
 
 def _to_entry(row: Row[Any]) -> WorklistEntry:
     task = msgspec.convert(row.task, EsrTask)
+    return _describe_task(row, task, describe_code(task.code)["meaning"])
+
+
+def _describe_task(row: Row[Any], task: EsrTask, meaning: str) -> WorklistEntry:
     return WorklistEntry(
         reference=task.reference,
         person_id=row.person_id,
@@ -71,7 +80,7 @@ def _to_entry(row: Row[Any]) -> WorklistEntry:
         new_date_to=task.wanted.expires_on if task.wanted else "",
         instruction=task.instruction,
         code=task.code,
-        meaning=describe_code(task.code)["meaning"],
+        meaning=meaning,
     )
 
 
