@@ -70,6 +70,7 @@ from tests.acceptance.test_trust_merger import (
 from tests.acceptance.test_unasked import (
     test_returners_have_their_old_accounts_on_day_one,
     test_returners_who_left_before_go_live_have_their_old_accounts,
+    test_training_that_esr_removes_stops_counting_in_the_lms_unless_the_trust_keeps_it,
     test_unused_account_is_invited_again_at_an_address_that_was_entered_in_the_lms,
     test_unused_account_is_invited_again_at_each_new_address,
 )
