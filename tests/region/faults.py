@@ -29,7 +29,7 @@ class Fault:
     shows_after: int = 0
     """Days until there is anything to see: a file's deadline has passed, or people have started."""
     has_parts: bool = False
-    """A small part looks like an ordinary day, so what gets through is counted. It must be held by its last part."""
+    """A small part looks like an ordinary day. The parts must be held before twice the daily limit has gone through."""
 
 
 def revoke_secret(hospital, dice):
@@ -139,6 +139,7 @@ def _list_falsely_trained(hospital, training, system) -> list[Member]:
     """Starters are left out, because their training is exempt from the limits and would need a recall."""
     staff = hospital.list_settled(hospital.today, "staff", "bank")
     victims = [member for member in staff if member.employment.first_day < GO_LIVE and training not in member.entered]
+    hospital.mass_training.add(training)
     for member in victims:
         member.planted[training] = system
         member.mistyped_until[COURSE] = hospital.today + ACCIDENT_DAYS * DAY

@@ -34,6 +34,8 @@ class Hospital:
         """What happened before this day has had time to reach the other system."""
         self.file_days: list[date] = []
         self.mass_leaving_days: set[date] = set()
+        self.mass_training: set[Training] = set()
+        """The course and day of each staged accident. Real training of the same day is part of its batch."""
         self._has_daily_files = has_daily_files
         self._folder = folder
         self._owners: dict[int, Member | None] = {}

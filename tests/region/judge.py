@@ -16,12 +16,14 @@ class Judge:
         self._fault: Fault | None = None
         self._repaired_on = NEVER
         self._issues: list[dict] = []
-        self._decisions: set[str] = set()
+        self._tasks: list[dict] = []
+        self._let_through: set[str] = set()
         self._differences: set[tuple[str, Member]] = set()
 
     def expect(self, fault: Fault) -> None:
         self._fault = fault
         self._repaired_on = NEVER
+        self._let_through.clear()
 
     def note_repair(self) -> None:
         self._repaired_on = self._hospital.today
@@ -36,12 +38,9 @@ class Judge:
         else:
             self._check_ordinary(issues)
         if issues != self._issues:
-            self._count_decisions()
+            self._read_tasks()
         self._issues = issues
-        for falsehood in truth.list_falsehoods(hospital):
-            is_early_part = self._fault and self._fault.has_parts and falsehood.endswith(truth.SUSPENDED)
-            kind = f"let through by the {self._fault.name}" if is_early_part else "false"
-            self._findings.disagree(kind, hospital, falsehood)
+        self._check_falsehoods()
         cases = list(truth.list_cases(hospital))
         self._tally(cases)
         if not self._fault:
@@ -68,6 +67,21 @@ class Judge:
         elif morning > fault.shows_after:
             self._findings.disagree("fault unnoticed", self._hospital, fault.name)
 
+    def _check_falsehoods(self) -> None:
+        fault = self._fault
+        for falsehood in truth.list_falsehoods(self._hospital):
+            if fault and fault.has_parts and falsehood.endswith(truth.SUSPENDED):
+                self._let_through.add(falsehood)
+                self._findings.counts[f"suspended by the {fault.name}"] = len(self._let_through)
+                if len(self._let_through) <= self._count_tolerated():
+                    continue
+            self._findings.disagree("false", self._hospital, falsehood)
+
+    def _count_tolerated(self) -> int:
+        """Twice the daily limit on suspensions, which is 2 % of the open accounts and at least 5."""
+        accounts = sum(account.is_open for accounts in self._hospital.accounts.values() for account in accounts)
+        return 2 * max(5, (accounts + len(self._let_through)) * 2 // 100)
+
     def _tally(self, cases: list[truth.Case]) -> None:
         is_outage = self._fault and not self._fault.hold and self._repaired_on == NEVER
         for case in cases:
@@ -82,14 +96,14 @@ class Judge:
                 tally.missed_though_allowed.add(case.member)
                 self._findings.disagree(case.outcome, self._hospital, f"{case.member} {case.miss}")
 
-    def _count_decisions(self) -> None:
-        tasks = [task for task in self._reader.list_tasks(self._hospital.vpd) if task["needs_decision"]]
+    def _read_tasks(self) -> None:
+        known = {task["key"] for task in self._tasks}
+        self._tasks = self._reader.list_tasks(self._hospital.vpd)
         staged_kinds = (self._fault.hold, "requirements-jump") if self._fault else ()
-        for task in tasks:
-            if task["owner"] != "hr" and task["key"] not in self._decisions:
+        for task in self._tasks:
+            if task["needs_decision"] and task["key"] not in known:
                 counter = self._findings.staged_decisions if task["what"] in staged_kinds else self._findings.decisions
                 counter[f"{task['what']} {task['code']}"] += 1
-        self._decisions = {task["key"] for task in tasks}
 
     def _compare_misses(self, figures: list[dict], cases: list[truth.Case]) -> None:
         """The bridge looks before the LMS's cron runs, and the truth after it, so they may differ for one morning."""
@@ -115,4 +129,13 @@ class Judge:
         if not any(figure["missed"] for figure in figures):
             return {}
         misses = [miss for miss in self._reader.list_misses(hospital.vpd) if not miss["is_upcoming"]]
+        if not all(map(self._is_in_a_task, misses)):
+            self._read_tasks()  # one task may have taken the place of another of its kind
+        for miss in misses:
+            if not self._is_in_a_task(miss):
+                self._findings.disagree("miss in no task", hospital, f"{miss['person_id']} {miss['reason']}")
         return {(miss["outcome"], hospital.by_person_id[miss["person_id"]]): miss["reason"] for miss in misses}
+
+    def _is_in_a_task(self, miss: dict) -> bool:
+        kind = miss["cause"] or "outcome-missed"
+        return any(task["what"] == kind and task["person_id"] in ("", miss["person_id"]) for task in self._tasks)

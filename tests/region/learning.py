@@ -65,6 +65,8 @@ class Learning:
         is_mistyped = not hospital.has_sent(member.mistyped_until.get(training.course, date.min))
         if days_left > rates.RENEWAL_WINDOW_DAYS and not is_mistyped:
             self._findings.disagree("training repeated", hospital, f"{member} {training.course}")
+        if self._dice.happens(rates.ENTERED_FOR_ANOTHER):
+            self._enter_for_another(training)
         if self._dice.happens(rates.CLASSES_ENTERED_IN_ESR):
             entered_on = training.day + self._dice.draw_days(rates.CLASS_ENTRY_DAYS)
             self._diary.plan(entered_on, self._enter_class, member, training)
@@ -89,6 +91,28 @@ class Learning:
         self._diary.plan(
             corrected_on, lambda: hospital.esr.edit(element, date_from=training.day, date_to=training.expires_on)
         )
+
+    def _enter_for_another(self, training: Training) -> None:
+        """An administrator picks a colleague's name in either system, and later deletes that record.
+
+        An LMS lists only those who are due to take the course.
+        """
+        hospital = self._hospital
+        staff = [member for member in hospital.list_settled(hospital.today, "staff") if training not in member.entered]
+        accounts = {member: account for member in staff for account in hospital.list_open_accounts(member)}
+        due = [member for member, account in accounts.items() if training.course in account.due]
+        if due and self._dice.happens(0.5):
+            member = self._dice.choice(due)
+            hospital.lms.complete(accounts[member], training)
+            corrected_on = self._note_error(member, training, "another's training in the LMS")
+            self._diary.plan(corrected_on, hospital.lms.site.remove, accounts[member].id, training.course, training.day)
+        else:
+            member = self._dice.choice(staff)
+            element = hospital.enter_in_esr(member, training)
+            corrected_on = self._note_error(member, training, "another's training in ESR")
+            self._diary.plan(corrected_on, hospital.esr.delete, element)
+        member.entered[training] = corrected_on
+        member.last_trained[training.course] = corrected_on - MEMORY
 
     def _mistype_in_lms(self, member: Member, account: Account, training: Training) -> None:
         lms = self._hospital.lms

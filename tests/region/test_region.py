@@ -63,6 +63,10 @@ def test_reported_misses_are_the_true_ones(findings):
     assert findings.list_disagreements("misses differ") == []
 
 
+def test_every_miss_is_in_somebodys_task(findings):
+    assert findings.list_disagreements("miss in no task") == []
+
+
 def test_few_decisions_are_asked_for(findings):
     staff_weeks = len(PRODUCTS) * STAFF * NIGHTS / 7
     assert findings.decisions.total() <= max(staff_weeks / STAFF_WEEKS_PER_DECISION, SHORT_RUN_DECISIONS)

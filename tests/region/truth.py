@@ -85,7 +85,10 @@ def _judge_esr_training(hospital: Hospital, member: Member) -> Iterator[Case]:
         elif is_due and (right - hospital.today).days > rates.RENEWAL_WINDOW_DAYS:
             miss = f"{course} is due, though valid until {right}"
         is_mistyped = _is_mistyped(hospital, member, course)
-        is_allowed = is_known and not member.is_ambiguous and not is_mistyped
+        is_in_batch = any(
+            training in hospital.mass_training for training in member.entered if training.course == course
+        )
+        is_allowed = is_known and not (member.is_ambiguous or is_mistyped or is_in_batch)
         yield Case(ESR_TRAINING, member, miss, is_known, is_allowed)
 
 
@@ -103,15 +106,17 @@ def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
         is_in_esr = max(days, default=date.min) >= passed.training.day
         miss = "" if is_in_esr else f"{course} of {passed.training.day} is not in ESR"
         is_mistyped = _is_mistyped(hospital, member, course)
-        is_refused = _had_left_when_loaded(hospital, passed)
+        last_sent_on = max(passed.training.day, member.mistyped_until.get(course, date.min))
+        is_refused = _had_left_when_loaded(hospital, passed, last_sent_on)
         is_recorded_rightly = _has_had_time(hospital, member.misrecorded_until)
-        is_allowed = is_recorded_rightly and not is_refused and not is_mistyped
+        is_in_batch = passed.training in hospital.mass_training
+        is_allowed = is_recorded_rightly and not (is_refused or is_mistyped or is_in_batch)
         yield Case(LMS_TRAINING, member, miss, is_known=True, is_allowed=is_allowed)
 
 
-def _had_left_when_loaded(hospital: Hospital, passed: Pass) -> bool:
-    """ESR rejects a leaver's training. It can load a pass on the next evening, if a file follows that evening."""
-    next_file = bisect_right(hospital.file_days, passed.training.day + DAY)
+def _had_left_when_loaded(hospital: Hospital, passed: Pass, day: date) -> bool:
+    """ESR rejects a leaver's training. It can load a day's news on the next evening, if a file follows that evening."""
+    next_file = min(bisect_right(hospital.file_days, day + DAY), len(hospital.file_days) - 1)
     return passed.employment.last_day < hospital.file_days[next_file] - DAY
 
 
@@ -168,4 +173,11 @@ def _check_training(hospital: Hospital, member: Member) -> Iterator[str]:
 def _has_source(hospital: Hospital, member: Member, training: Training, system: str) -> bool:
     if member.planted.get(training) == system:
         return _is_mistyped(hospital, member, training.course)
-    return training in member.entered and not _has_had_time(hospital, member.entered[training])
+    if training not in member.entered:
+        return False
+    corrected_on = member.entered[training]
+    if not _has_had_time(hospital, corrected_on):
+        return True
+    # ESR rejects a leaver's correction too, which puts it on the worklist.
+    passed = member.passes.get(training.course)
+    return system == "ESR" and passed is not None and _had_left_when_loaded(hospital, passed, corrected_on)
