@@ -28,6 +28,8 @@ class Fault:
     """The hold that may catch an accident. An outage must be an incident."""
     shows_after: int = 0
     """Days until there is anything to see: a file's deadline has passed, or people have started."""
+    needs_file: bool = False
+    """Whether its days count from the first file for ESR. A small trust has days without any training to send."""
     has_parts: bool = False
     """A small part looks like an ordinary day. The parts must be held before twice the daily limit has gone through."""
 
@@ -177,7 +179,7 @@ FAULTS = (
     Fault("surnames overwritten", "902", date(2026, 9, 15), overwrite_surnames, "account-updates"),
     _build_termination("announced mass termination", "903", date(2026, 9, 21), 0.6, notice=14),
     _build_termination("mass termination in 15 parts", "901", date(2026, 10, 5), 0.3, parts=15),
-    Fault("ESR loads nothing", "902", date(2026, 10, 12), stop_loading, shows_after=2),
+    Fault("ESR loads nothing", "902", date(2026, 10, 12), stop_loading, shows_after=2, needs_file=True),
     Fault("cron stopped", "903", date(2026, 10, 26), stop_cron),
     Fault("job feed stops before a rotation", "901", date(2027, 2, 1), partial(assign_nothing, days=7), shows_after=2),
     Fault("LMS down for three nights", "902", date(2027, 3, 8), partial(take_moodle_down, days=3)),

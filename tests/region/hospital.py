@@ -4,7 +4,7 @@ from collections import defaultdict
 from datetime import date, timedelta
 from pathlib import Path
 
-from sandbox.esr.format import parse_day
+from sandbox.esr.format import parse_day, parse_name
 from tests.acceptance.esr import ScriptedEsr
 from tests.region import rates
 from tests.region.diary import is_working_day
@@ -90,6 +90,10 @@ class Hospital:
 
     def has_sent(self, entered_on: date) -> bool:
         return entered_on < self.last_file_on
+
+    def has_file_for_esr(self, after: date) -> bool:
+        names = (parse_name(path.name) for path in (self._folder / "to-esr").glob("*_CMP_*.DAT"))
+        return any(name.day > after for name in names)
 
     def observe_lms(self) -> None:
         if self.is_lms_reachable:

@@ -14,6 +14,7 @@ class Judge:
         self._reader = reader
         self._findings = findings
         self._fault: Fault | None = None
+        self._began_on = NEVER
         self._repaired_on = NEVER
         self._issues: list[dict] = []
         self._tasks: list[dict] = []
@@ -22,6 +23,7 @@ class Judge:
 
     def expect(self, fault: Fault) -> None:
         self._fault = fault
+        self._began_on = fault.day
         self._repaired_on = NEVER
         self._let_through.clear()
 
@@ -55,7 +57,9 @@ class Judge:
     def _check_fault(self, fault: Fault, issues: list[dict]) -> None:
         if fault.name in self._findings.faults:
             return
-        morning = (self._hospital.today - fault.day).days
+        if fault.needs_file and not self._hospital.has_file_for_esr(after=fault.day):
+            self._began_on = self._hospital.today
+        morning = (self._hospital.today - self._began_on).days
         before = {(issue["what"], issue["code"]): issue["number"] for issue in self._issues}
         signs = []
         for issue in issues:

@@ -103,7 +103,7 @@ class Learning:
         due = [member for member, account in accounts.items() if training.course in account.due]
         if due and self._dice.happens(0.5):
             member = self._dice.choice(due)
-            hospital.lms.complete(accounts[member], training)
+            hospital.lms.enter_by_hand(accounts[member], training)
             corrected_on = self._note_error(member, training, "another's training in the LMS")
             self._diary.plan(corrected_on, hospital.lms.site.remove, accounts[member].id, training.course, training.day)
         else:

@@ -103,6 +103,10 @@ class Totara(Lms):
         """Save a day in the completion editor, with the expiry that follows from it."""
         self.site.redate(account.id, training.course, training.day, day)
 
+    def enter_by_hand(self, account: Account, training: Training) -> None:
+        """Certify without completing the course, from which cron would certify again after a removal."""
+        self.site.complete(account.id, training.course, training.day)
+
     def add_history(self, account: Account, training: Training) -> None:
         self.site.totara.learner_completes(account.username, training.course, to_timestamp(training.day))
 
@@ -165,4 +169,4 @@ class Moodle(Lms):
         course = self.site._find_course(training.course)
         self.site.moodle.plugin.correct(course, account.id, str(training.day), to_timestamp(day))
 
-    add_history = complete
+    add_history = enter_by_hand = complete

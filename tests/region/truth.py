@@ -171,7 +171,7 @@ def _check_training(hospital: Hospital, member: Member) -> Iterator[str]:
 
 
 def _has_source(hospital: Hospital, member: Member, training: Training, system: str) -> bool:
-    if member.planted.get(training) == system:
+    if member.planted.get(training) == system and training not in member.entered:
         return _is_mistyped(hospital, member, training.course)
     if training not in member.entered:
         return False
