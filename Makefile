@@ -181,7 +181,7 @@ bench-release: .venv/.bench ## compare the working tree with an earlier release 
 bench-dialects: .venv/.ready ## compare a full file of the built-in and the example profile with release 0.3.0 (20 minutes)
 	@$(BENCHMARK) bench.dialects $(BENCH)
 
-bench-national: .venv/.bench ## benchmark a national-scale night against other tools and limits, and write docs/performance.md (15 minutes)
+bench-national: .venv/.bench ## benchmark a national-scale night against other tools and limits, and write docs/reference/performance.md (15 minutes)
 	@$(BENCHMARK) bench.national $(BENCH)
 
 bench-nation: .venv/.bench ## run bench-national at the full target sizes (overnight)
@@ -194,7 +194,7 @@ bench-week: .venv/.ready ## check whether idle services grow: seven nights of 30
 	@ESRBRIDGE_BENCH_NIGHTS=7 ESRBRIDGE_BENCH_NIGHTS_TRUSTS=300 ESRBRIDGE_BENCH_WEEK_SECONDS=$${ESRBRIDGE_BENCH_WEEK_SECONDS:-inf} \
 		$(BENCHMARK) bench.national --only nights,week --results bench/results/week $(BENCH)
 
-bench-search: .venv/.ready ## time lists and searches of a million dead letters and five million lines, and write docs/performance.md
+bench-search: .venv/.ready ## time lists and searches of a million dead letters and five million lines, and write docs/reference/performance.md
 	@$(RUN)/python -m bench.search $(BENCH)
 
 bench-learning: .venv/.ready ## time search, the person page, starters and the matrices for a trust of 20,000 people

@@ -1,4 +1,4 @@
-# The whole bridge on one host. docs/containers.md explains it; deploy/compose/env.example lists what can be set.
+# The whole bridge on one host. docs/hosting/containers.md explains it; deploy/compose/env.example lists what can be set.
 #
 #   deploy/compose/make-secrets && docker compose build migrate
 #   docker compose --profile sandbox up -d        with an invented ESR and LMS

@@ -1,7 +1,8 @@
 """``python -m bench.first_night LMS``: time a trust's first full file from its arrival until the LMS holds all of it.
 
 Everyone has an account that must be found and linked, and nobody is enrolled yet, which is the slowest case. The
-services run as separate processes. The site is a simulator, unless the environment names a real one (docs/tests.md).
+services run as separate processes. The site is a simulator, unless the environment names a real one
+(docs/development/tests.md).
 """
 
 import argparse

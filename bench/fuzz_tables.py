@@ -1,4 +1,4 @@
-"""Fuzzes the workbook and table readers under a memory cap. See docs/tests.md.
+"""Fuzzes the workbook and table readers under a memory cap. See docs/development/tests.md.
 
 A damaged file must be read or refused with a code. Anything else is a finding, and its first input is saved.
 """

@@ -1,4 +1,4 @@
-"""Entry point of the ``esrbridge`` CLI, which is documented in ``docs/cli.md``."""
+"""Entry point of the ``esrbridge`` CLI, which is documented in ``docs/reference/cli.md``."""
 
 import importlib
 from collections.abc import Callable, Iterator, Mapping
@@ -263,7 +263,8 @@ app = typer.Typer(
     cls=RootGroup,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
-    epilog="Add --help to a command to see its options. docs/cli.md lists every command, with its short name.",
+    epilog="Add --help to a command to see its options. docs/reference/cli.md lists every command, with its short "
+    "name.",
 )
 
 

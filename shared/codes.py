@@ -1,6 +1,7 @@
 """Error codes, each with a short meaning and advice for operators.
 
-ESR's file and record codes are in ``shared.esr.faults``; this module has the rest. ``docs/codes.md`` lists them all.
+ESR's file and record codes are in ``shared.esr.faults``; this module has the rest. ``docs/reference/codes.md`` lists
+them all.
 """
 
 from enum import StrEnum
@@ -33,7 +34,8 @@ class LmsCode(Code):
         "L002",
         "the header row does not match the columns in the profile",
         (
-            "Compare the export's columns with the profile (docs/lms-files.md). Change one of them so that they match. "
+            "Compare the export's columns with the profile (docs/reference/lms-files.md). Change one of them so that "
+            "they match. "
             "A staff list belongs in from-posts, and its columns are chosen with `esrbridge staff-list columns`."
         ),
     )
@@ -50,7 +52,7 @@ class LmsCode(Code):
     L005 = (
         "L005",
         "the request is not a JSON object with a list of 1 to 5000 completions",
-        "Check the request against docs/lms-files.md.",
+        "Check the request against docs/reference/lms-files.md.",
     )
     L006 = (
         "L006",
@@ -70,7 +72,7 @@ class LmsCode(Code):
     L009 = (
         "L009",
         "dates have the month before the day",
-        "Write dates as 31/01/2026 or 2026-01-31, or add their format to the profile (docs/lms-files.md).",
+        "Write dates as 31/01/2026 or 2026-01-31, or add their format to the profile (docs/reference/lms-files.md).",
     )
     L101 = (
         "L101",
@@ -82,7 +84,7 @@ class LmsCode(Code):
         "the user's ID number is not in the format '<trust>-<person ID>' for this trust",
         (
             "Check the account's ID number in the LMS, or discard the record if the person is not in ESR. For employee "
-            "numbers, see docs/lms-files.md."
+            "numbers, see docs/reference/lms-files.md."
         ),
     )
     L103 = (
@@ -101,7 +103,10 @@ class LmsCode(Code):
     L105 = (
         "L105",
         "a field is unknown, is not text, or conflicts with another field",
-        "Send each field in docs/lms-files.md as text, with one of user_idnumber, person_id and employee_number.",
+        (
+            "Send each field in docs/reference/lms-files.md as text, with one of user_idnumber, person_id and "
+            "employee_number."
+        ),
     )
     L106 = (
         "L106",
@@ -111,7 +116,7 @@ class LmsCode(Code):
     L107 = (
         "L107",
         "the certification status is not listed in the profile",
-        "Add the status to 'statuses' in the profile (docs/lms-files.md), then replay the record.",
+        "Add the status to 'statuses' in the profile (docs/reference/lms-files.md), then replay the record.",
     )
     L108 = (
         "L108",
@@ -390,7 +395,10 @@ class ConfirmationCode(Code):
     C101 = (
         "C101",
         "the confirmation refers to a completion file that was never sent",
-        "Ask ESR who sent the file. If a database was restored, see docs/recovery.md. Then acknowledge the issue.",
+        (
+            "Ask ESR who sent the file. If a database was restored, see docs/hosting/recovery.md. Then acknowledge the "
+            "issue."
+        ),
     )
     C102 = (
         "C102",
@@ -442,7 +450,7 @@ class ConfirmationCode(Code):
         "the confirmation is for a different person from the record with that reference, so it was not applied",
         (
             "Ask ESR which person it loaded the record for. If a database was restored from a backup, see "
-            "docs/recovery.md."
+            "docs/hosting/recovery.md."
         ),
     )
     C112 = (

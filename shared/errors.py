@@ -102,7 +102,7 @@ class DatabaseRefusedError(DatabaseUnavailableError):
 
 
 class DatabasePoolingError(DatabaseUnavailableError):
-    """A connection pooler is mixing up prepared statements. Set it to session pooling (docs/postgresql.md)."""
+    """A connection pooler is mixing up prepared statements. Use session pooling (docs/reference/postgresql.md)."""
 
     code = "DATABASE_POOLING"
 
@@ -225,7 +225,7 @@ class TopologyError(BridgeError):
 
 
 class VirtualHostTakenError(TopologyError):
-    """The RabbitMQ virtual host belongs to an installation with another database (docs/postgresql.md)."""
+    """The RabbitMQ virtual host belongs to an installation with another database (docs/reference/postgresql.md)."""
 
     code = "VIRTUAL_HOST_TAKEN"
 

@@ -1,4 +1,4 @@
-"""Set-up for all tests. Shared fixtures are in ``tests/support``; docs/tests.md says how to use them."""
+"""Set-up for all tests. Shared fixtures are in ``tests/support``; docs/development/tests.md says how to use them."""
 
 import gc
 import os

@@ -1,4 +1,4 @@
-"""Format all results as Markdown for printing, and write their summary into ``docs/performance.md``."""
+"""Format all results as Markdown for printing, and write their summary into ``docs/reference/performance.md``."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
@@ -11,7 +11,7 @@ from bench.national.stages.limits import BUNDLE_SIZE
 from bench.national.summary import summarise
 
 Results = Mapping[str, Any]
-DOCUMENT: Final = Path(__file__).parents[2] / "docs" / "performance.md"
+DOCUMENT: Final = Path(__file__).parents[2] / "docs/reference/performance.md"
 BEGIN: Final = "<!-- measured: written by `make bench`, not by hand -->"
 END: Final = "<!-- end of measured -->"
 
@@ -48,11 +48,13 @@ def update_document(results: Results) -> None:
 def _write_plots(results: Results) -> Iterator[tuple[str, str]]:
     """Write each plot that has data; yield file names and titles."""
     if rates := _collect_rates(results):
-        yield _write_plot("performance-rates.svg", "Records or messages a second", partial(plot.draw_bars, rates))
+        yield _write_plot(
+            "../images/performance-rates.svg", "Records or messages a second", partial(plot.draw_bars, rates)
+        )
     if results.get("whole"):
         largest = max(results["whole"], key=lambda run: run["records"])
         title = f"Memory of each process over {largest['records']:,} records"
-        yield _write_plot("performance-memory.svg", title, partial(plot.draw_lines, largest["memory"]))
+        yield _write_plot("../images/performance-memory.svg", title, partial(plot.draw_lines, largest["memory"]))
 
 
 def _write_plot(name: str, title: str, render: Callable[[str], str]) -> tuple[str, str]:

@@ -1,4 +1,4 @@
-"""Print the results, save them as JSON and summarise them in the marked section of ``docs/performance.md``."""
+"""Print the results, save them as JSON and summarise them in ``docs/reference/performance.md``."""
 
 import json
 import os
@@ -12,7 +12,7 @@ from typing import Final
 from bench.search.timing import GOAL_MS, REPETITIONS, QueryTiming
 
 RESULTS: Final = Path(__file__).parents[1] / "results" / "search.json"
-DOCUMENT: Final = Path(__file__).parents[2] / "docs" / "performance.md"
+DOCUMENT: Final = Path(__file__).parents[2] / "docs/reference/performance.md"
 BEGIN: Final = "<!-- searched: written by `make bench-search`, not by hand -->"
 END: Final = "<!-- end of searched -->"
 

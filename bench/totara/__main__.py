@@ -1,7 +1,7 @@
 """``python -m bench.totara``: a first night beside release 0.3.0, and training beside Totara's completion upload.
 
-It needs a real site on this machine that exists only for tests (docs/tests.md). While it runs, it replaces the site's
-database and plugin. It exits with 1 if a goal is missed.
+It needs a real site on this machine that exists only for tests (docs/development/tests.md). While it runs, it replaces
+the site's database and plugin. It exits with 1 if a goal is missed.
 """
 
 import argparse

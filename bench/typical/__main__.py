@@ -52,7 +52,7 @@ class Story:
         self.costs: dict[str, Cost] = {}
 
     def go_live(self) -> None:
-        """Follow docs/go-live.md, until the bridge has read back what it wrote."""
+        """Follow docs/connecting/go-live.md, until the bridge has read back what it wrote."""
         services = self._services
         with self._measure("load and match"):
             file = self._hospital.esr.write_full(services.from_esr, START.date())

@@ -1,4 +1,4 @@
-# Adds your certificate authorities to the system's (docs/access.md). Set ESRBRIDGE_AUTHORITIES in .env, then:
+# Adds your certificate authorities to the system's (docs/reference/access.md). Set ESRBRIDGE_AUTHORITIES in .env, then:
 #
 #   docker compose -f docker-compose.yml -f deploy/compose/authorities.yml up -d
 

@@ -1,4 +1,4 @@
-# Sends calls to LMSs, the identity provider and webhooks through a proxy (docs/access.md). Set ESRBRIDGE_PROXY in .env, then:
+# Sends calls to LMSs, the identity provider and webhooks through a proxy (docs/reference/access.md). Set ESRBRIDGE_PROXY in .env, then:
 #
 #   docker compose -f docker-compose.yml -f deploy/compose/proxy.yml up -d
 

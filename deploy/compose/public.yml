@@ -1,4 +1,4 @@
-# Opens the ports for a reverse proxy on this host: they serve only sender routes and pages (docs/access.md).
+# Opens the ports for a reverse proxy on this host: they serve only sender routes and pages (docs/reference/access.md).
 #
 #   docker compose -f docker-compose.yml -f deploy/compose/public.yml up -d
 

@@ -1,5 +1,5 @@
 # One image for all services. The command selects the service, for example `esrbridge serve people`.
-# Built from the lock file; see docs/containers.md.
+# Built from the lock file; see docs/hosting/containers.md.
 
 ARG PYTHON_IMAGE=python:3.13-slim-trixie
 

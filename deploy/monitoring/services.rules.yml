@@ -33,7 +33,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.service }} is blocked: {{ $labels.code }}"
-          description: "Fix the problem shown by the error code (docs/codes.md). Processing resumes automatically."
+          description: "Fix the problem shown by the error code (docs/reference/codes.md). Processing resumes automatically."
           runbook_url: docs/runbook.md#servicewaits
       - alert: MessagesOld
         expr: max by (service, queue) (esrbridge_queue_seconds) > 3600

@@ -1,1 +1,1 @@
-"""CLI commands, with one module per command group (see ``docs/cli.md``)."""
+"""CLI commands, with one module per command group (see ``docs/reference/cli.md``)."""

@@ -42,7 +42,7 @@ def import_trust(
     """Load a trust from an export, to move it here or to restore it. This is audited.
 
     Without --folder it reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does, and other trusts keep running. See
-    docs/moving.md.
+    docs/hosting/moving.md.
     """
     import msgspec
 
@@ -131,7 +131,7 @@ def _describe_export(report: "ImportReport") -> Iterator[str]:
     if report.raw_files is None:
         yield "It has no raw files, so a held or unfinished file has to be supplied again."
     if not report.handed_over:
-        yield "It is not a handover, so it lacks whatever was done since. See 'Restore one trust' in docs/moving.md."
+        yield "It is not a handover, so it lacks whatever was done since. See docs/hosting/moving.md."
         yield "If it is from another bridge, stop the trust there before it runs here."
     stored = report.stored
     if stored.rows:
@@ -148,6 +148,6 @@ def _describe_outcome(report: "ImportReport", keep: Path | None, folder: Path | 
     if report.stored.rows:
         yield f"Its earlier data is in {keep}. Import that file to undo this."
     if report.partners:
-        yield f"It shares people with {', '.join(report.partners)}. See 'Agreements' in docs/moving.md."
+        yield f"It shares people with {', '.join(report.partners)}. See 'Agreements' in docs/hosting/moving.md."
     if report.paused:
         yield f"It is paused until you run `{format_resume_command(report.vpd, folder)}`."

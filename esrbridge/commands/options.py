@@ -143,7 +143,7 @@ def exit_on_error() -> Iterator[None]:
         from shared.common.transient_errors import get_error_code, is_transient
 
         if is_transient(error):
-            _fail(f"{get_error_code(error)}: the database request failed. See docs/codes.md for what to do")
+            _fail(f"{get_error_code(error)}: the database request failed. See docs/reference/codes.md for what to do")
         _log_error(error)
         _fail(f"UNEXPECTED: internal error ({type(error).__name__}). Report it and include the line above")
 

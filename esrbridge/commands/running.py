@@ -132,7 +132,7 @@ def forget(
 def serve(service: Annotated[ServiceName, typer.Argument(help="The service to run.")]) -> None:
     """Run one service until it is stopped.
 
-    For its environment variables, see docs/settings.md. The exit code is 1 if it cannot start.
+    For its environment variables, see docs/reference/settings.md. The exit code is 1 if it cannot start.
     """
     from shared.platform.service.runtime import serve as run
 

@@ -1,4 +1,4 @@
-"""Generates ``docs/cli.md`` from the commands' docstrings and options."""
+"""Generates ``docs/reference/cli.md`` from the commands' docstrings and options."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime

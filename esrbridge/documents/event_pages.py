@@ -20,7 +20,7 @@ _ENVELOPE: Final = {"vpd": "the trust (VPD)", "cause": "the newest file it deriv
 def render_pages() -> dict[str, str]:
     """Return the event pages and their index, keyed by file name.
 
-    A test checks that ``docs/events`` matches the result.
+    A test checks that ``docs/reference/events`` matches the result.
     """
     event_pages = {f"{name}.md": _page(name, kind) for name, kind in sorted(events.TYPES.items())}
     return {INDEX: _index(), **event_pages}

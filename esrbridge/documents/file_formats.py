@@ -1,4 +1,4 @@
-"""Generates ``docs/file-formats.md`` from the built-in profiles, so that it cannot drift from the code."""
+"""Generates ``docs/reference/file-formats.md`` from the built-in profiles, so that it cannot drift from the code."""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Generates ``docs/http.md`` from the OpenAPI documents and the access rules."""
+"""Generates ``docs/reference/http.md`` from the OpenAPI documents and the access rules."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -40,7 +40,7 @@ def render_http(documents: Mapping[str, Json]) -> str:
         ]
         blocks += [
             f"## {service}",
-            f"[openapi/{service}.json](openapi/{service}.json) has the parameters and responses.",
+            f"[openapi/{service}.json](../openapi/{service}.json) has the parameters and responses.",
             render_table(("Route", "Caller", "Purpose"), rows),
         ]
     return render_page("HTTP routes", "the OpenAPI documents and the access rules", blocks)

@@ -48,4 +48,5 @@ def to_anchor(heading: str) -> str:
 
 def _to_markdown(text: str) -> str:
     text = " ".join(text.split()).replace("``", "`")
-    return re.sub(r"(?<![`\w/])docs/([\w-]+\.md)", r"[\1](\1)", text)
+    # These pages are in docs/reference.
+    return re.sub(r"(?<![`\w/])docs/((?:\w+/)?([\w-]+\.md))", r"[\2](../\1)", text).replace("(../reference/", "(")

@@ -1,4 +1,4 @@
-"""Generates ``docs/metrics.md`` from the Prometheus registry."""
+"""Generates ``docs/reference/metrics.md`` from the Prometheus registry."""
 
 from prometheus_client import Counter, Gauge
 
@@ -22,7 +22,7 @@ def render_metrics() -> str:
     rows = [(f"`{name}`", kind, format_codes(labels), meaning) for name, kind, labels, meaning in sorted(metrics)]
     introduction = (
         "Each service exposes `/metrics` for Prometheus, with these metrics and the client library's `process_` and "
-        "`python_` ones. The label `vpd` is the trust. docs/monitoring.md describes the alerts and dashboards."
+        "`python_` ones. The label `vpd` is the trust. docs/hosting/monitoring.md describes the alerts and dashboards."
     )
     table = render_table(("Name", "Type", "Labels", "Meaning"), rows)
     return render_page("Metrics", "`shared/common/metrics/`", [render_prose(introduction), table])

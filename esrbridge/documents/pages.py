@@ -18,7 +18,7 @@ from esrbridge.documents.schema import render_schema
 from esrbridge.documents.settings_page import render_settings
 from shared.db.releases import SERVICES
 
-GENERATED_FOLDERS: Final = ("events", "openapi")
+GENERATED_FOLDERS: Final = ("reference/events", "openapi")
 """The folders that hold nothing but generated files."""
 
 
@@ -26,19 +26,19 @@ def render_all() -> dict[str, str]:
     """Return the content of each generated file, keyed by its path relative to ``docs/``."""
     openapi = {service: build_openapi(service) for service in SERVICES}
     return {
-        "cli.md": render_cli(),
-        "settings.md": render_settings(),
+        "reference/cli.md": render_cli(),
+        "reference/settings.md": render_settings(),
         "bridge.schema.json": render_schema(),
-        "metrics.md": render_metrics(),
-        "queues.md": render_queues(),
-        "http.md": render_http(openapi),
-        "codes.md": as_markdown(),
+        "reference/metrics.md": render_metrics(),
+        "reference/queues.md": render_queues(),
+        "reference/http.md": render_http(openapi),
+        "reference/codes.md": as_markdown(),
         "runbook.md": render_runbook(),
         "../deploy/monitoring/attention.rules.yml": render_alert_rules(),
-        "file-formats.md": as_document(),
+        "reference/file-formats.md": as_document(),
         "asyncapi.json": _to_json(asyncapi()),
         **{f"openapi/{service}.json": _to_json(document) for service, document in openapi.items()},
-        **{f"events/{name}": text for name, text in event_pages.render_pages().items()},
+        **{f"reference/events/{name}": text for name, text in event_pages.render_pages().items()},
     }
 
 

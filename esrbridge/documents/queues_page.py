@@ -1,4 +1,4 @@
-"""Generates ``docs/queues.md`` from the topology that the services declare."""
+"""Generates ``docs/reference/queues.md`` from the topology that the services declare."""
 
 from typing import Final
 
@@ -32,7 +32,7 @@ def render_queues() -> str:
     ]
     dead = [(f"`{queue.dead}`", f"`{topology.DEAD}`", f"`{queue.dead_key}`") for queue in declared.queues]
     blocks = [
-        "[asyncapi.json](asyncapi.json) describes the messages.",
+        "[asyncapi.json](../asyncapi.json) describes the messages.",
         "## Exchanges",
         render_prose(
             "All are durable. Each service also declares an unused `<service>.mark`, to detect that the broker lost "
@@ -42,7 +42,8 @@ def render_queues() -> str:
         render_table(("Exchange", "Type", "Routing key", "Messages"), exchanges),
         render_prose(
             f"The bridge's own queues are bound to `{topology.EVENTS}` through `{topology.EVENT_FILTER}` and "
-            f"`{topology.OWN_EVENTS}`. Events that they get [in bundles](adr/0036-known-records-in-bundles.md#events) "
+            f"`{topology.OWN_EVENTS}`. Events that they get [in "
+            "bundles](../adr/0036-known-records-in-bundles.md#events) "
             f"end in `{topology.BUNDLED_EVENTS}` instead. Bind nothing to these three."
         ),
         "## Queues",

@@ -1,4 +1,4 @@
-"""Generates ``docs/settings.md``: the keys of ``bridge.yaml`` and the environment variables."""
+"""Generates ``docs/reference/settings.md``: the keys of ``bridge.yaml`` and the environment variables."""
 
 from collections.abc import Iterator
 from typing import Final

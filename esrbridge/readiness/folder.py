@@ -26,7 +26,7 @@ SUGGESTED_MAPPINGS: Final = "suggested-mappings.yaml"
 _COLUMNS: Final = "columns.yaml"
 
 _FIRST_SETTINGS: Final = """\
-# Settings of a readiness report. See docs/readiness.md.
+# Settings of a readiness report. See docs/connecting/readiness.md.
 assumed_minutes: 60  # for training whose duration is not given below
 # compliance:
 #   duration_minutes: {fire_safety: 45, resuscitation: 180}

@@ -130,7 +130,7 @@ class _StatusReader:
 
 
 async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssues | None = None) -> dict[str, Any]:
-    """Build the report for one trust or all trusts. The schema is documented in ``docs/cli.md``.
+    """Build the report for one trust or all trusts. The schema is documented in ``docs/reference/cli.md``.
 
     Raises ConfigurationError.
     """

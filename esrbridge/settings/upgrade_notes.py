@@ -210,8 +210,8 @@ TRUST_NOTES: Final = (
         "stricter-files",
         "a file of completions or non-staff whose ignored column holds outcomes or end dates is quarantined, where it "
         "gave a warning. A new date under a completion's reference corrects the earlier one",
-        "The quarantined file's reason has the remedy (docs/lms-files.md). If two dates were already sent under one "
-        "reference, withdraw the wrong one.",
+        "The quarantined file's reason has the remedy (docs/reference/lms-files.md). If two dates were already sent "
+        "under one reference, withdraw the wrong one.",
         rows=_OWN_FILES,
     ),
     UpgradeNote(
@@ -237,7 +237,7 @@ TRUST_NOTES: Final = (
         "own-profile",
         "its own ESR profile is followed in full. Completions that it held back are sent, and an applicant without "
         "an assignment gets an account when ESR next sends them",
-        "To review that first, return the trust to plan mode before you upgrade (docs/go-live.md).",
+        "To review that first, return the trust to plan mode before you upgrade (docs/connecting/go-live.md).",
         concerns=lambda trust: trust.profile not in list_profiles(),
         revision=PROFILES_REVISION,
     ),
@@ -245,7 +245,8 @@ TRUST_NOTES: Final = (
         "surges",
         "unusually many completions or updates in a day will wait for approval, and a rejected change will need no "
         "more attention",
-        "Check the limits in docs/approvals.md. A script that reverses a rejection by checksum must add --only.",
+        "Check the limits in docs/reference/approvals.md. A script that reverses a rejection by checksum must add "
+        "--only.",
         rows="outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL",
         revision=SURGES_REVISION,
     ),
@@ -253,7 +254,7 @@ TRUST_NOTES: Final = (
         "emptied-jobs",
         "earlier releases emptied the organisation, position or manager of an adopted job where they had none to "
         "write, so Totara may have unassigned training. That stops, but nothing is put back unasked",
-        "After the upgrade, follow 'Jobs that an earlier release emptied' in docs/reconciliation.md.",
+        "After the upgrade, follow 'Jobs that an earlier release emptied' in docs/reference/reconciliation.md.",
         rows="outbound.earlier_values WHERE (vpd, cause, kind) = (:vpd, 'link', 'job')",
         counts="adopted jobs",
         revision="outbound_0044",
@@ -263,7 +264,7 @@ TRUST_NOTES: Final = (
         "with Totara's plugin 6.0 or Moodle's 5.0, a completion by RPL or with an unexplained date will wait for "
         "approval, and not count until ESR has it. What ESR has already stays, but renewals without evidence will "
         "need attention",
-        "Choose with 'basis' in the mappings, and list what was sent for a recall (docs/prior-learning.md).",
+        "Choose with 'basis' in the mappings, and list what was sent for a recall (docs/reference/prior-learning.md).",
         concerns=lambda trust: Capability.REPORTS_BASIS in trust.lms.learning_capabilities,
         revision=SURGES_REVISION,
     ),
@@ -281,7 +282,7 @@ TRUST_NOTES: Final = (
         "recording training keeps assigning people to its certification for good, which a new trust's no longer does. "
         "The status says so until you choose",
         "After the upgrade, set lms.plugin.assign to true to keep that. Or install plugin 6.0 and set it to false, and "
-        "the bridge's own assignments are offered for removal (docs/upgrading.md).",
+        "the bridge's own assignments are offered for removal (docs/hosting/upgrading.md).",
         concerns=lambda trust: trust.lms.is_assigning_unset,
         rows="outbound.deliveries WHERE vpd = :vpd AND kind = 'certification' AND (there OR state = 'delivered')",
         revision=ASSIGNING_REVISION,
@@ -291,7 +292,7 @@ TRUST_NOTES: Final = (
 CONSOLE_TOKENS: Final = UpgradeNote(
     "console-tokens",
     "console tokens now also work on the public port, and the Helm chart routes /v1/trusts there",
-    "Check each token's grants (docs/access.md).",
+    "Check each token's grants (docs/reference/access.md).",
 )
 
 SERVICE_NOTES: Final = (
@@ -308,7 +309,7 @@ SERVICE_NOTES: Final = (
     UpgradeNote(
         "broker-log",
         "RabbitMQ's write-ahead log can keep an erased person's messages for a long time",
-        "On your own broker, limit its size as in 'RabbitMQ's files' in docs/data-protection.md.",
+        "On your own broker, limit its size as in 'RabbitMQ's files' in docs/reference/data-protection.md.",
     ),
 )
 """For the hosting team of running services."""

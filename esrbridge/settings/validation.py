@@ -11,7 +11,7 @@ from shared.config.validation_errors import SettingsError
 from shared.settings.parts import split_config
 from shared.settings.secrets import check_secrets
 
-_SEE_MANUAL = "See docs/notices.md."
+_SEE_MANUAL = "See docs/reference/notices.md."
 
 
 def validate_settings(path: Path, *, secrets: bool) -> tuple[list[str], list[SettingsError]]:
@@ -34,7 +34,7 @@ def find_token_warnings(reading: LoadedSettings) -> list[SettingsError]:
     if reading.console is None or not reading.console.shared_token_may_decide:
         return []
     text = "running services accept decisions under any name from whoever has the shared token"
-    remedy = "Give people their own tokens (docs/access.md), then set it to false."
+    remedy = "Give people their own tokens (docs/reference/access.md), then set it to false."
     return [SettingsError(str(reading.path), 0, "console.shared_token_may_decide", text, remedy)]
 
 

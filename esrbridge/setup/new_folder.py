@@ -60,7 +60,9 @@ def list_next_steps(folder: Path, answers: Answers) -> list[str]:
     """Return what the user does next."""
     steps, address = [], shlex.quote(str(folder))
     if answers.lms != "files":
-        steps.append(f"Install the plugin in {answers.lms.title()}: see docs/lms-{answers.lms}.md in the manual")
+        steps.append(
+            f"Install the plugin in {answers.lms.title()}: see docs/reference/lms-{answers.lms}.md in the manual"
+        )
         if not (answers.lms_secret or answers.lms_secret_file):
             steps.append(f"Save the {'client secret' if answers.client_id else 'token'} in {folder / _LMS_SECRET}")
     if answers.esr == "folder":

@@ -5,7 +5,7 @@ from pydantic_settings import BaseSettings, SettingsConfigDict
 
 
 class DeadLetterLimits(BaseSettings):
-    """Dead letter settings, documented in docs/settings.md."""
+    """Dead letter settings, documented in docs/reference/settings.md."""
 
     model_config = SettingsConfigDict(env_prefix="ESRBRIDGE_DEAD_", extra="ignore", frozen=True)
 

@@ -28,7 +28,7 @@ _NOBODY: Final = "00000000"
 """An employee number that ESR does not issue."""
 
 _MAX_NAMED: Final = 10
-_HEALTH_REMEDY: Final = "Correct this in the LMS. docs/lms-codes.md, under Health, leads to the code."
+_HEALTH_REMEDY: Final = "Correct this in the LMS. docs/reference/lms-codes.md, under Health, leads to the code."
 
 
 class _EmptyRecords:

@@ -1,6 +1,7 @@
 """The schema of ``bridge.yaml``: the trusts that this bridge serves and their settings.
 
-It is documented in ``docs/settings.md``. Unknown, missing or contradictory settings are refused; nothing is guessed.
+It is documented in ``docs/reference/settings.md``. Unknown, missing or contradictory settings are refused; nothing is
+guessed.
 """
 
 from collections import Counter

@@ -47,7 +47,7 @@ SITE_IDNUMBERS: Final = ChangedDefault(
     "site-idnumbers",
     "0.5",
     "a starter's account gets the ID number that the site's own imports expect, such as the employee number, and "
-    "linked accounts keep theirs (docs/own-import.md)",
+    "linked accounts keep theirs (docs/reference/own-import.md)",
     concerns=lambda trust: trust.lms.stores_links and trust.accounts.owners.idnumber != "bridge",
 )
 
@@ -55,7 +55,7 @@ SHORT_BREAK_DAYS: Final = 14
 SHORT_BREAKS: Final = ChangedDefault(
     "short-breaks",
     "0.5",
-    f"a leaver whom ESR shows returning within {SHORT_BREAK_DAYS} days is not suspended (docs/accounts.md)",
+    f"a leaver whom ESR shows returning within {SHORT_BREAK_DAYS} days is not suspended (docs/reference/accounts.md)",
     concerns=lambda trust: trust.accounts.suspend_on_termination and trust.accounts.reactivate_on_rehire,
 )
 
@@ -63,14 +63,15 @@ SHORT_RECORDS_END: Final = ChangedDefault(
     "short-records-end",
     "0.5",
     "training that arrives with a Date To far short of its period is treated as removed from ESR on that day "
-    "(docs/corrections.md)",
+    "(docs/reference/corrections.md)",
 )
 
 TOTARA_RENEWALS: Final = ChangedDefault(
     "totara-renewals",
     "0.5",
     "with plugin 7.0, a class or course before the renewal window, even a past one, renews the certification in Totara "
-    "and ESR, and ESR's expired training is not overdue for someone who was never assigned (docs/lms-totara.md)",
+    "and ESR, and ESR's expired training is not overdue for someone who was never assigned "
+    "(docs/reference/lms-totara.md)",
     concerns=lambda trust: Capability.RENEWS_ON_REQUEST in trust.lms.learning_capabilities,
 )
 
@@ -78,21 +79,21 @@ TRAINING_LIMIT: Final = ChangedDefault(
     "training-limit",
     "0.5",
     "unusually many certifications from ESR wait for approval before they are written to the LMS, apart from those of "
-    "starters and go-lives (docs/approvals.md)",
+    "starters and go-lives (docs/reference/approvals.md)",
 )
 
 INCIDENTS_ONLY: Final = ChangedDefault(
     "incidents-only",
     "0.5",
     "only incidents change the exit code, turn a page red or raise a critical alert, and tasks go to their owners in "
-    "a digest (docs/tasks.md)",
+    "a digest (docs/reference/tasks.md)",
 )
 
 ANNOUNCED_LEAVERS: Final = ChangedDefault(
     "announced-leavers",
     "0.5",
     "leavers whose date was known in good time are suspended up to a much higher limit, unless someone objects "
-    "(docs/accounts.md)",
+    "(docs/reference/accounts.md)",
     concerns=lambda trust: trust.accounts.suspend_on_termination,
 )
 
@@ -100,59 +101,60 @@ SEPARATE_BATCHES: Final = ChangedDefault(
     "separate-batches",
     "0.5",
     "ordinary changes pass a batch that waits for approval, and a week's changes add up towards each limit "
-    "(docs/approvals.md)",
+    "(docs/reference/approvals.md)",
 )
 
 RETURNERS: Final = ChangedDefault(
     "returners",
     "0.5",
     "a returner's or former student's new record is merged with the old one if the match is beyond doubt "
-    "(docs/people.md)",
+    "(docs/reference/people.md)",
 )
 
 DORMANT_NAMESAKES: Final = ChangedDefault(
     "dormant-namesakes",
     "0.5",
-    "a starter gets a new account without a question if only dormant accounts have their name (docs/matching.md)",
+    "a starter gets a new account without a question if only dormant accounts have their name "
+    "(docs/reference/matching.md)",
 )
 
 NEW_INVITATIONS: Final = ChangedDefault(
     "new-invitations",
     "0.5",
-    "an account that was never used is sent a new password when its address changes (docs/accounts.md)",
+    "an account that was never used is sent a new password when its address changes (docs/reference/accounts.md)",
     concerns=lambda trust: trust.lms.stores_links,
 )
 
 WORKING_DAYS: Final = ChangedDefault(
     "working-days",
     "0.5",
-    "no file or confirmation from ESR is due at a weekend or on a bank holiday (docs/tasks.md)",
+    "no file or confirmation from ESR is due at a weekend or on a bank holiday (docs/reference/tasks.md)",
     concerns=lambda trust: "days" not in trust.calendar.model_fields_set,
 )
 
 SUPERSEDED_FAILURES: Final = ChangedDefault(
     "superseded-failures",
     "0.5",
-    "a failed record closes by itself once its source has sent a corrected one (docs/dead-letters.md)",
+    "a failed record closes by itself once its source has sent a corrected one (docs/reference/dead-letters.md)",
 )
 
 LEAVERS_WORKLIST: Final = ChangedDefault(
     "leavers-worklist",
     "0.5",
-    "training that ESR rejected because the person has left is on ESR's worklist (docs/corrections.md)",
+    "training that ESR rejected because the person has left is on ESR's worklist (docs/reference/corrections.md)",
 )
 
 STARTERS_NO_JUMP: Final = ChangedDefault(
     "starters-no-jump",
     "0.5",
-    "a rise in the requirements that more staff explain needs no decision (docs/requirements.md)",
+    "a rise in the requirements that more staff explain needs no decision (docs/reference/requirements.md)",
 )
 
 REMOVALS_WITHDRAWN: Final = ChangedDefault(
     "removals-withdrawn",
     "0.5",
     "training that ESR deletes or ends early from then on is withdrawn from the LMS, unless the mappings have "
-    "'on_removal: report' (docs/corrections.md)",
+    "'on_removal: report' (docs/reference/corrections.md)",
     concerns=lambda trust: not trust.sets_on_removal,
 )
 

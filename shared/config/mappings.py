@@ -1,6 +1,6 @@
 """A trust's mappings between competences and certifications, and its rules for accepting training.
 
-A trust's section of ``bridge.yaml`` and a draft have the same keys. docs/mapping.md explains them.
+A trust's section of ``bridge.yaml`` and a draft have the same keys. docs/reference/mapping.md explains them.
 """
 
 from datetime import date
@@ -342,17 +342,17 @@ class MappingCode(Code):
     MW13 = (
         "MW13",
         "the framework does not know a national name, or the subject of an acceptance rule",
-        "Add it to your framework file, or list the name there under 'ignore' (docs/framework.md).",
+        "Add it to your framework file, or list the name there under 'ignore' (docs/reference/framework.md).",
     )
     MW14 = (
         "MW14",
         "ESR gave a competence the name of other training, and it keeps its earlier meaning",
-        "In your framework file, list its ID under the 'competences' of the right level (docs/framework.md).",
+        "In your framework file, list its ID under the 'competences' of the right level (docs/reference/framework.md).",
     )
     MW15 = (
         "MW15",
         "a competence's level is an assumption",
-        "If the level is wrong, give the name another one in your framework file (docs/framework.md).",
+        "If the level is wrong, give the name another one in your framework file (docs/reference/framework.md).",
     )
     MW16 = (
         "MW16",

@@ -34,7 +34,7 @@ class AssignmentFilter(_Section):
 class PeopleSettings(_Section):
     """A person is in scope if one assignment matches ``include`` (empty matches all) and not ``exclude``.
 
-    A change is not applied automatically: an operator reviews its effect and applies it (see docs/people.md).
+    A change is not applied automatically: an operator reviews its effect and applies it (see docs/reference/people.md).
     """
 
     include: AssignmentFilter = AssignmentFilter()
@@ -43,4 +43,4 @@ class PeopleSettings(_Section):
     """The assignments to leave out. One match in any list is enough."""
     minimise: bool = False
     """Whether to store only what decides scope about people who have never been in it: no names, birth dates or NI
-    numbers. Someone who later moves into scope then needs a full file. See docs/data-protection.md."""
+    numbers. Someone who later moves into scope then needs a full file. See docs/reference/data-protection.md."""

@@ -11,7 +11,7 @@ STAFF_LIST_SOURCE: Final = "staff-list"
 
 
 class PostSettings(BaseModel):
-    """Where wards, positions and managers come from if ESR's feed lacks them. See docs/staff-list.md."""
+    """Where wards, positions and managers come from if ESR's feed lacks them. See docs/connecting/staff-list.md."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 

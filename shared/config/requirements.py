@@ -46,7 +46,7 @@ class RequirementCode(Code):
     QW11 = (
         "QW11",
         "a rule selects people by something that is known for nobody, such as wards",
-        "A staff list from ESR can supply them (see docs/staff-list.md).",
+        "A staff list from ESR can supply them (see docs/connecting/staff-list.md).",
     )
     QW12 = ("QW12", "ESR has renamed something that a rule names", "Use the new name or the ID of the one you mean.")
     QW13 = (

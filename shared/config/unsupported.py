@@ -26,7 +26,8 @@ def find_unsupported_settings(trust: TrustConfig) -> Iterator[UnsupportedSetting
         yield UnsupportedSetting(
             "accounts.hierarchies",
             f"driver '{lms.jobs_driver}' cannot write organisations and positions as it is set up",
-            "Route jobs to a driver that can, and name its frameworks, or set this to false. See docs/lms-totara.md.",
+            "Route jobs to a driver that can, and name its frameworks, or set this to false. See "
+            "docs/reference/lms-totara.md.",
         )
     if accounts.jobs and lms.jobs_driver is None:
         message = f"driver '{lms.driver}' does not support job assignments"

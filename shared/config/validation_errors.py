@@ -42,7 +42,7 @@ _MESSAGES: Final = {
 
 _REMEDIES: Final = {
     "missing": "Add it.",
-    "string_pattern_mismatch": "Use the format shown in docs/settings.md.",
+    "string_pattern_mismatch": "Use the format shown in docs/reference/settings.md.",
     "dict_type": "List its settings below it, as 'key: value'.",
     "model_type": "List its settings below it, as 'key: value'.",
     "tuple_type": "List the items below it, starting each with '- '.",

@@ -1,6 +1,7 @@
 """Declarations of commands, and of the text that they print on a terminal.
 
-A contract lists its commands in ``COMMANDS``. The command line and ``docs/cli.md`` are built from those lists.
+A contract lists its commands in ``COMMANDS``. The command line and ``docs/reference/cli.md`` are built from those
+lists.
 
 Text is made of parts. A string is a template for one line, over the response's JSON:
 

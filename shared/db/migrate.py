@@ -1,8 +1,8 @@
 """Migrates the database: one schema, login role and Alembic history per service, and a schema for settings.
 
 ``esrbridge migrate`` runs this with an administrator's login while the services are running. A table change waits for
-the table's users and blocks everyone behind it, so it uses a short lock timeout and retries. docs/postgresql.md says
-what a migration may do.
+the table's users and blocks everyone behind it, so it uses a short lock timeout and retries.
+docs/reference/postgresql.md says what a migration may do.
 """
 
 import asyncio
@@ -214,7 +214,7 @@ async def migrate_at(
             raise
         raise ConfigurationError(
             "PostgreSQL denied permission for the migration. The login needs CREATEROLE and must own the database, "
-            "the tables and the services' roles. See 'Migration is denied' in docs/postgresql.md"
+            "the tables and the services' roles. See 'Migration is denied' in docs/reference/postgresql.md"
         ) from None
     finally:
         await engine.dispose()

@@ -76,7 +76,7 @@ def parse_database_url(url: str) -> DatabaseUrl:
     try:
         parsed = make_url(_split_hosts(url))
     except (ArgumentError, ValueError):
-        raise ConfigurationError("the database URL is not valid. See docs/postgresql.md") from None
+        raise ConfigurationError("the database URL is not valid. See docs/reference/postgresql.md") from None
     query = {key: value if isinstance(value, str) else value[-1] for key, value in parsed.query.items()}
     if query.get("channel_binding") == "require":
         raise ConfigurationError(

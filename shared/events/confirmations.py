@@ -64,7 +64,7 @@ class ConfirmationUnmatched(Event, frozen=True, kw_only=True):
 
     line: int
     reason: str
-    """A code of ``docs/codes.md``."""
+    """A code of ``docs/reference/codes.md``."""
     reference: str = ""
     sent_file: str = ""
     position: int = 0

@@ -36,7 +36,7 @@ class PersonMatchNeeded(Event, frozen=True, kw_only=True):
     person_id: str
     revision: int
     reason: str
-    """A stable code: see docs/matching.md."""
+    """A stable code: see docs/reference/matching.md."""
     candidates: int
 
 

@@ -1,4 +1,4 @@
-"""The LMS products that the bridge supports. To add one, see ``docs/adding-an-lms.md``."""
+"""The LMS products that the bridge supports. To add one, see ``docs/development/adding-an-lms.md``."""
 
 from typing import Any, Final
 

@@ -48,7 +48,7 @@ confirm always uses the first, which keeps its messages in order.
 VIRTUAL_HOST_TAKEN: Final = (
     "the RabbitMQ virtual host belongs to an installation with another database. Check ESRBRIDGE_DATABASE_URL, or give "
     "this installation its own virtual host in ESRBRIDGE_BROKER_URL. If this database replaces the other, stop the "
-    "other's services, then delete the virtual host and create it again. See docs/postgresql.md"
+    "other's services, then delete the virtual host and create it again. See docs/reference/postgresql.md"
 )
 
 log = structlog.get_logger(__name__)

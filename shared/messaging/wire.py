@@ -1,7 +1,7 @@
 """Decodes messages from AMQP 0-9-1 properties. The encoder is ``shared.messaging.frames``.
 
 CloudEvents defines no binding for AMQP 0-9-1, so its binary mode for AMQP 1.0 is used: an event's attributes are
-headers with the prefix ``cloudEvents:``, and the body is the data alone. See ``docs/messaging.md``.
+headers with the prefix ``cloudEvents:``, and the body is the data alone. See ``docs/reference/messaging.md``.
 """
 
 import functools

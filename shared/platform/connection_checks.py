@@ -17,7 +17,7 @@ TIMEOUT_SECONDS: Final = 90.0
 """The limit for one connection. Each of its steps has a shorter timeout of its own."""
 
 LMS_REMEDY: Final = (
-    "Correct this in the settings or secret under 'lms', or in the LMS. docs/lms-codes.md lists the code."
+    "Correct this in the settings or secret under 'lms', or in the LMS. docs/reference/lms-codes.md lists the code."
 )
 _REACH: Final = (
     "Check that the address is the right server's, with the right port and use of TLS, and that the firewall or proxy "
@@ -32,7 +32,7 @@ _REMEDIES: Final[Sequence[tuple[type[errors.BridgeError], str]]] = (
     (errors.LmsBusyError, "The LMS is limiting requests. Try again in a few minutes."),
     (errors.DirectoryUnavailableError, f"Check 'bind', its password and 'base'. {_REACH}"),
 )  # fmt: skip
-_UNTRUSTED: Final = "Add the certificate's authority to the trust store; see docs/access.md."
+_UNTRUSTED: Final = "Add the certificate's authority to the trust store; see docs/reference/access.md."
 
 Probe = Callable[[], Awaitable[str | Sequence[ConnectionCheck]]]
 """Tests a connection. It returns what it found or its own results, and raises BridgeError on a failure."""

@@ -52,5 +52,7 @@ class RealProduct:
 
     def _list_mail_files(self) -> list[Path]:
         if self._mail_variable not in os.environ:
-            raise RuntimeError(f"To read a real site's e-mails, set {self._mail_variable} (see docs/tests.md).")
+            raise RuntimeError(
+                f"To read a real site's e-mails, set {self._mail_variable} (see docs/development/tests.md)."
+            )
         return sorted(Path(os.environ[self._mail_variable]).iterdir(), key=lambda path: path.stat().st_mtime_ns)

@@ -1,4 +1,4 @@
-"""A real Totara site on this machine, with PostgreSQL or MariaDB, set up as ``docs/lms-totara.md`` describes.
+"""A real Totara site on this machine, with PostgreSQL or MariaDB, set up as ``docs/reference/lms-totara.md`` describes.
 
 Use a site that exists only for tests, and one test process: its database is dropped and restored after each test.
 Actions go through Totara's own PHP functions (``totara_admin.php``).
@@ -235,7 +235,7 @@ class RealSite(RealProduct, Site):
 
     def follow_clock(self, today):
         if CLOCK_VARIABLE not in os.environ:
-            raise RuntimeError(f"To move a real site's clock, set {CLOCK_VARIABLE} (see docs/tests.md).")
+            raise RuntimeError(f"To move a real site's clock, set {CLOCK_VARIABLE} (see docs/development/tests.md).")
         self._days_ahead = max(0, (today - SystemClock().today()).days)
         Path(os.environ[CLOCK_VARIABLE]).write_text(f"+{self._days_ahead}d\n", encoding="utf-8")
         self.act("set_last_cron", days_ago=0)

@@ -1,9 +1,9 @@
-"""What ``docs/lms-totara.md`` tells an administrator to do, so that tests follow the manual and not a copy of it."""
+"""What ``docs/reference/lms-totara.md`` tells an administrator to do, so that tests follow the manual itself."""
 
 import re
 from pathlib import Path
 
-MANUAL = Path(__file__).parents[2] / "docs" / "lms-totara.md"
+MANUAL = Path(__file__).parents[2] / "docs/reference/lms-totara.md"
 
 
 def read_capabilities() -> set[str]:

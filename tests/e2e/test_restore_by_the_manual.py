@@ -68,7 +68,9 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
     stack.start(f"lms-{VPD}")
     story.put(stack.folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     await stack.wait_until("the full file is complete", files_complete(stack, story.FULL))
-    run_shell(read_commands("postgresql.md", "### Back up"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database)
+    run_shell(
+        read_commands("reference/postgresql.md", "### Back up"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database
+    )
     # The next file deletes an achievement, which stays in the LMS only if it was written first.
     await stack.wait_until("the LMS has the full file's training", has_first_training)
 
@@ -82,13 +84,16 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
 
     for service in SERVICES:
         await asyncio.to_thread(stack.kill, service)
-    purge_commands = read_commands("recovery.md", "## After a restored database")
+    purge_commands = read_commands("hosting/recovery.md", "## After a restored database")
     await asyncio.to_thread(rabbitmqctl, stack, purge_commands)
     with postgres(tmp_path / "new", prefer_wheel=True) as new:
         passwords = {f"ESRBRIDGE_{name.upper()}_PASSWORD": password for name, password in stack.passwords.items()}
         admin = create_owned_database(new.url, "esrbridge")
         run_shell(
-            read_commands("postgresql.md", "### Restore"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=admin, **passwords
+            read_commands("reference/postgresql.md", "### Restore"),
+            tmp_path,
+            ESRBRIDGE_ADMIN_DATABASE_URL=admin,
+            **passwords,
         )
         stack.database = admin
         for service in SERVICES:

@@ -37,7 +37,7 @@ tests:
           - exp_labels: {severity: critical, service: people, code: DATABASE_UNAVAILABLE}
             exp_annotations:
               summary: "people is blocked: DATABASE_UNAVAILABLE"
-              description: "Fix the problem shown by the error code (docs/codes.md). Processing resumes automatically."
+              description: "Fix the problem shown by the error code (docs/reference/codes.md). Processing resumes automatically."
               runbook_url: docs/runbook.md#servicewaits
 
   - name: a file that never arrived raises a ticket, and a feed that is silent for days pages

@@ -1,4 +1,4 @@
-"""How the region's people behave. Every rate is an assumption, and docs/tests.md lists them.
+"""How the region's people behave. Every rate is an assumption, and docs/development/tests.md lists them.
 
 A float is a share, and a range is a number of days.
 """

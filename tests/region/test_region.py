@@ -1,4 +1,4 @@
-"""A region runs with nobody touching the bridge. `make year` runs a whole year: see docs/tests.md."""
+"""A region runs with nobody touching the bridge. `make year` runs a whole year: see docs/development/tests.md."""
 
 import os
 

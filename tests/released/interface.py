@@ -264,7 +264,7 @@ def _describe_metrics():
 
 def _read_rows(page, heading=""):
     """Return the cells of each row in a page's tables, from ``heading`` on."""
-    text = (DOCS / page).read_text("utf-8")
+    text = (DOCS / "reference" / page).read_text("utf-8")
     bodies = re.findall(r"^\|---.*\n((?:\|.*\n)+)", text[text.index(heading) :], re.MULTILINE)
     return [[cell.strip() for cell in re.split(r"(?<!\\)\|", row)[1:-1]] for row in "".join(bodies).splitlines()]
 

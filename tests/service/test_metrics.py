@@ -72,7 +72,7 @@ async def test_services_export_every_metric_used_by_alerts_and_dashboards(serve:
     assert len(referenced_metrics()) > 15
     assert referenced_metrics() - set(exported) == set()
     bridge_metrics = {name for name in exported if name.startswith("esrbridge_") and not name.endswith("_created")}
-    page = (MONITORING.parents[1] / "docs" / "metrics.md").read_text("utf-8")
+    page = (MONITORING.parents[1] / "docs/reference/metrics.md").read_text("utf-8")
     assert bridge_metrics == set(re.findall(r"^\| `(esrbridge_\w+)`", page, re.MULTILINE))
     assert {labels["vpd"] for labels, _ in exported["esrbridge_trust"]} == set(TRUSTS)
 

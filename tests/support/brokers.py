@@ -35,7 +35,9 @@ def require_installed_rabbitmq():
 def start_broker(folder):
     """Return a context manager for a new node that the test may kill: an installed server, else a container."""
     if find_server() is None and not is_docker_available():
-        report_missing("RabbitMQ", "Install micromamba or RabbitMQ, or start Docker. docs/tests.md lists all options.")
+        report_missing(
+            "RabbitMQ", "Install micromamba or RabbitMQ, or start Docker. docs/development/tests.md lists all options."
+        )
     return rabbitmq(folder, prefer_installed=True)
 
 

@@ -17,6 +17,7 @@ from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import MappingSet
 
 ROOT = Path(__file__).parents[2]
+DOCS = ROOT / "docs"
 FOLDERS = ("bench", "deploy", "docs", "esrbridge", "lms-plugins", "sandbox", "services", "shared", "tests")
 NOT_SOURCE = {"__pycache__", "node_modules", "results", "secrets"}
 FENCED_BLOCK = re.compile(r"^ *```.*?^ *```", re.DOTALL | re.MULTILINE)
@@ -35,6 +36,11 @@ def list_files() -> list[Path]:
 
 def list_pages() -> list[Path]:
     return [path for path in list_files() if path.suffix == ".md"]
+
+
+def list_manual_pages() -> list[Path]:
+    """Return the manual's pages, without the decisions, which may name what has since been replaced."""
+    return [page for page in list_pages() if page.is_relative_to(DOCS) and page.parent.name not in {"adr", "events"}]
 
 
 def read_prose(page: Path) -> str:
@@ -119,8 +125,8 @@ def test_the_index_links_to_every_page() -> None:
 def test_every_command_and_option_in_the_manual_exists() -> None:
     commands = [
         (page, arguments)
-        for page in list_pages()
-        if page.parent in (ROOT, ROOT / "docs") and page.name != "cli.md"  # that page is generated from the commands
+        for page in [*ROOT.glob("*.md"), *list_manual_pages()]
+        if page.name != "cli.md"  # that page is generated from the commands
         for arguments in find_commands(page.read_text("utf-8"))
     ]
     assert commands
@@ -132,13 +138,11 @@ def test_every_command_and_option_in_the_manual_exists() -> None:
     assert not unknown, "\n".join(unknown)
 
 
-@pytest.mark.parametrize("page", sorted(page.name for page in (ROOT / "docs").glob("*.md")))
+@pytest.mark.parametrize("page", [str(page.relative_to(DOCS)) for page in list_manual_pages()])
 def test_example_settings_are_valid(page: str) -> None:
     """An example's keys show which part of the settings it is. Profiles and other programs' YAML are left out."""
     trust = {"vpd": "999"}
-    for block in re.findall(
-        r"^```yaml\n(.*?)^```", (ROOT / "docs" / page).read_text("utf-8"), re.DOTALL | re.MULTILINE
-    ):
+    for block in re.findall(r"^```yaml\n(.*?)^```", (DOCS / page).read_text("utf-8"), re.DOTALL | re.MULTILINE):
         example = yaml.safe_load(block)
         keys = example.keys() if isinstance(example, dict) else set()
         if keys & {"trusts", "console"}:

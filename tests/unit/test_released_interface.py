@@ -1,4 +1,4 @@
-"""The commands, routes, messages, settings, codes and metrics of every release still exist: docs/compatibility.md."""
+"""Everything that a release offered still exists: docs/reference/compatibility.md."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Python names that a release offered can still be imported: see docs/compatibility.md."""
+"""Python names that a release offered can still be imported: see docs/reference/compatibility.md."""
 
 import json
 from importlib import import_module

@@ -1,4 +1,4 @@
-# All chart values. See docs/kubernetes.md for installation. values.schema.json rejects unknown keys.
+# All chart values. See docs/hosting/kubernetes.md for installation. values.schema.json rejects unknown keys.
 # No value contains a secret. Values refer to Secrets, which must exist before you install the chart.
 
 image:
@@ -43,7 +43,7 @@ database:
 # RabbitMQ URL, including the login.
 broker: {secret: esrbridge-broker, key: broker_url}
 
-# The services' shared token. It gives access to every trust, so give an LMS a sender token instead (docs/access.md).
+# The services' shared token. It gives access to every trust, so give an LMS a sender token instead (docs/reference/access.md).
 api: {secret: esrbridge-api, key: api_token}
 
 # ConfigMap with your own CA certificates, trusted in addition to the system's. Empty: none.
@@ -67,7 +67,7 @@ defaults:
     requests: {cpu: 100m, memory: 192Mi}
     # A running service uses at most one core. The second core is for start-up.
     limits: {cpu: "2", memory: 384Mi}
-  # Environment variables, including the settings in docs/settings.md. Secret settings are rejected.
+  # Environment variables, including the settings in docs/reference/settings.md. Secret settings are rejected.
   env:
     ESRBRIDGE_LOG_LEVEL: INFO
   # Standard Kubernetes scheduling settings.
@@ -103,7 +103,7 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 migrate:
-  # Runs `esrbridge migrate` before every install and upgrade. If false, run it yourself (docs/upgrading.md).
+  # Runs `esrbridge migrate` before every install and upgrade. If false, run it yourself (docs/hosting/upgrading.md).
   enabled: true
   resources:
     requests: {cpu: 100m, memory: 192Mi}
@@ -137,12 +137,12 @@ autoscaling:
   # URL of a Prometheus that scrapes the services, such as http://prometheus-operated.monitoring:9090. With it, outbound
   # also scales on the trusts that wait for it.
   prometheus: ""
-  # Target number of trusts with LMS work, running or waiting, per replica of outbound (docs/performance.md#sizing).
+  # Target number of trusts with LMS work, running or waiting, per replica of outbound (docs/reference/performance.md#sizing).
   trustsPerReplica: 8
-  # From the first scheduled steps of the night until ESR's files are due (docs/operating.md).
+  # From the first scheduled steps of the night until ESR's files are due (docs/reference/operating.md).
   night: {start: "50 23 * * *", end: "0 11 * * *", timezone: Europe/London}
   # Daytime, night-time and maximum replicas. Services not listed here are not autoscaled. people, competency and
-  # confirmations can have 0 during the day; see docs/kubernetes.md#no-replicas-by-day for what is then unavailable.
+  # confirmations can have 0 during the day; see docs/hosting/kubernetes.md#no-replicas-by-day for what is then unavailable.
   services:
     ingest: {day: 2, night: 2, most: 4}
     people: {day: 2, night: 3, most: 6}

@@ -2,7 +2,7 @@
 #
 # The services declare quorum queues, which store every message on three nodes. The operator writes the login to the
 # Secret esrbridge-rabbitmq-default-user. The services use its `connection_string` key. The broker needs no backup,
-# because the services republish anything it loses (docs/recovery.md#after-a-lost-broker).
+# because the services republish anything it loses (docs/hosting/recovery.md#after-a-lost-broker).
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:

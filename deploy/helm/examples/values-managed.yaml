@@ -1,5 +1,5 @@
 # A managed database and broker from your cloud provider, over TLS. The Secrets contain the database URLs with
-# `?sslmode=verify-full` (see docs/postgresql.md) and an amqps:// broker URL.
+# `?sslmode=verify-full` (see docs/reference/postgresql.md) and an amqps:// broker URL.
 image: {repository: registry.example/esrbridge}
 
 database:

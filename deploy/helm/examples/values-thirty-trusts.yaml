@@ -1,5 +1,5 @@
 # 30 trusts, with alerts, and KEDA to add replicas at night. bridge.yaml and the trusts' files are in separate
-# ConfigMaps (docs/kubernetes.md#trusts), so you can change a trust without a Helm release.
+# ConfigMaps (docs/hosting/kubernetes.md#trusts), so you can change a trust without a Helm release.
 image: {repository: registry.example/esrbridge}
 
 database:

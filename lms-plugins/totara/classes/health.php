@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Finds what is wrong with the site but stops no call to the plugin. The bridge's docs/lms-totara.md explains each code.
+ * Finds what is wrong with the site but stops no call to the plugin. The bridge's docs/reference/lms-totara.md explains each code.
  */
 final class health {
     /** The tasks that assign people, certify them, open windows and expire certifications. */

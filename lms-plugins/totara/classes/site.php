@@ -22,7 +22,7 @@ final class site {
     }
 
     /**
-     * Returns the codes of problems that stop the plugin working. The bridge's docs/lms-codes.md explains each.
+     * Returns the codes of problems that stop the plugin working. The bridge's docs/reference/lms-codes.md explains each.
      */
     private static function lacks(): array {
         $lacks = [];

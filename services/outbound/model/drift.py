@@ -55,7 +55,7 @@ class DifferenceCode(StrEnum):
         "a leaver's account is still active, and it is not the bridge's to suspend",
         (
             "Suspend it in the LMS. If your own user feed should have done so and has stopped, hand its accounts over "
-            "to the bridge (docs/own-import.md). A restore or an interrupted call can leave one too."
+            "to the bridge (docs/reference/own-import.md). A restore or an interrupted call can leave one too."
         ),
     )
     BOOKING_LOST = (

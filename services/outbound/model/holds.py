@@ -49,7 +49,7 @@ class HoldKind(StrEnum):
         "esr-completions",
         (
             "The completions go to ESR with the next file. To decide once about a course's unexplained dates or prior "
-            "learning, add it to 'basis.courses' in the mappings (docs/prior-learning.md)."
+            "learning, add it to 'basis.courses' in the mappings (docs/reference/prior-learning.md)."
         ),
         (
             "They are not sent, but the LMS shows them until they are removed there. Unless their basis is in doubt, "

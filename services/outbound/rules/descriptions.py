@@ -61,7 +61,7 @@ def describe_convention(trust: TrustConfig, tally: IdnumberTally) -> str:
     if convention is None:
         return (
             f"The linked accounts' ID numbers follow none of ESR's numbers, so a new account gets {key_prefix} and "
-            "the person ID. An import of your own may not match that (docs/own-import.md)."
+            "the person ID. An import of your own may not match that (docs/reference/own-import.md)."
         )
     return (
         f"The ID number is {convention.pattern.describe()} in {tally.patterns[convention.pattern]:,} of "

@@ -1,1 +1,1 @@
-"""Prometheus metrics. See docs/metrics.md for the full list."""
+"""Prometheus metrics. See docs/reference/metrics.md for the full list."""

@@ -11,7 +11,7 @@ from shared.contracts.rights import Right
 
 NO_SOURCE_MESSAGE: Final = (
     "This trust has no staff list. If ESR's feed lacks wards and managers, add 'posts: {source: staff-list}' to the "
-    "trust in bridge.yaml (see docs/staff-list.md)."
+    "trust in bridge.yaml (see docs/connecting/staff-list.md)."
 )
 FEED_MESSAGE: Final = "This trust's wards and managers come from a second ESR feed, so there are no columns to choose."
 

@@ -28,7 +28,9 @@ from shared.contracts.training.mappings import (
 )
 from shared.formats.cstf import format_competence_name
 
-_Document = Annotated[dict[str, Any], Field(description="Requirements, as described in docs/requirements.md.")]
+_Document = Annotated[
+    dict[str, Any], Field(description="Requirements, as described in docs/reference/requirements.md.")
+]
 
 
 class RequirementsDraftRequest(VersionRequest):

@@ -181,7 +181,7 @@ class DayTotal(ResponseModel):
 
 
 class StarterFigures(ResponseModel):
-    """The period's totals; see docs/compliance.md. ``fully_trained`` is out of ``with_requirements``."""
+    """The period's totals; see docs/reference/compliance.md. ``fully_trained`` is out of ``with_requirements``."""
 
     starters: int
     to_start: int

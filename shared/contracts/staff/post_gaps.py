@@ -21,7 +21,7 @@ FACT_LABELS: Final = {
 GROUPING_FACTS: Final = {"division": "organisations", "organisation": "organisations", "staff-group": "staff_groups"}
 """The fact that each grouping of a report needs."""
 
-HOW_TO_SUPPLY: Final = "A staff list from ESR can supply them (see docs/staff-list.md)."
+HOW_TO_SUPPLY: Final = "A staff list from ESR can supply them (see docs/connecting/staff-list.md)."
 
 
 def describe_missing(facts: Collection[str], *, is_stored: bool = False) -> str:

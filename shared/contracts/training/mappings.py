@@ -25,9 +25,11 @@ from shared.contracts.rights import Right
 from shared.contracts.training.competency import SampleQuery, TrainingDecision
 
 MappingDocument = dict[str, Any]
-"""A set of mappings. ``shared.config.mappings`` defines and validates the format; see docs/mapping.md."""
+"""A set of mappings. ``shared.config.mappings`` defines and validates the format; see docs/reference/mapping.md."""
 
-_Document = Annotated[MappingDocument, Field(description="A set of mappings, as described in docs/mapping.md.")]
+_Document = Annotated[
+    MappingDocument, Field(description="A set of mappings, as described in docs/reference/mapping.md.")
+]
 
 
 StateChecksum = Annotated[

@@ -1,6 +1,6 @@
 # The profile esr-cstf: a reconstruction by this project, NOT the official ESR CSTF interface specification.
 # It follows the publicly known GO/GDW files (file structure, people and competences) and DE files (confirmations).
-# When a trust supplies its real specification, its own profile extends this one: see docs/file-formats.md.
+# When a trust supplies its real specification, its own profile extends this one: see docs/reference/file-formats.md.
 profile: esr-cstf
 profile_version: "0.1"
 standing: inferred            # project reconstruction; NOT the official ESR CSTF interface specification

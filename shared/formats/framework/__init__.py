@@ -1,1 +1,1 @@
-"""A training framework: its subjects, levels, topics and their names. docs/framework.md explains the file."""
+"""A training framework: its subjects, levels, topics and their names. docs/reference/framework.md explains the file."""

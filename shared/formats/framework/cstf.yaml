@@ -1,4 +1,4 @@
-# The Core Skills Training Framework for England. docs/framework.md explains the keys.
+# The Core Skills Training Framework for England. docs/reference/framework.md explains the keys.
 # The official list of ESR's names is not public, so a trust or host can extend or replace this file.
 extends: none
 prefixes: ["NHS|CSTF|"]

@@ -1,7 +1,7 @@
 """Completion file profiles: the details of one LMS's export, loaded from YAML.
 
-An LMS that exports other columns needs only another YAML file, never different code. ``docs/lms-files.md`` describes
-the format.
+An LMS that exports other columns needs only another YAML file, never different code. ``docs/reference/lms-files.md``
+describes the format.
 """
 
 from collections.abc import Mapping

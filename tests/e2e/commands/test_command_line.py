@@ -26,7 +26,7 @@ from tests.support.cli import run_cli, run_cli_process
 from tests.support.embedded import copied_bridge
 
 VPD = "999"
-DOCS = Path(__file__).parents[3] / "docs" / "cli.md"
+DOCS = Path(__file__).parents[3] / "docs/reference/cli.md"
 PERSONAL = (
     "Sampleton", "Fern", "Mockford", "Rowan", "Placeholder", "Zo\u00eb", "Specimen", "Orla", "QQ1234", "19900115",
     "1990-01-15", "@trust", "@mail",

@@ -35,7 +35,7 @@ from services.console.dead_letters.actions import DeadLetterCommands
 from shared.errors import ConfigurationError
 from tests.support.embedded import keep_database_running
 
-RUNBOOK = [Path(__file__).parents[3] / "docs" / page for page in ("runbook.md", "dead-letters.md")]
+RUNBOOK = [Path(__file__).parents[3] / "docs" / page for page in ("runbook.md", "reference/dead-letters.md")]
 ALL_KINDS = tuple(kind.kind for kind in KINDS)
 
 

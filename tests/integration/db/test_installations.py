@@ -44,7 +44,7 @@ class Installation:
         return run_cli("migrate", *options, code=code, env=self.settings).stderr
 
     def run_manual(self, heading, folder, **options):
-        return run_shell(read_commands("postgresql.md", heading), folder, **options, **self.settings)
+        return run_shell(read_commands("reference/postgresql.md", heading), folder, **options, **self.settings)
 
     def add_row(self, vpd):
         execute_sql(self.service_url, ADD_ROW.format(vpd=vpd))

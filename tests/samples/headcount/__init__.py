@@ -1,1 +1,1 @@
-"""An example of a feature, which counts a trust's people every night. See docs/contributing.md."""
+"""An example of a feature, which counts a trust's people every night. See docs/development/contributing.md."""

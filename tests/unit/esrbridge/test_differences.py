@@ -85,7 +85,9 @@ def test_the_documented_example_and_its_suggestion(write):
     header, *rows = set_values(read_sample(), "ORA", "organisation_type", "x" * 45)
     people = [[*row, "x"] for row in rows if row[0] == "PRA"][:2]
     path = write([header, *rows[:2], *people, *[["XYA", "1", "2"]] * 4])
-    (documented,) = re.findall(r"```text\n(.*?)```", (ROOT / "docs/file-formats.md").read_text("utf-8"), re.DOTALL)
+    (documented,) = re.findall(
+        r"```text\n(.*?)```", (ROOT / "docs/reference/file-formats.md").read_text("utf-8"), re.DOTALL
+    )
 
     assert run_cli("validate", path, "--summary", code=1).stdout == documented
     assert documented.partition("\n")[2] in run_cli("validate", path, code=1).stdout

@@ -1,7 +1,7 @@
 """The limits and special-cause signals of an XmR chart, by the rules of NHS England's Making Data Count. No I/O.
 
-The results equal those of NHSRplotthedots 0.2.2 (see docs/board-pack.md), including which rule names a point that meets
-several. They differ only for figures that barely vary, where its limits have little or no width.
+The results equal those of NHSRplotthedots 0.2.2 (see docs/reference/board-pack.md), including which rule names a point
+that meets several. They differ only for figures that barely vary, where its limits have little or no width.
 """
 
 from collections.abc import Sequence

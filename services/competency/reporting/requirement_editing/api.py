@@ -35,7 +35,7 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
 
     @handle(router, contract.GET_VERSION, responses={200: {"model": RequirementSet}})
     async def get_requirements_version(vpd: Vpd, number: int) -> Json:
-        """Show the content of a version, as described in docs/requirements.md."""
+        """Show the content of a version, as described in docs/reference/requirements.md."""
         return await commands.get_version(vpd, number)
 
     @handle(router, contract.LIST_HISTORY)

@@ -68,7 +68,7 @@ class Group(msgspec.Struct, frozen=True, gc=False):
 
 
 class StarterCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """The figures of docs/compliance.md for some starters. Add new fields at the end, as in ``Counts``."""
+    """The figures of docs/reference/compliance.md for some starters. Add new fields at the end, as in ``Counts``."""
 
     starters: int = 0
     with_requirements: int = 0

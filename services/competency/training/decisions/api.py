@@ -51,7 +51,7 @@ def add_mapping_routes(router: APIRouter, reader: TrustReader, commands: Mapping
 
     @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
     async def get_version(vpd: Vpd, number: int) -> mappings.MappingDocument:
-        """Show the content of a version, as described in docs/mapping.md."""
+        """Show the content of a version, as described in docs/reference/mapping.md."""
         return await commands.get_version(vpd, number)
 
     @handle(router, mappings.LIST_HISTORY)
@@ -68,7 +68,7 @@ def add_mapping_routes(router: APIRouter, reader: TrustReader, commands: Mapping
 
     @handle(router, mappings.LIST_WARNINGS)
     async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> mappings.RenewalWarnings:
-        """List date discrepancies between ESR and the LMS. The codes are described in docs/codes.md."""
+        """List date discrepancies between ESR and the LMS. The codes are described in docs/reference/codes.md."""
         async with reader.trust(vpd) as connection:
             return await views.list_warnings(connection, vpd, query.limit)
 

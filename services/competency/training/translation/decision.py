@@ -52,7 +52,7 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
     reason: str = ""
     """A message explaining the dates, or why nothing is published. Contains only dates and IDs."""
     warnings: tuple[str, ...] = ()
-    """Code and message for each way ESR and the LMS would differ (docs/renewal.md)."""
+    """Code and message for each way ESR and the LMS would differ (docs/reference/renewal.md)."""
     provenance: Provenance = NO_PROVENANCE
 
     @property

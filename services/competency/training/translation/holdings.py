@@ -1,7 +1,7 @@
 """Works out which competences a person holds, from the decisions on their training. No I/O.
 
 * An ESR achievement counts for as long as ``translation.validity`` says. Achievements that the trust does not accept
-  (see docs/mapping.md) or that have an unreadable renewal period do not count.
+  (see docs/reference/mapping.md) or that have an unreadable renewal period do not count.
 * An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
   with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
   expiry has lost its dates and is ignored.

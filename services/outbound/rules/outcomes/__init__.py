@@ -1,1 +1,1 @@
-"""Judges the four outcomes, as docs/outcomes.md describes them. No I/O."""
+"""Judges the four outcomes, as docs/reference/outcomes.md describes them. No I/O."""

@@ -46,8 +46,8 @@ ESR_WORKLIST: Final = Declaration(
     topic=Topic.COMPLETIONS,
     runbook="""
     A completion was corrected or withdrawn, or is a leaver's, and ESR's interface cannot make the change. Give
-    [the worklist](corrections.md#the-worklist) to ESR's administrator. An entry closes when ESR's feed shows the
-    change. If the feed does not show it, close the entry with `completions done`.
+    [the worklist](reference/corrections.md#the-worklist) to ESR's administrator. An entry closes when ESR's feed shows
+    the change. If the feed does not show it, close the entry with `completions done`.
     """,
     since="0.4.0",
 )
@@ -71,8 +71,8 @@ ANSWERS_OVERDUE: Final = Declaration(
     ),
     topic=Topic.COMPLETIONS,
     runbook="""
-    ESR has not confirmed a completion in time. The bridge [resends it](completions.md#confirmations), and a late
-    reply still counts. Find the file with `esrbridge completions files TARGET`, and ask ESR's service desk whether
+    ESR has not confirmed a completion in time. The bridge [resends it](reference/completions.md#confirmations), and a
+    late reply still counts. Find the file with `esrbridge completions files TARGET`, and ask ESR's service desk whether
     it arrived. If it did, ask for the confirmation again.
     """,
     escalation=Alert(
@@ -114,6 +114,6 @@ ANSWERS_ODD: Final = Declaration(
     runbook="""
     A confirmation fits nothing that was sent, or contradicts another. List them with
     `esrbridge completions unmatched TARGET`, follow
-    [each code's advice](codes.md#esr-confirmations-of-completion-files), and then acknowledge the issue.
+    [each code's advice](reference/codes.md#esr-confirmations-of-completion-files), and then acknowledge the issue.
     """,
 )

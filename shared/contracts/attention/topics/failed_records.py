@@ -26,8 +26,8 @@ DEAD_LETTERS: Final = Declaration(
     topic=Topic.FAILED_RECORDS,
     runbook="""
     A failed record has been open for longer than `ESRBRIDGE_DEAD_ALARM_HOURS`. Run `esrbridge dead groups TARGET`
-    to see the causes, then [correct and replay the records](dead-letters.md). Hold any that are waiting for someone
-    else.
+    to see the causes, then [correct and replay the records](reference/dead-letters.md). Hold any that are waiting for
+    someone else.
     """,
     escalation=Alert(
         "DeadLettersForgotten",
@@ -41,7 +41,7 @@ DEAD_LETTERS: Final = Declaration(
         advice="Fix the cause, then replay the record. Or put it on hold with a reason.",
         runbook="""
         A failed record has been open for three days, and a person is still without whatever it said. Give it an
-        owner with `esrbridge dead assign`, and [correct it](dead-letters.md#correct-one-record).
+        owner with `esrbridge dead assign`, and [correct it](reference/dead-letters.md#correct-one-record).
         """,
     ),
 )
@@ -60,6 +60,6 @@ REPLAYS: Final = Declaration(
     topic=Topic.FAILED_RECORDS,
     runbook="""
     A replay needs a second person's approval, or has halted because too many records failed again. Check
-    `esrbridge dead runs TARGET`. [Approve it](dead-letters.md#replay-many), or fix the cause and resume it.
+    `esrbridge dead runs TARGET`. [Approve it](reference/dead-letters.md#replay-many), or fix the cause and resume it.
     """,
 )

@@ -70,10 +70,11 @@ FILE_HELD: Final = Declaration(
       there never was an earlier one, because the missing changes are lost.
     * **F016:** changes came before the first full file. Wait for one, or request it.
     * **F017:** more full files came than agreed. Release the newest and discard the others.
-    * **F023:** a [staff list](staff-list.md#what-needs-attention) seems cut off or filtered. Send a whole one, or
-      release it.
-    * **F024:** the profile has changed, and this is [a correction](your-esr.md#7-correct-a-profile) of what the earlier
-      one misread. No file waits behind it. Check what it changes, and release it if the profile is right now.
+    * **F023:** a [staff list](connecting/staff-list.md#what-needs-attention) seems cut off or filtered. Send a whole
+      one, or release it.
+    * **F024:** the profile has changed, and this is [a correction](connecting/your-esr.md#7-correct-a-profile) of what
+      the earlier one misread. No file waits behind it. Check what it changes, and release it if the profile is right
+      now.
     * **F018:** a full file leaves out too many people. Ask ESR or HR whether it is complete. If so, release it:
       nobody loses an account merely by being absent. If not, discard it and request another.
 
@@ -141,7 +142,7 @@ FILE_STUCK: Final = Declaration(
     topic=Topic.FILES,
     runbook="""
     A file has made no progress for an hour. Check each service's `/health/ready` and fix what it is waiting for. If
-    none is waiting, messages were lost, so [resync the trust](recovery.md#after-a-lost-broker).
+    none is waiting, messages were lost, so [resync the trust](hosting/recovery.md#after-a-lost-broker).
     """,
 )
 
@@ -177,8 +178,8 @@ POSTS_STALE: Final = Declaration(
     command=NextCommand("staff-list status"),
     topic=Topic.FILES,
     runbook="""
-    Nothing from the [source of posts](staff-list.md) has been applied for `posts.stale_after_days`. Everyone keeps
-    their last posts, and starters have none. Put a new file in `from-posts`, or restart the job that exports it.
+    Nothing from the [source of posts](connecting/staff-list.md) has been applied for `posts.stale_after_days`. Everyone
+    keeps their last posts, and starters have none. Put a new file in `from-posts`, or restart the job that exports it.
     """,
 )
 
@@ -194,8 +195,8 @@ PROFILE_INCOMPLETE: Final = Declaration(
     alert=Alert("ProfileIncomplete", after="5m", critical=True),
     topic=Topic.FILES,
     runbook="""
-    The bridge cannot do all its work with the trust's [profile](your-esr.md). Run `esrbridge check PATH`, which
-    names what is missing. Waiting files and completions go on once it is corrected.
+    The bridge cannot do all its work with the trust's [profile](connecting/your-esr.md). Run `esrbridge check PATH`,
+    which names what is missing. Waiting files and completions go on once it is corrected.
     """,
 )
 
@@ -215,8 +216,8 @@ RECORD_TYPE_UNKNOWN: Final = Declaration(
     topic=Topic.FILES,
     runbook="""
     The code is the record type. Ask ESR's team what it means, and then describe it in the
-    [profile](your-esr.md#7-correct-a-profile) or list it under `kinds_records.ignore_silently`. The bridge then reads
-    the archived files again, so the lines that it skipped are not lost.
+    [profile](connecting/your-esr.md#7-correct-a-profile) or list it under `kinds_records.ignore_silently`. The bridge
+    then reads the archived files again, so the lines that it skipped are not lost.
     """,
 )
 
@@ -234,10 +235,11 @@ FULL_FILE_NEEDED: Final = Declaration(
     topic=Topic.FILES,
     runbook="""
     An ESR file was discarded, so its changes are missing. With the code `moved-into-scope`, people
-    [whose details were not stored](data-protection.md#people-out-of-scope) now need accounts. With
-    `returned-after-erasure`, an [erased person is back](data-protection.md#someone-comes-back) without their
-    training. With `profile-changed`, the archive has no full file to [read again](your-esr.md#7-correct-a-profile).
-    Run `esrbridge files request TARGET --why REASON`. For a discarded file or a profile, the issue returns if the full
-    file is two days late; for people, it stays until the file has come.
+    [whose details were not stored](reference/data-protection.md#people-out-of-scope) now need accounts. With
+    `returned-after-erasure`, an [erased person is back](reference/data-protection.md#someone-comes-back) without their
+    training. With `profile-changed`, the archive has no full file to
+    [read again](connecting/your-esr.md#7-correct-a-profile). Run `esrbridge files request TARGET --why REASON`. For a
+    discarded file or a profile, the issue returns if the full file is two days late; for people, it stays until the
+    file has come.
     """,
 )

@@ -15,7 +15,7 @@ TRUST_REMOVED: Final = Declaration(
     topic=Topic.INSTALLATION,
     runbook="""
     A trust has disappeared from the settings and is not being served. Put it back. If it
-    [has left](go-live.md#when-a-trust-leaves), acknowledge the issue or delete its data.
+    [has left](connecting/go-live.md#when-a-trust-leaves), acknowledge the issue or delete its data.
     """,
 )
 
@@ -32,21 +32,21 @@ WORK_STOPPED: Final = Declaration(
     alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
-    A trust's work [is not getting through](monitoring.md#what-green-means). The code gives the direction (unless
-    both are affected), the service and the place, followed by [the error](codes.md) if there is one. For example,
-    `to-esr outbound deliver/esr TRANSPORT_FOLDER` says that ESR's upload folder cannot be used. The service's log
-    has the details. Nothing is lost, and the issue ends when the work goes on.
+    A trust's work [is not getting through](hosting/monitoring.md#what-green-means). The code gives the direction
+    (unless both are affected), the service and the place, followed by [the error](reference/codes.md) if there is one.
+    For example, `to-esr outbound deliver/esr TRANSPORT_FOLDER` says that ESR's upload folder cannot be used. The
+    service's log has the details. Nothing is lost, and the issue ends when the work goes on.
 
     | Place | What to check |
     |---|---|
-    | `collect/…`, `deliver/…` | That [connection](connections.md), and the trust's folder of the same name |
+    | `collect/…`, `deliver/…` | That [connection](connecting/connections.md), and the trust's folder of the same name |
     | `door/…` | That `from-` folder and its files, and the space in the archive |
     | `answers/esr`, `requests`, `completion-files`, `files-not-sent` | `to-esr`, `sent-to-esr` and the archive |
     | `…/totara`, `…/moodle` | The LMS, and the credentials with which it is read |
     | `lms-silent` | The LMS's export. Training came on most days, and now none has come for a week |
     | `unpublished`, `sweep`, or a queue | RabbitMQ |
-    | `failed-records` | [The common cause](dead-letters.md#replay-many). Much of a recent file has failed |
-    | `services-differ` | A resync has not repaired [lost data](recovery.md#after-a-database-failover) |
+    | `failed-records` | [The common cause](reference/dead-letters.md#replay-many). Much of a recent file has failed |
+    | `services-differ` | A resync has not repaired [lost data](hosting/recovery.md#after-a-database-failover) |
     | `not-running`, `not-compared`, or any other | Each service's `/health/ready` and log |
     """,
 )
@@ -61,8 +61,8 @@ TRUST_PAUSED: Final = Declaration(
     topic=Topic.INSTALLATION,
     since="0.4.0",
     runbook="""
-    The trust is [being moved or restored](moving.md). With the code `handed-over`, remove it from the settings once
-    its new home works. With `by-administrator`, resume it after its import. With `importing`, an import is running
+    The trust is [being moved or restored](hosting/moving.md). With the code `handed-over`, remove it from the settings
+    once its new home works. With `by-administrator`, resume it after its import. With `importing`, an import is running
     or was killed: wait for it, or run it again.
     """,
 )
@@ -87,8 +87,8 @@ STEP_LATE: Final = Declaration(
     ),
     topic=Topic.INSTALLATION,
     runbook="""
-    A [scheduled step](operating.md#scheduled-steps) is half an hour late. Run `esrbridge nights show TARGET`. If
-    the step is still `due`, check that its service is up. If it is `running`, wait, because a first load can take
+    A [scheduled step](reference/operating.md#scheduled-steps) is half an hour late. Run `esrbridge nights show TARGET`.
+    If the step is still `due`, check that its service is up. If it is `running`, wait, because a first load can take
     several rounds. If it `failed`, fix what its code names, or report the log line `step failed` as a bug.
     """,
     escalation=Alert(
@@ -127,9 +127,9 @@ SETTINGS: Final = Declaration(
     topic=Topic.INSTALLATION,
     runbook="""
     A trust's settings are invalid, so its previous ones are still active, except for
-    [revoked rights](access.md#revoke-access). Or a service cannot use one of them, such as a token whose file is
-    gone. The console's *Settings* page and that service's log have the cause. Run `esrbridge check PATH` and
-    correct what it lists.
+    [revoked rights](reference/access.md#revoke-access). Or a service cannot use one of them, such as a token whose file
+    is gone. The console's *Settings* page and that service's log have the cause. Run `esrbridge check PATH` and correct
+    what it lists.
     """,
 )
 
@@ -145,10 +145,10 @@ UPGRADE_UNFINISHED: Final = Declaration(
     alert=Alert("UpgradeUnfinished", after="5m", by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
-    An [upgrade](upgrading.md#while-two-releases-run) has stopped halfway. Find out why the named service was not
-    replaced, with `kubectl get pods` or `docker compose ps`. If no earlier process is left, a lost machine's
-    database sessions are still open. In `pg_stat_activity`, their `application_name` does not end in the new
-    version; end them with `pg_terminate_backend`.
+    An [upgrade](hosting/upgrading.md#while-two-releases-run) has stopped halfway. Find out why the named service was
+    not replaced, with `kubectl get pods` or `docker compose ps`. If no earlier process is left, a lost machine's
+    database sessions are still open. In `pg_stat_activity`, their `application_name` does not end in the new version;
+    end them with `pg_terminate_backend`.
     """,
 )
 

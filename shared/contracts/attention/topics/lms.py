@@ -33,8 +33,8 @@ LMS_WAITS: Final = Declaration(
     * `LMS_UNAVAILABLE`: ask the LMS's administrators. The bridge retries at least every five minutes.
     * `LMS_BUSY`: the site asked for fewer calls, or an import file is still waiting. If this is frequent, lower
       `lms.calls_per_minute`.
-    * `LMS_MISCONFIGURED`: follow the [finding's](lms-codes.md) message. If a token or secret was refused, get a new
-      one and save it in the file that `bridge.yaml` names.
+    * `LMS_MISCONFIGURED`: follow the [finding's](reference/lms-codes.md) message. If a token or secret was refused, get
+      a new one and save it in the file that `bridge.yaml` names.
     * `CONFIGURATION`: make the named secret file readable.
     * `STORAGE_UNAVAILABLE`: free space in the trust's `to-lms`, or correct its owner or mode.
     * `DIRECTORY_UNAVAILABLE`: check the server and login in `accounts.directory`.
@@ -70,8 +70,8 @@ SUSPENSIONS: Final = Declaration(
     alert=Alert("SuspensionsWait", after="15m"),
     topic=Topic.LMS,
     runbook="""
-    The day's suspensions are over [the limit](accounts.md#too-many-suspensions), and none has been made. Ask HR
-    whether these people have left.
+    The day's suspensions are over [the limit](reference/accounts.md#too-many-suspensions), and none has been made. Ask
+    HR whether these people have left.
 
     ```sh
     esrbridge approvals list TARGET
@@ -80,8 +80,8 @@ SUSPENSIONS: Final = Declaration(
     esrbridge approvals reject TARGET suspensions --checksum CHECKSUM --why REASON
     ```
 
-    If they have, [approve](approvals.md) the suspensions, giving the checksum that you saw. If not, reject them and
-    have ESR corrected. Their accounts and jobs then stay open. `--only` decides some of them.
+    If they have, [approve](reference/approvals.md) the suspensions, giving the checksum that you saw. If not, reject
+    them and have ESR corrected. Their accounts and jobs then stay open. `--only` decides some of them.
     """,
 )
 
@@ -97,7 +97,7 @@ MATCHES: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     Someone may already have an account, or theirs was deleted. They get nothing until you decide.
-    [Answer the questions](matching.md#answer-the-questions).
+    [Answer the questions](reference/matching.md#answer-the-questions).
     """,
 )
 
@@ -115,8 +115,8 @@ LINKS_REFUSED: Final = Declaration(
     runbook="""
     The account that an operator chose was missing, was someone else's, contradicted the person's details or was
     refused by the LMS. The person kept their account or was matched afresh, so their earlier training may be in
-    another one. `esrbridge accounts waiting TARGET` lists them with the reason. [Link them again](matching.md), or
-    acknowledge the issue.
+    another one. `esrbridge accounts waiting TARGET` lists them with the reason.
+    [Link them again](reference/matching.md), or acknowledge the issue.
     """,
 )
 
@@ -166,7 +166,7 @@ ACCOUNTS_REFUSED: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     The LMS rejected an account. `esrbridge accounts waiting TARGET` gives the code.
-    [Fix the cause and retry](lms-codes.md#rejections).
+    [Fix the cause and retry](reference/lms-codes.md#rejections).
     """,
 )
 
@@ -181,7 +181,7 @@ LEARNING_REFUSED: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     The LMS rejected a training record, often because no certification has the mapping's ID number.
-    `esrbridge status TARGET` gives the code. [Fix the cause and retry](lms-codes.md#rejections).
+    `esrbridge status TARGET` gives the code. [Fix the cause and retry](reference/lms-codes.md#rejections).
     """,
 )
 
@@ -197,7 +197,7 @@ JOBS_REFUSED: Final = Declaration(
     runbook="""
     Totara rejected a job assignment, organisation or position. `esrbridge status TARGET` gives the code.
     With `manager-circle`, people manage each other. Correct a supervisor in ESR.
-    [Fix the cause and retry](lms-codes.md#rejections).
+    [Fix the cause and retry](reference/lms-codes.md#rejections).
     """,
 )
 
@@ -213,12 +213,12 @@ ACCOUNT_UPDATES: Final = Declaration(
     alert=Alert("AccountUpdatesHeld", after="15m"),
     topic=Topic.LMS,
     runbook="""
-    [A mass update](approvals.md#surges) of accounts is on hold. Their other fields are kept up to date. See the
-    values with `esrbridge approvals show TARGET account-updates --reveal`. If they are wrong, reject them, and
+    [A mass update](reference/approvals.md#surges) of accounts is on hold. Their other fields are kept up to date. See
+    the values with `esrbridge approvals show TARGET account-updates --reveal`. If they are wrong, reject them, and
     correct ESR, the profile or `accounts.fields`.
 
     The group `idnumber unmatched` has [accounts that your own import cannot
-    match](own-import.md#correct-existing-accounts). They may have no job and no training until you approve.
+    match](reference/own-import.md#correct-existing-accounts). They may have no job and no training until you approve.
     """,
 )
 
@@ -234,10 +234,10 @@ JOB_UPDATES: Final = Declaration(
     alert=Alert("JobUpdatesHeld", after="15m"),
     topic=Topic.LMS,
     runbook="""
-    [A mass update](approvals.md#surges) of jobs is on hold. It could change who must do which training. See the
-    values with `esrbridge approvals show TARGET job-updates`. If they are wrong, reject them, and correct ESR or
-    the settings. Some changes to [an administrator's jobs](accounts.md#jobs-that-an-administrator-entered) always
-    wait.
+    [A mass update](reference/approvals.md#surges) of jobs is on hold. It could change who must do which training. See
+    the values with `esrbridge approvals show TARGET job-updates`. If they are wrong, reject them, and correct ESR or
+    the settings. Some changes to [an administrator's jobs](reference/accounts.md#jobs-that-an-administrator-entered)
+    always wait.
     """,
 )
 
@@ -253,7 +253,7 @@ VALUES_NOT_CLEARED: Final = Declaration(
     runbook="""
     ESR cleared a value that HR Import cannot clear. `esrbridge accounts waiting TARGET` lists these under
     `uncleared`. Clear them in Totara and acknowledge the issue, or
-    [let HR Import erase values](lms-totara.md#accounts-through-hr-import).
+    [let HR Import erase values](reference/lms-totara.md#accounts-through-hr-import).
     """,
 )
 
@@ -271,8 +271,8 @@ UPCOMING_SUSPENSIONS: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     A day in the next 14 will exceed the limit. Check the leavers with HR, then
-    [approve the day in advance](accounts.md#too-many-suspensions). This issue does not change a command's exit
-    code.
+    [approve the day in advance](reference/accounts.md#too-many-suspensions). This issue does not change a command's
+    exit code.
     """,
 )
 
@@ -290,8 +290,8 @@ ANNOUNCED_LEAVERS: Final = Declaration(
     alert=Alert("LeaversAnnounced"),
     topic=Topic.LMS,
     runbook="""
-    A day in the next 14 has many [announced leavers](accounts.md#announced-leavers), as at a doctors' rotation. They
-    need no approval. `esrbridge accounts upcoming TARGET` lists them.
+    A day in the next 14 has many [announced leavers](reference/accounts.md#announced-leavers), as at a doctors'
+    rotation. They need no approval. `esrbridge accounts upcoming TARGET` lists them.
     """,
 )
 
@@ -311,8 +311,9 @@ LMS_UNHEALTHY: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     The plugin reports a problem in the LMS, such as a stopped cron, a course that nobody can complete, or resets
-    that wait for approval. `esrbridge doctor TARGET` has the details. [Fix it in the LMS](lms-codes.md#health). The
-    issue clears with a folder's next run, or within an hour for services.
+    that wait for approval. `esrbridge doctor TARGET` has the details.
+    [Fix it in the LMS](reference/lms-codes.md#health). The issue clears with a folder's next run, or within an hour for
+    services.
     """,
 )
 

@@ -16,8 +16,8 @@ OUTCOME_FAILING: Final = Declaration(
     alert=Alert("OutcomeFailing", after="15m", critical=True, by_code=True),
     topic=Topic.RECONCILIATION,
     runbook="""
-    An outcome [fails for many people](outcomes.md#when-it-is-an-incident), and no hold, question or missing address
-    explains it. `esrbridge outcomes TARGET` lists them. If starters have no training, check the LMS's cron, its
+    An outcome [fails for many people](reference/outcomes.md#when-it-is-an-incident), and no hold, question or missing
+    address explains it. `esrbridge outcomes TARGET` lists them. If starters have no training, check the LMS's cron, its
     audiences or cohorts, and the import that gives people their jobs. If ESR rejects training, check the mappings.
     """,
 )
@@ -35,7 +35,8 @@ OUTCOME_MISSED: Final = Declaration(
     topic=Topic.RECONCILIATION,
     runbook="""
     `esrbridge outcomes TARGET` says what is wrong for each person. Usually no audience covers their job, or someone
-    has suspended their account. Correct it in the LMS, and the [miss](outcomes.md) goes with the next night's check.
+    has suspended their account. Correct it in the LMS, and the [miss](reference/outcomes.md) goes with the next night's
+    check.
     """,
 )
 
@@ -51,8 +52,8 @@ RENEWAL_UNCOUNTED: Final = Declaration(
     alert=Alert("RenewalUncounted"),
     topic=Topic.RECONCILIATION,
     runbook="""
-    Moodle's plugin cannot tell whether someone's [work was a renewal](outcomes.md#work-that-renewed-nothing), so ESR
-    has been sent nothing. There is one task for each course. A teacher or manager decides on the course's page
+    Moodle's plugin cannot tell whether someone's [work was a renewal](reference/outcomes.md#work-that-renewed-nothing),
+    so ESR has been sent nothing. There is one task for each course. A teacher or manager decides on the course's page
     *Renewals* in Moodle, or the learner chooses *Start my renewal*. The task ends when the bridge has read that.
     """,
 )

@@ -16,8 +16,8 @@ DUPLICATES: Final = Declaration(
     alert=Alert("DuplicatesSuspected"),
     topic=Topic.PEOPLE,
     runbook="""
-    Two ESR records may be the same person. [Compare them and decide](people.md#duplicate-records), then ask for ESR
-    to be corrected.
+    Two ESR records may be the same person. [Compare them and decide](reference/people.md#duplicate-records), then ask
+    for ESR to be corrected.
     """,
 )
 
@@ -38,7 +38,7 @@ PLACEMENTS: Final = Declaration(
     ),
     topic=Topic.PEOPLE,
     runbook="""
-    A [placement](agreements.md#placements) is not linked to the employer's record, so no training crosses.
+    A [placement](reference/agreements.md#placements) is not linked to the employer's record, so no training crosses.
     `esrbridge people links TARGET --state unlinked` gives the reason. For `no-agreement`, check `employer_vpd` and
     both trusts' settings. For `unknown-number` or `details-differ`, check the number, last name and birth date with
     the employer, and that its restriction includes the person.
@@ -62,8 +62,8 @@ POSTS_UNMATCHED: Final = Declaration(
     that nobody has in ESR's feed; it is joined if that person arrives. A manager who has left counts too.
     With `manager-circle`, people manage each other, so their jobs get no new manager.
     With `no-row`, an employee is not in the
-    [list](staff-list.md), and keeps any earlier posts. With `unreadable-row`, a row was left out for the reason
-    given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
+    [list](connecting/staff-list.md), and keeps any earlier posts. With `unreadable-row`, a row was left out for the
+    reason given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
     """,
 )
 
@@ -79,7 +79,7 @@ RESTRICTION: Final = Declaration(
     topic=Topic.PEOPLE,
     runbook="""
     The choice of people was changed in `bridge.yaml` and awaits review.
-    [Check its effect and apply it](people.md#which-people), or revert the edit.
+    [Check its effect and apply it](reference/people.md#which-people), or revert the edit.
     """,
 )
 
@@ -94,12 +94,12 @@ ERASURE_UNFINISHED: Final = Declaration(
     alert=Alert("ErasureUnfinished"),
     topic=Topic.PEOPLE,
     runbook="""
-    An [erasure](data-protection.md#erasure) requested before today has not finished.
+    An [erasure](reference/data-protection.md#erasure) requested before today has not finished.
     `esrbridge people retention TARGET` lists the person IDs and the services that have not finished. In a folder,
     run `esrbridge once TARGET`. With services, look for [ServiceDown](#servicedown) or
     [MessagesUnpublished](#messagesunpublished), first in the people service, because the others wait for it. Each
-    service then finishes by itself. `ingest` also waits until it can write [the record](recovery.md#erasures) to
-    both of its disks.
+    service then finishes by itself. `ingest` also waits until it can write [the record](hosting/recovery.md#erasures)
+    to both of its disks.
     """,
 )
 
@@ -116,9 +116,9 @@ ERASURES_HELD: Final = Declaration(
     alert=Alert("ErasuresHeld"),
     topic=Topic.PEOPLE,
     runbook="""
-    More people are past their [retention period](data-protection.md#retention) than one night may erase. List them
-    with `esrbridge approvals show TARGET erasures`, and check the periods and their leaving dates. Have wrong dates
-    corrected, and [approve](approvals.md) the others. The next retention step erases them. Raising
+    More people are past their [retention period](reference/data-protection.md#retention) than one night may erase. List
+    them with `esrbridge approvals show TARGET erasures`, and check the periods and their leaving dates. Have wrong
+    dates corrected, and [approve](reference/approvals.md) the others. The next retention step erases them. Raising
     `retention.max_erasures` releases nobody who is on hold.
     """,
 )
@@ -135,8 +135,8 @@ ERASURE_RECORD: Final = Declaration(
     alert=Alert("ErasureRecord", by_code=True),
     topic=Topic.PEOPLE,
     runbook="""
-    [The record of erasures](recovery.md#erasures) could not be applied. `esrbridge people retention TARGET` lists
-    the stored people concerned.
+    [The record of erasures](hosting/recovery.md#erasures) could not be applied. `esrbridge people retention TARGET`
+    lists the stored people concerned.
 
     * `restored`: someone erased since the backup is stored again, and is still employed, merged with another
       record, or waiting for their account's suspension. Let the files since the backup load, or request a full

@@ -17,7 +17,7 @@ REPAIRS: Final = Declaration(
     topic=Topic.RECONCILIATION,
     runbook="""
     The nightly check found more to repair than the daily limit, or is
-    [a first check](reconciliation.md#repairs-that-wait). Make sure that `lms.url` is the right site, and ask
+    [a first check](reference/reconciliation.md#repairs-that-wait). Make sure that `lms.url` is the right site, and ask
     whether it was restored, replaced or edited on purpose.
 
     ```sh
@@ -26,7 +26,7 @@ REPAIRS: Final = Declaration(
     ```
 
     Rejecting them leaves the LMS as it is, and needs no more attention. An approved repair
-    [can usually be undone](reconciliation.md#undo-a-repair).
+    [can usually be undone](reference/reconciliation.md#undo-a-repair).
     """,
 )
 
@@ -60,7 +60,7 @@ DIFFERENCES: Final = Declaration(
     topic=Topic.RECONCILIATION,
     runbook="""
     ESR and the LMS disagree about an account or a training record.
-    [Repair or accept each difference](reconciliation.md#differences-that-need-a-decision).
+    [Repair or accept each difference](reference/reconciliation.md#differences-that-need-a-decision).
     """,
 )
 

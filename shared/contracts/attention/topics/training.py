@@ -17,7 +17,7 @@ NOTHING_MAPPED: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     Training is arriving but nothing is mapped, so none of it counts on the other side.
-    [Map the competences](mapping.md#map-competences).
+    [Map the competences](reference/mapping.md#map-competences).
     """,
 )
 
@@ -33,7 +33,8 @@ MONTH_NOT_CLOSED: Final = Declaration(
     alert=Alert("MonthNotClosed"),
     topic=Topic.TRAINING,
     runbook="""
-    The board pack lacks this month. The list of months says [what it waits for](month-ends.md#when-a-month-closes).
+    The board pack lacks this month. The list of months says
+    [what it waits for](reference/month-ends.md#when-a-month-closes).
     """,
     since="0.4.0",
 )
@@ -51,7 +52,7 @@ MONTH_IN_DOUBT: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     The board pack still shows the old figure, with a caveat, until an approver
-    [decides](month-ends.md#after-a-recall).
+    [decides](reference/month-ends.md#after-a-recall).
     """,
     since="0.4.0",
 )
@@ -69,7 +70,7 @@ RECALL_WAITING: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     Someone has selected training as false, or has said that a mapping was wrong. It still counts, and ESR still
-    passes it on to other employers. Ask an approver to [decide the recall](recall.md#approve-it).
+    passes it on to other employers. Ask an approver to [decide the recall](reference/recall.md#approve-it).
     """,
     since="0.4.0",
 )
@@ -87,7 +88,7 @@ UNEXPLAINED_IN_ESR: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     They were sent before their basis was known, usually before an upgrade, and they still count.
-    [List them](prior-learning.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
+    [List them](reference/prior-learning.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
     """,
     since="0.4.0",
 )
@@ -105,7 +106,7 @@ RECALL_ORIGINS: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     A recall withdraws copies, and never deletes an original. Until the LMS's or ESR's administrator removes the
-    records on [the list `origins`](recall.md#follow-it), that system does not ask these people to train.
+    records on [the list `origins`](reference/recall.md#follow-it), that system does not ask these people to train.
     """,
     since="0.4.0",
 )
@@ -123,7 +124,7 @@ MAPPING_DRAFT: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     A draft of the mappings is waiting. The bridge may have written it for a new version of a competence. Ask an
-    approver to [preview it](mapping.md#map-competences), then apply or discard it.
+    approver to [preview it](reference/mapping.md#map-competences), then apply or discard it.
     """,
 )
 
@@ -141,9 +142,10 @@ SUBJECTS_DIFFER: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     A mapping is active, although the names of its competence and its certification suggest
-    [different training](mapping.md#different-subjects-levels-and-topics) and nobody has confirmed it.
-    `mappings check` lists it as MW10 or MW11. Correct it, and say that it [was wrong](mapping.md#after-a-change).
-    If it is intended, give it `confirmed: true` or acknowledge the issue.
+    [different training](reference/mapping.md#different-subjects-levels-and-topics) and nobody has confirmed it.
+    `mappings check` lists it as MW10 or MW11. Correct it, and say that it
+    [was wrong](reference/mapping.md#after-a-change). If it is intended, give it `confirmed: true` or acknowledge the
+    issue.
     """,
 )
 
@@ -162,7 +164,7 @@ NAME_UNKNOWN: Final = Declaration(
     runbook="""
     ESR has a national competence whose subject, level or topic is not in the framework, or has given one the name of
     other training. The bridge does not guess. `mappings check` lists them as MW13 and MW14, with any acceptance rule
-    whose subject the framework has lost. [Say what each name means](framework.md#a-name-that-is-not-known).
+    whose subject the framework has lost. [Say what each name means](reference/framework.md#a-name-that-is-not-known).
     """,
 )
 
@@ -180,7 +182,7 @@ MAPPING_REPLACED: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     ESR or the LMS keeps training that no mapping covers any more. Ask an approver to say whether the mapping
-    [ended or was wrong](mapping.md#after-a-change). The second opens a recall.
+    [ended or was wrong](reference/mapping.md#after-a-change). The second opens a recall.
     """,
 )
 
@@ -197,8 +199,8 @@ MAPPINGS_INVALID: Final = Declaration(
     alert=Alert("MappingsInvalid"),
     topic=Topic.TRAINING,
     runbook="""
-    The mappings in `bridge.yaml` fail [the checks](mapping.md#mappings-in-the-settings). If an edit caused this,
-    the earlier mappings stay active, as `mappings show` lists them. Correct what `mappings check` reports.
+    The mappings in `bridge.yaml` fail [the checks](reference/mapping.md#mappings-in-the-settings). If an edit caused
+    this, the earlier mappings stay active, as `mappings show` lists them. Correct what `mappings check` reports.
     """,
 )
 
@@ -213,8 +215,8 @@ REQUIREMENTS_DRAFT: Final = Declaration(
     alert=Alert("RequirementsDraftWaits", after="1d"),
     topic=Topic.TRAINING,
     runbook="""
-    A draft of the requirements is waiting. Ask an approver to [preview it](requirements.md#change-them), then apply
-    or discard it.
+    A draft of the requirements is waiting. Ask an approver to [preview it](reference/requirements.md#change-them), then
+    apply or discard it.
     """,
 )
 
@@ -233,7 +235,7 @@ REQUIREMENTS_JUMP: Final = Declaration(
     runbook="""
     `esrbridge requirements check TARGET` gives the numbers. Look for a reorganisation, an edit of `bridge.yaml`, or
     requirements that were added or ended at their source. Correct that, or [accept
-    it](requirements.md#changes-that-need-attention).
+    it](reference/requirements.md#changes-that-need-attention).
     """,
 )
 
@@ -252,7 +254,7 @@ RULE_UNMATCHED: Final = Declaration(
     runbook="""
     `esrbridge requirements check TARGET` names the rule. Its people may have moved to a new ward, or their job role
     may have a new name, so that they need nothing now. Correct the rule. If the post is only vacant, [accept
-    it](requirements.md#changes-that-need-attention).
+    it](reference/requirements.md#changes-that-need-attention).
     """,
 )
 
@@ -270,7 +272,8 @@ RULE_NAME_REUSED: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     `esrbridge requirements check TARGET` says what the rule applies to now. Replace the name with the ID of the
-    organisation, position or competence that you mean, or [accept it](requirements.md#changes-that-need-attention).
+    organisation, position or competence that you mean, or
+    [accept it](reference/requirements.md#changes-that-need-attention).
     """,
 )
 
@@ -289,7 +292,7 @@ REQUIREMENTS_EMPTY: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     The earlier requirements still apply. Ask for a full file that has them, or [accept
-    it](requirements.md#changes-that-need-attention). If the trust no longer keeps requirements in ESR, set
+    it](reference/requirements.md#changes-that-need-attention). If the trust no longer keeps requirements in ESR, set
     `esr_requirements: ignored`.
     """,
 )
@@ -343,9 +346,9 @@ ASSIGNMENTS_UNREAD: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     Figures use the last complete read, and count nothing if there is none. Only
-    [Totara plugin 6.0 and Moodle plugin 5.0](lms-requirements.md) list assignments, with the driver `totara-plugin`
-    or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the log of
-    `ingest`. If both are clear, events were lost: run `esrbridge resync TARGET --why TEXT`.
+    [Totara plugin 6.0 and Moodle plugin 5.0](reference/lms-requirements.md) list assignments, with the driver
+    `totara-plugin` or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the
+    log of `ingest`. If both are clear, events were lost: run `esrbridge resync TARGET --why TEXT`.
     """,
     since="0.4.0",
 )
@@ -361,7 +364,7 @@ MISSING_IN_LMS: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     Training was in three upload files but is still not in Totara. `esrbridge mappings warnings TARGET` lists it as
-    RW18. Check that the files are [being submitted](lms-totara.md#upload-training), and read Totara's import
+    RW18. Check that the files are [being submitted](reference/lms-totara.md#upload-training), and read Totara's import
     report.
     """,
 )
@@ -398,9 +401,9 @@ LMS_COMPLETIONS: Final = Declaration(
     category=Category.TASK,
     topic=Topic.TRAINING,
     runbook="""
-    ESR or a mapping has brought [far more certifications than usual](approvals.md#training-into-the-lms). See them with
-    `esrbridge approvals show TARGET lms-completions`. If they are wrong, correct ESR or the mapping, or
-    [recall](recall.md) them. A rejection keeps them out of the LMS, but they still count for compliance.
+    ESR or a mapping has brought [far more certifications than usual](reference/approvals.md#training-into-the-lms). See
+    them with `esrbridge approvals show TARGET lms-completions`. If they are wrong, correct ESR or the mapping, or
+    [recall](reference/recall.md) them. A rejection keeps them out of the LMS, but they still count for compliance.
     """,
 )
 
@@ -416,10 +419,10 @@ ESR_COMPLETIONS: Final = Declaration(
     alert=Alert("EsrCompletionsHeld", after="15m"),
     topic=Topic.TRAINING,
     runbook="""
-    A course or the whole trust has [far more completions than usual](approvals.md#surges), or one expires years too
-    late. Ask whether a course was edited, a mapping added or a file uploaded. For
-    [prior learning](prior-learning.md), read the reason in the LMS. If the plugin cannot tell what a course's
-    learners did, [decide once for that course](prior-learning.md#decide-once-for-a-course).
+    A course or the whole trust has [far more completions than usual](reference/approvals.md#surges), or one expires
+    years too late. Ask whether a course was edited, a mapping added or a file uploaded. For
+    [prior learning](reference/prior-learning.md), read the reason in the LMS. If the plugin cannot tell what a course's
+    learners did, [decide once for that course](reference/prior-learning.md#decide-once-for-a-course).
 
     ```sh
     esrbridge approvals show TARGET esr-completions
@@ -428,7 +431,7 @@ ESR_COMPLETIONS: Final = Declaration(
     ```
 
     A rejected completion is not sent. Unless its basis is in doubt, it counts for compliance until it is corrected
-    in the LMS or [recalled](recall.md).
+    in the LMS or [recalled](reference/recall.md).
     """,
 )
 
@@ -444,7 +447,8 @@ TRAINING_ASSIGNS: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     The trust recorded training in Totara before 0.4, and keeps that behaviour until it
-    [chooses](upgrading.md#choose-whether-training-assigns-people). Neither choice removes an assignment unasked.
+    [chooses](hosting/upgrading.md#choose-whether-training-assigns-people). Neither choice removes an assignment
+    unasked.
     """,
 )
 
@@ -461,8 +465,8 @@ ASSIGNMENT_REMOVALS: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     See them with `esrbridge approvals show TARGET assignment-removals`, and
-    [decide them](approvals.md#the-bridges-own-assignments). One that returns unchanged after approval could not be
-    removed: check the person's record in Totara's completion editor, or remove the assignment there.
+    [decide them](reference/approvals.md#the-bridges-own-assignments). One that returns unchanged after approval could
+    not be removed: check the person's record in Totara's completion editor, or remove the assignment there.
     """,
 )
 
@@ -477,7 +481,7 @@ ESR_WITHDRAWALS: Final = Declaration(
     alert=Alert("EsrWithdrawalsHeld", after="15m"),
     topic=Topic.TRAINING,
     runbook="""
-    The LMS has removed more completions than [the daily limit](corrections.md#too-many-withdrawals). Ask its
+    The LMS has removed more completions than [the daily limit](reference/corrections.md#too-many-withdrawals). Ask its
     administrators whether that was intended.
 
     ```sh

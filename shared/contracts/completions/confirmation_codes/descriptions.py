@@ -1,6 +1,6 @@
 """Describes completion codes for operators: the meaning, the advice and what the bridge does next. No I/O here.
 
-``confirmations`` returns them from its API and ``console`` shows them; docs/codes.md lists them.
+``confirmations`` returns them from its API and ``console`` shows them; docs/reference/codes.md lists them.
 """
 
 from itertools import chain
@@ -23,7 +23,8 @@ NEXT_STEPS: Final[dict[Remedy, str]] = {
 _THEN_RESEND: Final = "Then resend the file's records (`esrbridge completions resend`)."
 _CORRECT_VALUE: Final = "Correct the value in the LMS or the mapping, or in ESR if it is about the person."
 _CLASSIFY: Final = (
-    "Read ESR's text, and classify it under `messages` in the profile (docs/your-esr.md), so that the bridge knows "
+    "Read ESR's text, and classify it under `messages` in the profile (docs/connecting/your-esr.md), so that the "
+    "bridge knows "
     "what to do next time. Fix the cause and resend these records (`esrbridge completions resend`), or abandon those "
     "that ESR should not have (`esrbridge completions settle`)."
 )

@@ -1,7 +1,7 @@
 """The remedy for each code with which ESR rejects an item. No I/O here.
 
 The codes are those of the file format: ``B...`` for business rules, ``R...`` for fields and ``F...`` for whole files.
-``outbound`` applies these rules, ``confirmations`` shows them, and docs/completions.md explains them.
+``outbound`` applies these rules, ``confirmations`` shows them, and docs/reference/completions.md explains them.
 """
 
 from typing import Final, Literal

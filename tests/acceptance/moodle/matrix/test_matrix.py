@@ -1,4 +1,4 @@
-"""Real training renews in ESR, and nothing else does, in every shape of course. See docs/tests.md."""
+"""Real training renews in ESR, and nothing else does, in every shape of course. See docs/development/tests.md."""
 
 import os
 

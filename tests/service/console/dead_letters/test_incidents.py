@@ -219,7 +219,7 @@ async def test_incident_14_letters_wait_out_a_console_database_outage(
 
 def test_incident_14_a_replay_is_documented_step_by_step() -> None:
     """The action item of that outage was to write down how a replay is done."""
-    page = (ROOT / "docs/dead-letters.md").read_text("utf-8")
+    page = (ROOT / "docs/reference/dead-letters.md").read_text("utf-8")
     for command in ("groups", "plan", "runs", "approve", "run", "pause", "resume", "stop", "undo", "audit"):
         assert f"esrbridge dead {command} " in page
 

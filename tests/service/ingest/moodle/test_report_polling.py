@@ -230,7 +230,7 @@ async def test_misconfiguration_is_reported_with_a_documented_code(moodle_rig: M
         await moodle_rig.poll()
     assert moodle_rig.reader.get_waiting() == {f"{moodle_rig.vpd}/moodle": "LMS_MISCONFIGURED"}
     assert f"({code})" in logs[-1]["error"]
-    manual = (Path(__file__).parents[4] / "docs" / "lms-codes.md").read_text("utf-8")
+    manual = (Path(__file__).parents[4] / "docs/reference/lms-codes.md").read_text("utf-8")
     assert f"`{code}`" in manual
 
 

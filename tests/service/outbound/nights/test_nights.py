@@ -1,4 +1,4 @@
-"""Histories of a small trust, run through the real services and judged by ``oracle``. See docs/tests.md."""
+"""Histories of a small trust, run through the real services and judged by ``oracle``. See docs/development/tests.md."""
 
 import os
 from pprint import pformat

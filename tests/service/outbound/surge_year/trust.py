@@ -1,4 +1,4 @@
-"""An invented trust's staff and training, day by day. Every rate is an assumption, and docs/approvals.md lists them."""
+"""An invented trust's staff and training, day by day. Every rate is an assumption (docs/reference/approvals.md)."""
 
 import random
 from dataclasses import dataclass

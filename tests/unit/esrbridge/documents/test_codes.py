@@ -1,4 +1,4 @@
-"""Every code has a meaning and advice, and is listed in docs/codes.md."""
+"""Every code has a meaning and advice, and is listed in docs/reference/codes.md."""
 
 from collections import Counter
 from pathlib import Path
@@ -9,7 +9,7 @@ from shared.codes import CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 from shared.esr.faults import FileCode, RecordCode
 
-DOCUMENT = Path(__file__).parents[4] / "docs" / "codes.md"
+DOCUMENT = Path(__file__).parents[4] / "docs/reference/codes.md"
 ALL_CODES = [*FileCode, *RecordCode, *LmsCode, *MessageCode, *ConfirmationCode, *CompletionCode]
 
 

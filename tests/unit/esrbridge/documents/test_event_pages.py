@@ -5,7 +5,7 @@ from pathlib import Path
 from esrbridge.documents.event_pages import INDEX, render_pages, write
 from shared import events
 
-DOCS = Path(__file__).parents[4] / "docs" / "events"
+DOCS = Path(__file__).parents[4] / "docs/reference/events"
 
 
 def test_pages_are_up_to_date() -> None:

@@ -9,7 +9,7 @@ from shared.esr import load_profile
 from shared.esr.specification.control import ConfirmDetail, Gap, OnBreak, TrailerCount, WindowCheck
 from shared.esr.specification.syntax import ColumnCount
 
-DOCUMENT = Path(__file__).parents[4] / "docs" / "file-formats.md"
+DOCUMENT = Path(__file__).parents[4] / "docs/reference/file-formats.md"
 BUILT_IN = {path.stem for path in (Path(__file__).parents[4] / "shared/esr/profiles").glob("*.yaml")}
 
 

@@ -47,7 +47,7 @@ def test_every_setting_has_a_description(model):
 
 
 def test_every_setting_is_on_the_page():
-    schema, page = build_described_schema(BridgeConfig), read_page("settings.md")
+    schema, page = build_described_schema(BridgeConfig), read_page("reference/settings.md")
 
     keys = {key for section in (schema, *schema["$defs"].values()) for key in section.get("properties", {})}
 
@@ -58,7 +58,7 @@ def test_every_environment_variable_in_the_code_is_on_the_page():
     sources = [path for package in ("esrbridge", "services", "shared") for path in (ROOT / package).rglob("*.py")]
     names = {name for path in sources for name in re.findall(r"ESRBRIDGE_\w*[A-Z]\b", path.read_text("utf-8"))}
 
-    assert sorted(names - set(re.findall(r"ESRBRIDGE_\w+", read_page("settings.md")))) == []
+    assert sorted(names - set(re.findall(r"ESRBRIDGE_\w+", read_page("reference/settings.md")))) == []
 
 
 def test_every_command_and_option_has_help():
@@ -70,16 +70,16 @@ def test_every_command_and_option_has_help():
 
 @pytest.mark.parametrize("name", ["cli.md", "settings.md", "metrics.md", "queues.md", "http.md", "configuration.md"])
 def test_links_lead_to_a_heading_or_a_file(name):
-    page = read_page(name)
+    page = read_page(f"reference/{name}")
     headings = [to_anchor(heading) for heading in re.findall(r"^#+ (.*)", page, re.MULTILINE)]
     links = set(re.findall(r"\]\(([^)]+)\)", page))
 
     assert sorted(link for link in links if link.startswith("#") and headings.count(link) != 1) == []
-    assert sorted(link for link in links if not (DOCS / link.partition("#")[0]).exists()) == []
+    assert sorted(link for link in links if not (DOCS / "reference" / link.partition("#")[0]).exists()) == []
 
 
 def test_every_binding_is_on_the_page():
-    topology, rows = Topology(), read_page("queues.md").splitlines()
+    topology, rows = Topology(), read_page("reference/queues.md").splitlines()
 
     for queue in topology.queues:
         for binding in queue.bindings:
@@ -99,11 +99,13 @@ def test_every_binding_is_on_the_page():
     ],
 )
 def test_a_route_lists_who_may_call_it(route, callers):
-    assert f"| `{route}` | {callers} |" in read_page("http.md")
+    assert f"| `{route}` | {callers} |" in read_page("reference/http.md")
 
 
 def test_the_examples_of_bridge_yaml_are_valid():
-    whole, trust = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", read_page("configuration.md"), re.DOTALL))
+    whole, trust = map(
+        yaml.safe_load, re.findall(r"```yaml\n(.*?)```", read_page("reference/configuration.md"), re.DOTALL)
+    )
 
     config = BridgeConfig.model_validate({"trusts": [*whole["trusts"], trust]})
 

@@ -32,7 +32,7 @@ def error_messages(loaded: LoadedSettings, folder: Path) -> list[str]:
 
 
 def test_each_error_has_a_line_number_and_a_remedy(tmp_path: Path) -> None:
-    remedy = "Use the format shown in docs/settings.md."
+    remedy = "Use the format shown in docs/reference/settings.md."
     assert set(error_messages(read(tmp_path, INVALID_CONFIG), tmp_path)) == {
         'bridge.yaml:3: trusts.0.nam: Unknown setting "nam". Did you mean "name"?',
         'bridge.yaml:7: trusts.0.lms.tokenfile: Unknown setting "tokenfile". Did you mean "token_file"?',

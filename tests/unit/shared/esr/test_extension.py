@@ -12,7 +12,7 @@ from shared.esr import load_profile
 from shared.lms.files import is_lms_profile, load_lms_profile
 from shared.settings.parts import build_config, split_config
 
-PAGE = Path(__file__).parents[4] / "docs" / "file-formats.md"
+PAGE = Path(__file__).parents[4] / "docs/reference/file-formats.md"
 ESR_EXAMPLE, LMS_EXAMPLE = re.findall(r"```yaml\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
 
 

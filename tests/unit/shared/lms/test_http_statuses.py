@@ -19,7 +19,7 @@ from tests.support.lms.totara import CLOCK
 from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, ZOE
 
-MANUAL = (Path(__file__).parents[4] / "docs" / "lms-codes.md").read_text("utf-8")
+MANUAL = (Path(__file__).parents[4] / "docs/reference/lms-codes.md").read_text("utf-8")
 PEOPLE = [replace(ZOE, idnumber=f"999-{n}", username=f"user{n}", email=f"user{n}@trust.example") for n in range(40)]
 STATUS = {"query": "query { totara_webapi_status { status } }"}
 

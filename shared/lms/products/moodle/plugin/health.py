@@ -29,7 +29,8 @@ _RENEWAL_SENTENCES: Final = {
     ),
     "criteria-recur": (
         "Moodle can complete the course '{course}' although the learner does nothing, so nobody can renew it. In "
-        "Course completion, use activities and not a date or a length of enrolment (see docs/moodle-renewals.md)."
+        "Course completion, use activities and not a date or a length of enrolment (see "
+        "docs/reference/moodle-renewals.md)."
     ),
 }
 """The problems that keep a course from being renewed."""

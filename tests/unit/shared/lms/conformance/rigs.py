@@ -81,5 +81,8 @@ def load_harness(name: str) -> ModuleType:
     (product,) = [product for product in PRODUCTS if name in [part.name for part in (*product.drivers, *product.feeds)]]
     module = f"tests.unit.shared.lms.conformance.rig_{product.name}"
     if not Path(__file__).with_name(f"rig_{product.name}.py").exists():
-        pytest.fail(f"Product '{product.name}' has no conformance harness. Write {module}; see docs/adding-an-lms.md.")
+        pytest.fail(
+            f"Product '{product.name}' has no conformance harness. Write {module}; see "
+            "docs/development/adding-an-lms.md."
+        )
     return import_module(module)

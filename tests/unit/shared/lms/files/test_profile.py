@@ -122,7 +122,7 @@ def test_profile_mistake_is_reported_with_its_location(tmp_path: Path, old: str,
 
 
 def test_the_profile_shown_in_the_documentation_loads(tmp_path: Path) -> None:
-    document = (Path(__file__).parents[5] / "docs" / "lms-files.md").read_text(encoding="utf-8")
+    document = (Path(__file__).parents[5] / "docs/reference/lms-files.md").read_text(encoding="utf-8")
     shown = document.split("```yaml\n")[1].split("```")[0]
     profile = load_lms_profile(write_profile(tmp_path, shown))
     assert (profile.name, profile.encoding, profile.further_columns) == ("our-lms", "windows-1252", "ignore")

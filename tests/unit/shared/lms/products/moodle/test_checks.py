@@ -167,7 +167,7 @@ async def test_url_may_have_a_path_and_a_trailing_slash(tmp_path: Path) -> None:
 
 
 def test_every_finding_is_documented() -> None:
-    manual = (Path(__file__).parents[6] / "docs" / "lms-codes.md").read_text("utf-8")
+    manual = (Path(__file__).parents[6] / "docs/reference/lms-codes.md").read_text("utf-8")
     known = {finding.code for finding in moodle_errors.FINDINGS_BY_CODE.values()}
     known |= {
         finding.code for finding in (moodle_errors.WRONG_URL, moodle_errors.SERVICES_OFF, moodle_errors.NOT_MOODLE)

@@ -294,7 +294,7 @@ def test_newest_completion_is_the_latest_note_in_any_order(told: list[tuple[int,
 
 
 def test_every_learning_code_is_documented() -> None:
-    manual = (Path(__file__).parents[6] / "docs" / "lms-codes.md").read_text("utf-8")
+    manual = (Path(__file__).parents[6] / "docs/reference/lms-codes.md").read_text("utf-8")
     words: set[str] = set()
     for module in (moodle_ratings, moodle_learning_checks):
         source = Path(str(module.__file__)).read_text(encoding="utf-8")

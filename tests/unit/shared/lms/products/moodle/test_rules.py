@@ -196,7 +196,7 @@ def test_date_field_is_read_in_the_site_zone_and_zero_is_empty(value: str, shown
 
 
 def test_validation_codes_are_documented() -> None:
-    manual = (Path(__file__).parents[6] / "docs" / "lms-codes.md").read_text("utf-8")
+    manual = (Path(__file__).parents[6] / "docs/reference/lms-codes.md").read_text("utf-8")
     source = Path(moodle_rules.__file__).read_text(encoding="utf-8")
     codes = {word for line in source.splitlines() for word in line.split('"')[1::2] if "-" in word and word.islower()}
     codes = {code for code in codes if code.replace("-", "").isalpha()}
