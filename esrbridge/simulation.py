@@ -1,4 +1,4 @@
-"""``esrbridge simulate``: generate files for fictional trusts and a matching ``bridge.yaml``."""
+"""``esrbridge admin simulate``: generate files for fictional trusts and a matching ``bridge.yaml``."""
 
 from datetime import date
 from pathlib import Path

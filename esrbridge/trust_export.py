@@ -1,4 +1,4 @@
-"""``esrbridge export``: writes one trust's data to a ZIP file."""
+"""``esrbridge admin export``: writes one trust's data to a ZIP file."""
 
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""``esrbridge validate``: checks files offline, changes nothing, and never shows a value.
+"""``esrbridge files validate``: checks files offline, changes nothing, and never shows a value.
 
 Errors are reported as they are found, so a file with a million of them needs no more memory than a valid one.
 """

@@ -36,7 +36,7 @@ class LmsCode(Code):
         (
             "Compare the export's columns with the profile (docs/reference/lms-files.md). Change one of them so that "
             "they match. "
-            "A staff list belongs in from-posts, and its columns are chosen with `esrbridge staff-list columns`."
+            "A staff list belongs in from-posts, and its columns are chosen with `esrbridge people staff-list columns`."
         ),
     )
     L003 = (

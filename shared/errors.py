@@ -90,7 +90,7 @@ class DatabaseReadOnlyError(DatabaseUnavailableError):
 
 
 class DatabaseNotMigratedError(DatabaseUnavailableError):
-    """The database lacks a table or a column that this release needs. Run ``esrbridge migrate``."""
+    """The database lacks a table or a column that this release needs. Run ``esrbridge admin migrate``."""
 
     code = "DATABASE_NOT_MIGRATED"
 

@@ -1,4 +1,4 @@
-# One image for all services. The command selects the service, for example `esrbridge serve people`.
+# One image for all services. The command selects the service, for example `esrbridge admin serve people`.
 # Built from the lock file; see docs/hosting/containers.md.
 
 ARG PYTHON_IMAGE=python:3.13-slim-trixie

@@ -456,7 +456,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: notifications are not reaching a recipient ({{ $value }} in total; {{ $labels.code }})"
-          description: "Correct the recipient or the channel's settings, then run `esrbridge notify test`."
+          description: "Correct the recipient or the channel's settings, then run `esrbridge admin notify test`."
           runbook_url: docs/runbook.md#notificationsfailing
       - alert: FullFileNeeded
         expr: >-
@@ -731,7 +731,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a check found differences in the LMS that have not been repaired yet ({{ $value }} in total)"
-          description: "Run `esrbridge reconcile`, or wait for the nightly run."
+          description: "Run `esrbridge reconciliation run`, or wait for the nightly run."
           runbook_url: docs/runbook.md#lmsdiffers
       - alert: DifferencesNeedDecision
         expr: >-
@@ -753,7 +753,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the LMS could not be read, so it has not been checked ({{ $value }} in total)"
-          description: "Fix the problem shown by the error code, then run `esrbridge reconcile`."
+          description: "Fix the problem shown by the error code, then run `esrbridge reconciliation run`."
           runbook_url: docs/runbook.md#lmsunchecked
       - alert: LmsCompletionsHeld
         expr: >-

@@ -1,4 +1,4 @@
-"""``esrbridge acknowledge``: acknowledge an issue on the needs-attention list."""
+"""``esrbridge admin acknowledge``: acknowledge an issue on the needs-attention list."""
 
 from typing import Annotated, Final
 

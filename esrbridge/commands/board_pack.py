@@ -1,4 +1,4 @@
-"""``esrbridge compliance --pack``: the monthly pack as a workbook, a page or JSON."""
+"""``esrbridge reports compliance --pack``: the monthly pack as a workbook, a page or JSON."""
 
 import json
 from collections.abc import Mapping

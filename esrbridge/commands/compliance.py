@@ -1,4 +1,4 @@
-"""``esrbridge compliance``: statistics, matrices and lists of people, from a folder or a running ``competency``."""
+"""``esrbridge reports compliance``: statistics, matrices and lists of people."""
 
 import io
 import json

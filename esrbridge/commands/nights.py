@@ -1,4 +1,4 @@
-"""``esrbridge nights``: manage the nightly steps of a one-shot folder or a running service."""
+"""``esrbridge admin nights``: manage the nightly steps of a one-shot folder or a running service."""
 
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Any, Final

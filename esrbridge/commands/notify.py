@@ -1,4 +1,4 @@
-"""Commands about notifications: ``esrbridge notify``."""
+"""Commands about notifications: ``esrbridge admin notify``."""
 
 from typing import Annotated, Final
 

@@ -1,4 +1,4 @@
-"""``esrbridge plan``, ``apply`` and ``rollback``: see what going live would do, and approve it in stages."""
+"""``esrbridge go-live plan``, ``apply`` and ``rollback``: see what going live would do, and approve it in stages."""
 
 from pathlib import Path
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""``esrbridge readiness``, and its sample spreadsheets."""
+"""``esrbridge go-live readiness``, and its sample spreadsheets."""
 
 import shlex
 from dataclasses import asdict
@@ -85,11 +85,11 @@ def readiness(
 
 
 def samples(folder: Annotated[Path, typer.Argument(help="The folder to write them to.", file_okay=False)]) -> None:
-    """Write four spreadsheets of an invented trust, with which to try `esrbridge readiness`."""
+    """Write four spreadsheets of an invented trust, with which to try `esrbridge go-live readiness`."""
     from esrbridge.folder import clock_at
     from esrbridge.readiness.samples import write_samples
 
     with exit_on_error():
         paths = write_samples(folder, clock_at(None).today())
     options = " ".join(f"--{option} {shlex.quote(str(path))}" for option, path in paths.items())
-    print_lines([f"Wrote invented spreadsheets to {folder}. Next:", f"  esrbridge readiness report {options}"])
+    print_lines([f"Wrote invented spreadsheets to {folder}. Next:", f"  esrbridge go-live readiness report {options}"])

@@ -1,4 +1,4 @@
-"""``esrbridge reconcile`` and ``esrbridge reconciliation``: check the LMS against what it should hold."""
+"""``esrbridge reconciliation run`` and ``esrbridge reconciliation``: check the LMS against what it should hold."""
 
 from datetime import datetime
 from time import monotonic

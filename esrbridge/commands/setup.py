@@ -109,7 +109,7 @@ def doctor(
     folder's settings as `check` does. With a URL, each test runs in the service that uses the connection.
 
     Nothing is uploaded and no message is sent, so write access
-    is not tested; `esrbridge notify test` tests the notification channels. The exit code is 1 if a test fails.
+    is not tested; `esrbridge admin notify test` tests the notification channels. The exit code is 1 if a test fails.
 
     The JSON has `exit`, and `trusts` with a list of results for each VPD.
     """

@@ -1,4 +1,4 @@
-"""``esrbridge staff-list``: the second source of wards, positions and managers."""
+"""``esrbridge people staff-list``: the second source of wards, positions and managers."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
@@ -138,7 +138,7 @@ def _print_columns(result: _ColumnsResult, target: str) -> None:
         lines.append("Nothing was saved. Correct the list, or choose other columns with --column FACT=HEADING.")
     elif preview.is_saved:
         lines += ["These columns are saved.", *describe_status(result.status, target, DEFAULT_EXAMPLES)]
-        lines.append(f"To see whom it does not match: esrbridge staff-list status {target}")
+        lines.append(f"To see whom it does not match: esrbridge people staff-list status {target}")
     else:
         lines.append("These columns are not saved. Correct any with --column FACT=HEADING.")
         lines.append("When they are right, repeat the command with --save --why REASON.")

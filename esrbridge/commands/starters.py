@@ -1,4 +1,4 @@
-"""``esrbridge starters``: who starts in a period, what they bring and need, from a folder or a running console."""
+"""``esrbridge reports starters``: who starts in a period, what they bring and need."""
 
 from datetime import datetime
 from pathlib import Path

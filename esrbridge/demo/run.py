@@ -53,8 +53,10 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
     screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
     screen.print(f"Next: esrbridge status {folder}   esrbridge dead list {folder}")
-    screen.print(f"      esrbridge starters {folder} --now {scenario.clock.today()}")
-    screen.print(f"      esrbridge compliance {folder} --now {scenario.clock.today()} --pack --output pack.html")
+    screen.print(f"      esrbridge reports starters {folder} --now {scenario.clock.today()}")
+    screen.print(
+        f"      esrbridge reports compliance {folder} --now {scenario.clock.today()} --pack --output pack.html"
+    )
     for period in report["starters"]:
         screen.print()
         print_figures(period, screen)

@@ -20,9 +20,9 @@ _HEADINGS: Final = ("Type", "Default", "Meaning")
 
 # These are read straight from the environment, so no model describes them.
 _OTHER_VARIABLES: Final = {
-    (ADMINISTRATORS_URL,): "The database owner's URL, for `esrbridge migrate` and other administrative commands.",
+    (ADMINISTRATORS_URL,): "The database owner's URL, for `esrbridge admin migrate` and other administrative commands.",
     tuple(f"ESRBRIDGE_{service.upper()}_PASSWORD" for service in SERVICES): (
-        "The password that `esrbridge migrate` gives each service's database role."
+        "The password that `esrbridge admin migrate` gives each service's database role."
     ),
     (PREFIX_VARIABLE,): "The prefix of the database roles, for a second installation on one server.",
     ("ESRBRIDGE_SECRETS_DIR",): "The folder of secret files. The default is `/run/secrets`. Environment only.",

@@ -127,7 +127,9 @@ class ReportFolder:
             return None
         mappings = self.load_own_mappings() or self._load(SUGGESTED_MAPPINGS, MappingSet, "mappings")
         if mappings is None:
-            raise ConfigurationError(f"{self.path} has no mappings yet. Run 'esrbridge readiness' to its end first")
+            raise ConfigurationError(
+                f"{self.path} has no mappings yet. Run 'esrbridge go-live readiness' to its end first"
+            )
         return mappings
 
     def save_results(self, workbook: bytes, suggested: MappingSet) -> None:

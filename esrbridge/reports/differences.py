@@ -1,4 +1,4 @@
-"""The summary of layout differences that ``esrbridge validate`` prints."""
+"""The summary of layout differences that ``esrbridge files validate`` prints."""
 
 import json
 from collections.abc import Iterator, Sequence

@@ -42,7 +42,7 @@ def describe_plan(plan: Plan, examples: Sequence[PlanItem]) -> Iterator[str]:
             )
     yield ""
     if any(MASK in (item.before, item.after) for item in examples):
-        yield "Names and other values of accounts are hidden. Add --reveal to 'esrbridge plan' to see them."
+        yield "Names and other values of accounts are hidden. Add --reveal to 'esrbridge go-live plan' to see them."
     yield from plan.notes
 
 
@@ -86,13 +86,13 @@ def describe_status(status: PlanStatus, location: str, organisation: str) -> Ite
     if status.is_fully_approved:
         yield f"Every stage is approved.\n  next: esrbridge go-live start {location} --why REASON"
     elif status.plan and status.plan.state == "incomplete" and status.plan.number == status.newest_plan:
-        yield f"next: esrbridge plan {location}"
+        yield f"next: esrbridge go-live plan {location}"
     elif all(stage.state != "rolling-back" for stage in status.stages):
         ward = status.organisation or organisation  # the ID, if a name was given
         upcoming = next((stage for stage in status.stages if not _covers(stage, ward)), None)
         scope = f" --organisation {shlex.quote(organisation)}" if upcoming and organisation else ""
         upcoming = upcoming or next(stage for stage in status.stages if not _covers(stage, ""))
-        yield f"next: esrbridge apply {location} --stage {upcoming.stage}{scope} --why REASON"
+        yield f"next: esrbridge go-live apply {location} --stage {upcoming.stage}{scope} --why REASON"
 
 
 def _covers(stage: StageStatus, organisation: str) -> bool:

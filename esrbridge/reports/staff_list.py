@@ -23,7 +23,7 @@ def describe_status(status: StaffListStatus, target: str, limit: int) -> Iterato
     if file is None:
         yield "No file from the trust's folder from-posts has been read."
         if is_list:
-            yield f"next: esrbridge staff-list columns {target} FILE"
+            yield f"next: esrbridge people staff-list columns {target} FILE"
         return
     yield from _describe_file(file, limit)
     if file.accounted.get("dead_lettered"):
@@ -31,7 +31,7 @@ def describe_status(status: StaffListStatus, target: str, limit: int) -> Iterato
     if file.status == "held" and file.code != "F016":  # that hold ends with the first full file
         yield f"next: esrbridge files release {target} {shlex.quote(file.name)} --why REASON  # only if it is right"
     elif is_list and (file.status == "quarantined" or not status.columns):
-        yield f"next: esrbridge staff-list columns {target}"
+        yield f"next: esrbridge people staff-list columns {target}"
 
 
 def describe_coverage(coverage: PostCoverage) -> Iterator[str]:

@@ -67,7 +67,7 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
         _print_unused_lines(trust, screen)
         if trust.get("mode") == "plan":
             screen.print("  Plan mode: no account, training or completion is written until you apply its stage.")
-            _print_next_step(f"esrbridge plan {shlex.quote(target)} --trust {vpd}", screen)
+            _print_next_step(f"esrbridge go-live plan {shlex.quote(target)} --trust {vpd}", screen)
         _print_issues(vpd, trust, screen, target)
         _print_warnings(trust, screen)
         letters = trust["dead_letter_list"]
@@ -160,7 +160,7 @@ def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: st
     for outcome in outcomes:
         screen.print(f"  {outcome['text']}", style="yellow" if outcome["missed"] else "")
     if any(outcome["missed"] for outcome in outcomes):
-        _print_next_step(f"esrbridge outcomes {shlex.quote(target)} --trust {vpd}", screen)
+        _print_next_step(f"esrbridge reports outcomes {shlex.quote(target)} --trust {vpd}", screen)
     if outcomes:
         screen.print()
 
@@ -224,7 +224,7 @@ def _print_warnings(trust: dict[str, Any], screen: Console) -> None:
         for warning in (fault for fault in file.get("faults", ()) if is_warning(fault["code"])):
             screen.print(f"  {file['name']}: {warning['code']}: {warning['text']}", style="yellow")
         if file.get("warned_records"):
-            text = f"lines accepted with a warning: {file['warned_records']:,}. Run 'esrbridge validate' to list them"
+            text = f"lines accepted with a warning: {file['warned_records']:,}. 'esrbridge files validate' lists them"
             screen.print(f"  {file['name']}: {text}", style="yellow")
     for code, number in trust.get("account_warnings", {}).items():
         screen.print(f"  accounts with warning {code}: {number:,} ({AccountCode[code].meaning})", style="yellow")

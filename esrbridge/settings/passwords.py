@@ -1,4 +1,4 @@
-"""Loads the administrator's database URL and the service passwords for ``esrbridge migrate``."""
+"""Loads the administrator's database URL and the service passwords for ``esrbridge admin migrate``."""
 
 from collections.abc import Mapping
 from pathlib import Path

@@ -67,10 +67,13 @@ def list_next_steps(folder: Path, answers: Answers) -> list[str]:
             steps.append(f"Save the {'client secret' if answers.client_id else 'token'} in {folder / _LMS_SECRET}")
     if answers.esr == "folder":
         inbox = folder / answers.vpd / "from-esr"
-        steps += [f"Put a full file from ESR into {inbox}", f"esrbridge validate {shlex.quote(str(inbox))} --summary"]
+        steps += [
+            f"Put a full file from ESR into {inbox}",
+            f"esrbridge files validate {shlex.quote(str(inbox))} --summary",
+        ]
     elif not (answers.esr_password or answers.esr_password_file):
         steps.append(f"Save the server's password in {folder / _ESR_PASSWORD}")
-    return [*steps, f"esrbridge doctor {address}", f"esrbridge plan {address}"]
+    return [*steps, f"esrbridge doctor {address}", f"esrbridge go-live plan {address}"]
 
 
 def _render_settings(answers: Answers, mappings: Sequence[Mapping[str, str]]) -> str:

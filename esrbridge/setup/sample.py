@@ -87,4 +87,4 @@ def list_sample_steps(folder: Path, port: int) -> list[str]:
     paths = (sys.executable, folder / TOTARA_STATE, folder / ESR_STATE, folder)
     python, state, esr, address = (shlex.quote(str(path)) for path in paths)
     totara = f"{python} -m sandbox totara --state {state} --port {port} --jobs-from {esr} &"
-    return [totara, f"esrbridge doctor {address}", f"esrbridge plan {address}"]
+    return [totara, f"esrbridge doctor {address}", f"esrbridge go-live plan {address}"]

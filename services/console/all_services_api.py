@@ -87,7 +87,7 @@ def _add_step_routes(
         results = [result for result in by_service.values() if result]
         if results:
             return results
-        raise HTTPException(404, f"unknown step {step}. Run 'esrbridge nights show' to list the steps")
+        raise HTTPException(404, f"unknown step {step}. Run 'esrbridge admin nights show' to list the steps")
 
 
 def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:

@@ -24,8 +24,8 @@ READINESS_SETTINGS: Final = "readiness.yaml"
 
 CANNOT_GO_LIVE: Final = (
     "this folder has a readiness report, which cannot go live because spreadsheets lack ESR's IDs. Repeat it with "
-    "'esrbridge readiness'. For the trust itself, run 'esrbridge init' with a new folder, and take the mappings there "
-    "with 'esrbridge mappings export' and 'import'"
+    "'esrbridge go-live readiness'. For the trust itself, run 'esrbridge init' with a new folder, and take the "
+    "mappings there with 'esrbridge mappings export' and 'import'"
 )
 
 

@@ -37,7 +37,7 @@ MAX_COMPLETION_HISTORIES: Final = 200
 MAX_COMPLIANCE_ROWS: Final = 1_000_000
 """Maximum rows in a compliance list: what fits on an Excel sheet."""
 DEFAULT_MAX_ERRORS: Final = 10_000
-"""Default number of errors that ``esrbridge validate --json`` lists."""
+"""Default number of errors that ``esrbridge files validate --json`` lists."""
 
 DEFAULT_UPCOMING_DAYS: Final = 90
 MAX_UPCOMING_DAYS: Final = 730

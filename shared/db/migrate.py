@@ -1,7 +1,7 @@
 """Migrates the database: one schema, login role and Alembic history per service, and a schema for settings.
 
-``esrbridge migrate`` runs this with an administrator's login while the services are running. A table change waits for
-the table's users and blocks everyone behind it, so it uses a short lock timeout and retries.
+``esrbridge admin migrate`` runs this with an administrator's login while the services are running. A table change waits
+for the table's users and blocks everyone behind it, so it uses a short lock timeout and retries.
 docs/reference/postgresql.md says what a migration may do.
 """
 

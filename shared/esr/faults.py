@@ -24,7 +24,7 @@ class FileCode(Code):
         "File name does not follow the profile",
         (
             "Ask the sender for the file under its original name, or remove it if it is not an ESR file. A staff list "
-            "belongs in from-posts, and a competence report is for `esrbridge readiness`."
+            "belongs in from-posts, and a competence report is for `esrbridge go-live readiness`."
         ),
     )
     F002 = (
@@ -139,7 +139,7 @@ class FileCode(Code):
     F022 = (
         "F022",
         "The trust has not said how to read its staff list",
-        "Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge staff-list columns`.",
+        "Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge people staff-list columns`.",
     )
     F023 = (
         "F023",

@@ -1,4 +1,4 @@
-"""Validates a whole file without side effects, for ``esrbridge validate``."""
+"""Validates a whole file without side effects, for ``esrbridge files validate``."""
 
 from collections import Counter
 from collections.abc import Callable, Mapping

@@ -57,7 +57,7 @@ COMMANDS: Final = (
         ),
         text=(
             "Added {added:month}[, changed {changed:,}][, removed {removed:,}]. Imported months: {months:,}.",
-            "next: esrbridge compliance {target} --pack --output pack.html",
+            "next: esrbridge reports compliance {target} --pack --output pack.html",
         ),
     ),
     Command(

@@ -107,7 +107,7 @@ def test_the_plan_says_why_no_training_finds_its_person(files, tmp_path):
     output = run_cli("plan", tmp_path, "--now", "2026-03-02T18:30", code=1).stdout
 
     assert "nothing to do" not in output
-    assert "esrbridge apply" not in output
+    assert "esrbridge go-live apply" not in output
     assert "They are in employee_number of PRA, which has probably changed places with person_id." in output
 
 

@@ -115,8 +115,8 @@ class Deployment:
     ) -> None:
         """Start services with the given numbers of replicas and, if ``wait`` is set, wait until they are ready.
 
-        ``module`` is run instead of ``esrbridge serve``. ``settings`` are extra environment variables; an empty value
-        unsets one.
+        ``module`` is run instead of ``esrbridge admin serve``. ``settings`` are extra environment variables; an empty
+        value unsets one.
         """
         services = names or SERVICES
         started = [

@@ -1,6 +1,6 @@
 """Run a service whose business clock is the modification time of a file that the benchmark controls.
 
-The benchmark runs this instead of ``esrbridge serve``; the process is otherwise the same.
+The benchmark runs this instead of ``esrbridge admin serve``; the process is otherwise the same.
 """
 
 import os

@@ -1,6 +1,6 @@
 """Run a service whose minutely and hourly tasks are accelerated as much as its configurable polling.
 
-The benchmark runs this instead of ``esrbridge serve``; the process is otherwise the same.
+The benchmark runs this instead of ``esrbridge admin serve``; the process is otherwise the same.
 """
 
 import sys

@@ -1,6 +1,6 @@
 """Run ``ingest`` without an in-flight limit, to measure file to broker with no consumers.
 
-The benchmark runs this instead of ``esrbridge serve ingest``; the process is otherwise the same.
+The benchmark runs this instead of ``esrbridge admin serve ingest``; the process is otherwise the same.
 """
 
 from typing import Final

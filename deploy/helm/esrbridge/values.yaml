@@ -103,7 +103,7 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 migrate:
-  # Runs `esrbridge migrate` before every install and upgrade. If false, run it yourself (docs/hosting/upgrading.md).
+  # Runs `esrbridge admin migrate` before every install and upgrade. If false, run it yourself (docs/hosting/upgrading.md).
   enabled: true
   resources:
     requests: {cpu: 100m, memory: 192Mi}

@@ -76,7 +76,7 @@ class MessageWriter:
         self._vpd = vpd
 
     def write_test(self) -> NotificationText:
-        """Compose the message sent by ``esrbridge notify test``."""
+        """Compose the message sent by ``esrbridge admin notify test``."""
         return NotificationText(
             f"{self._heading}: test", ("This is a test notification from ESR Bridge. You do not need to do anything.",)
         )

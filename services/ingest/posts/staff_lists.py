@@ -29,7 +29,9 @@ from shared.platform.erasure.rules import MANAGER_NUMBER
 
 MAX_LISTED_FAULTS: Final = 100
 
-_NO_CHOICE: Final = "its columns have not been chosen yet. Run 'esrbridge staff-list columns', or use the console"
+_NO_CHOICE: Final = (
+    "its columns have not been chosen yet. Run 'esrbridge people staff-list columns', or use the console"
+)
 
 
 @dataclass(frozen=True, slots=True)

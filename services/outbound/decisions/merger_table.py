@@ -75,7 +75,9 @@ async def import_table(
         if not owner.has_account:
             counts.without_account += 1
         elif not owner.lms_id:
-            problems[line] = f"the old account has not been read yet. Run 'esrbridge reconcile --trust {owner.vpd}'"
+            problems[line] = (
+                f"the old account has not been read yet. Run 'esrbridge reconciliation run --trust {owner.vpd}'"
+            )
         elif holder == person_id:
             counts.already_linked += 1
         elif holder:

@@ -36,7 +36,7 @@ def require_plan_mode(trust: TrustConfig) -> None:
         raise DecisionError(
             f"trust {trust.vpd} is live, so the bridge writes its changes without a plan. To see and approve them "
             f"first, {_describe_return(trust)}. To compare the LMS without changing it, run "
-            "'esrbridge reconcile --dry-run'"
+            "'esrbridge reconciliation run --dry-run'"
         )
 
 
@@ -62,7 +62,7 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
             reviewed = await plan_store.get_shown(connection, vpd)
         if reviewed is None or reviewed.state not in SHOWN_STATES:
             missing = f"there is no plan {request.plan} to approve" if request.plan else "there is no plan yet"
-            raise DecisionError(f"{missing}. Run 'esrbridge plan' and review it first")
+            raise DecisionError(f"{missing}. Run 'esrbridge go-live plan' and review it first")
         approval = Approval(request.stage, reviewed.number, organisation)
         details = {"stage": request.stage, "organisation": organisation, "plan": reviewed.number}
         decision = AuditedDecision(PLAN_SUBJECT, "apply", request.who, request.why, details)

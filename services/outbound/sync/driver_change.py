@@ -32,7 +32,7 @@ async def apply_driver_change(engine: AsyncEngine, trust: TrustConfig) -> None:
         if not trust.is_planning:
             raise LmsMisconfiguredError(
                 f"Another driver has written this trust's training, and '{driver}' would write it again. Set 'mode: "
-                "plan', review 'esrbridge plan', and apply its stages (see docs/connecting/go-live.md).",
+                "plan', review 'esrbridge go-live plan', and apply its stages (see docs/connecting/go-live.md).",
                 "plan-needed",
             )
         await driver_change_store.requeue_for_new_driver(engine, trust.vpd)

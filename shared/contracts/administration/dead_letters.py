@@ -316,7 +316,7 @@ COMMANDS: Final = (
         LIST_ACTIONS,
         """Print the audit trail for failed records, oldest first.
 
-        Entries hold no values from the records. `esrbridge audit` lists all other actions too.
+        Entries hold no values from the records. `esrbridge reports audit` lists all other actions too.
         """,
         (
             Option("letter", "Filter by full dead letter ID."),

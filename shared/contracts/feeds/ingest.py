@@ -105,7 +105,7 @@ class FileSummary(ResponseModel):
     faults: list[FileFault]
     """Up to 100 errors of a quarantined file, or the warnings about an accepted table."""
     warned_records: int
-    """Records accepted with a warning. ``esrbridge validate`` lists them."""
+    """Records accepted with a warning. ``esrbridge files validate`` lists them."""
     repeats: int
     """How often the same bytes arrived again. They are applied once."""
     records: int

@@ -74,8 +74,8 @@ async def claim_roles(connection: AsyncConnection, requested: Roles | None, *, t
         raise ConfigurationError(
             f"the roles {roles.prefix}_* belong to the database '{owner}' on this server. Nothing was changed. "
             f"For a second installation, set {PREFIX_VARIABLE} to a different prefix. "
-            f"If '{database}' replaces '{owner}', such as after a restore, run `esrbridge migrate --take-over-roles`. "
-            "See docs/reference/postgresql.md"
+            f"If '{database}' replaces '{owner}', such as after a restore, run `esrbridge admin migrate "
+            "--take-over-roles`. See docs/reference/postgresql.md"
         )
     for service in SERVICES:
         await create_missing_roles(connection, roles, service)

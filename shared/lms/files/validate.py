@@ -1,4 +1,4 @@
-"""Validates a completion file: its structure before loading, or everything for ``esrbridge validate``."""
+"""Validates a completion file: its structure before loading, or everything for ``esrbridge files validate``."""
 
 import hashlib
 from collections import Counter

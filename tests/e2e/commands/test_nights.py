@@ -1,4 +1,4 @@
-"""``esrbridge nights`` as users run it on a one-shot folder."""
+"""``esrbridge admin nights`` as users run it on a one-shot folder."""
 
 import json
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""``esrbridge plan``, ``apply`` and ``rollback`` as users run them, on a folder and on a running service."""
+"""``esrbridge go-live plan``, ``apply`` and ``rollback`` as users run them, on a folder and on a running service."""
 
 import json
 from datetime import date

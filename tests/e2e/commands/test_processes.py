@@ -24,7 +24,7 @@ CASES = [
     ("acknowledge FOLDER duplicates --why test", 2, "no matching issue needs attention"),
     ("audit FOLDER --action nothing", 0, "No audit entries match."),
     ("doctor FOLDER", 0, "Every connection works"),
-    ("admin samples FOLDER", 0, "esrbridge readiness report"),
+    ("admin samples FOLDER", 0, "esrbridge go-live readiness report"),
     ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
     ("admin resume 999 --folder FOLDER --why test", 2, "is not paused"),
     ("codes", 0, "R103"),

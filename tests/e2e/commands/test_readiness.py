@@ -1,4 +1,4 @@
-"""``esrbridge readiness`` on untidy spreadsheets that are laid out unlike the samples."""
+"""``esrbridge go-live readiness`` on untidy spreadsheets that are laid out unlike the samples."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""``esrbridge reconcile`` and the nightly step as users run them, on a folder and on a running service."""
+"""``esrbridge reconciliation run`` and the nightly step as users run them, on a folder and on a running service."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""``esrbridge starters`` on a small trust in which every person is a different case."""
+"""``esrbridge reports starters`` on a small trust in which every person is a different case."""
 
 import csv
 import json

@@ -1,4 +1,4 @@
-"""``esrbridge validate`` never lets an added or missing column move values into other columns unnoticed."""
+"""``esrbridge files validate`` never lets an added or missing column move values into other columns unnoticed."""
 
 import json
 import random

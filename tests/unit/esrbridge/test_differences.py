@@ -1,4 +1,4 @@
-"""``esrbridge validate`` summarises how a file differs from the profile, without personal data."""
+"""``esrbridge files validate`` summarises how a file differs from the profile, without personal data."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""``esrbridge validate`` reports every error and skipped file, bounds its lists and prints no personal data."""
+"""``esrbridge files validate`` reports every error and skipped file, bounds its lists and prints no personal data."""
 
 import json
 import os

@@ -87,9 +87,10 @@ STEP_LATE: Final = Declaration(
     ),
     topic=Topic.INSTALLATION,
     runbook="""
-    A [scheduled step](reference/operating.md#scheduled-steps) is half an hour late. Run `esrbridge nights show TARGET`.
-    If the step is still `due`, check that its service is up. If it is `running`, wait, because a first load can take
-    several rounds. If it `failed`, fix what its code names, or report the log line `step failed` as a bug.
+    A [scheduled step](reference/operating.md#scheduled-steps) is half an hour late. Run
+    `esrbridge admin nights show TARGET`. If the step is still `due`, check that its service is up. If it is `running`,
+    wait, because a first load can take several rounds. If it `failed`, fix what its code names, or report the log line
+    `step failed` as a bug.
     """,
     escalation=Alert(
         "CompletionFileLate",
@@ -155,7 +156,7 @@ UPGRADE_UNFINISHED: Final = Declaration(
 NOTIFICATIONS_FAILING: Final = Declaration(
     "notifications-failing",
     meaning="notifications are not reaching a recipient",
-    advice="Correct the recipient or the channel's settings, then run `esrbridge notify test`.",
+    advice="Correct the recipient or the channel's settings, then run `esrbridge admin notify test`.",
     page="settings",
     section="notifications",
     needs_decision=False,
@@ -165,6 +166,6 @@ NOTIFICATIONS_FAILING: Final = Declaration(
     topic=Topic.INSTALLATION,
     runbook="""
     Notifications are not reaching a recipient. The trust's *Settings* page names the recipient and the reason.
-    Correct or remove it, then run `esrbridge notify test TARGET`. A delivered message ends the issue.
+    Correct or remove it, then run `esrbridge admin notify test TARGET`. A delivered message ends the issue.
     """,
 )

@@ -17,8 +17,9 @@ OUTCOME_FAILING: Final = Declaration(
     topic=Topic.RECONCILIATION,
     runbook="""
     An outcome [fails for many people](reference/outcomes.md#when-it-is-an-incident), and no hold, question or missing
-    address explains it. `esrbridge outcomes TARGET` lists them. If starters have no training, check the LMS's cron, its
-    audiences or cohorts, and the import that gives people their jobs. If ESR rejects training, check the mappings.
+    address explains it. `esrbridge reports outcomes TARGET` lists them. If starters have no training, check the LMS's
+    cron, its audiences or cohorts, and the import that gives people their jobs. If ESR rejects training, check the
+    mappings.
     """,
 )
 
@@ -34,9 +35,9 @@ OUTCOME_MISSED: Final = Declaration(
     alert=Alert("OutcomeMissed"),
     topic=Topic.RECONCILIATION,
     runbook="""
-    `esrbridge outcomes TARGET` says what is wrong for each person. Usually no audience covers their job, or someone
-    has suspended their account. Correct it in the LMS, and the [miss](reference/outcomes.md) goes with the next night's
-    check.
+    `esrbridge reports outcomes TARGET` says what is wrong for each person. Usually no audience covers their job, or
+    someone has suspended their account. Correct it in the LMS, and the [miss](reference/outcomes.md) goes with the next
+    night's check.
     """,
 )
 

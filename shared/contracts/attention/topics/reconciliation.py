@@ -33,7 +33,7 @@ REPAIRS: Final = Declaration(
 LMS_DIFFERS: Final = Declaration(
     "lms-differs",
     meaning="a check found differences in the LMS that have not been repaired yet",
-    advice="Run `esrbridge reconcile`, or wait for the nightly run.",
+    advice="Run `esrbridge reconciliation run`, or wait for the nightly run.",
     page="reconciliation",
     section="reconciliation",
     command=NextCommand("reconcile"),
@@ -42,8 +42,8 @@ LMS_DIFFERS: Final = Declaration(
     alert=Alert("LmsDiffers"),
     topic=Topic.RECONCILIATION,
     runbook="""
-    A check, usually a dry run, found differences that have not been repaired. Run `esrbridge reconcile TARGET`, or
-    wait for the night.
+    A check, usually a dry run, found differences that have not been repaired. Run
+    `esrbridge reconciliation run TARGET`, or wait for the night.
     """,
 )
 
@@ -67,7 +67,7 @@ DIFFERENCES: Final = Declaration(
 LMS_UNCHECKED: Final = Declaration(
     "lms-unchecked",
     meaning="the LMS could not be read, so it has not been checked",
-    advice="Fix the problem shown by the error code, then run `esrbridge reconcile`.",
+    advice="Fix the problem shown by the error code, then run `esrbridge reconciliation run`.",
     page="reconciliation",
     section="reconciliation",
     command=NextCommand("reconcile"),
@@ -77,6 +77,6 @@ LMS_UNCHECKED: Final = Declaration(
     topic=Topic.RECONCILIATION,
     runbook="""
     The LMS could not be read in ten attempts. Fix the cause as for [LmsWaits](#lmswaits), then run
-    `esrbridge reconcile TARGET`.
+    `esrbridge reconciliation run TARGET`.
     """,
 )

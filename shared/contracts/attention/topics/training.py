@@ -348,7 +348,7 @@ ASSIGNMENTS_UNREAD: Final = Declaration(
     Figures use the last complete read, and count nothing if there is none. Only
     [Totara plugin 6.0 and Moodle plugin 5.0](reference/lms-requirements.md) list assignments, with the driver
     `totara-plugin` or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the
-    log of `ingest`. If both are clear, events were lost: run `esrbridge resync TARGET --why TEXT`.
+    log of `ingest`. If both are clear, events were lost: run `esrbridge admin resync TARGET --why TEXT`.
     """,
     since="0.4.0",
 )

@@ -174,7 +174,7 @@ async def test_table_is_imported_whole_or_not_at_all(merger):
     await merger.sync(NEW, make_person("6", **STRANGER))
     async with merger.work.engine.begin() as connection:  # as after a driver that returns no ID for a new account
         await connection.execute(text("UPDATE outbound.accounts SET seen = seen - 'lms_id'"))
-    with pytest.raises(DecisionError, match=r"row 1: .* Run 'esrbridge reconcile --trust 901'"):
+    with pytest.raises(DecisionError, match=r"row 1: .* Run 'esrbridge reconciliation run --trust 901'"):
         await merger.import_rows({"old_person_id": "2", "new_person_id": "6"})
     async with merger.work.engine.begin() as connection:
         for vpd in (OLD, OTHER):
