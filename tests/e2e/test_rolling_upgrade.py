@@ -15,7 +15,7 @@ from bench.release import prepare_release
 from shared.db.releases import SERVICES
 from tests.e2e.rolling import ROOT, RollingStack, Traffic, running_release, unpack_release
 
-FIRST_RELEASE, LAST_RELEASE = "efb387da", "2601a7f9"
+FIRST_RELEASE, LAST_RELEASE = "efb387da", "7635822a"
 CONTROL, UPGRADED = VPDS = ["901", "902"]
 PROCESSES = (*SERVICES, "outbound.2", "competency.2")
 ORDERS = [(1, 3), *(pytest.param(seed, 1, marks=pytest.mark.release) for seed in range(2, 6))]
@@ -46,7 +46,7 @@ async def test_upgrade_and_going_back_change_nothing_in_the_lms_or_esr(stack, la
     await asyncio.to_thread(stack.migrate, ROOT)
     # The last release would crash on this kind of alert, if it found it in the stored settings.
     channel = {"webhook": stack.get_url("lms-901"), "secret_file": "lms-token", "summary": ""}
-    stack.write_settings(VPDS, notify=[channel | {"alerts": ["work-stopped"]}])
+    stack.write_settings(VPDS, notify=[channel | {"alerts": ["outcome-failing"]}])
     await roll(stack, traffic, forward, rng, ROOT)
 
     async def has_finished() -> bool:

@@ -120,7 +120,7 @@ class LabelRequest(RevealQuery):
 
 LIST_TASK_CAUSES: Final = Operation("", "GET", f"{TRUST}/attention/causes", NoParameters, list[TaskCause])
 GET_STAFF_LABELS: Final = Operation(
-    "outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel], since="0.4.0"
+    "outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel], since="0.5.0"
 )
 
 LIST_TASKS: Final = Operation(
@@ -133,7 +133,7 @@ LIST_TASKS: Final = Operation(
     slow=True,
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since="0.4.0",
+    since="0.5.0",
 )
 SET_TASK_ASIDE: Final = Operation(
     "console",
@@ -143,7 +143,7 @@ SET_TASK_ASIDE: Final = Operation(
     OperatorTask,
     Audit("tasks: set aside", "{key}", stored_by_handler=True),
     right=Right.MATCH,
-    since="0.4.0",
+    since="0.5.0",
 )
 
 COMMANDS: Final = (

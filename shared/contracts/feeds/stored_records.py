@@ -35,5 +35,5 @@ class StoredRecords(ResponseModel):
 
 
 LIST_STORED_RECORDS: Final = Operation(
-    "", "POST", f"{TRUST}/stored-records", StoredRecordQuery, StoredRecords, since="0.4.0"
+    "", "POST", f"{TRUST}/stored-records", StoredRecordQuery, StoredRecords, since="0.5.0"
 )

@@ -202,7 +202,7 @@ PROFILE_INCOMPLETE: Final = Declaration(
 
 RECORD_TYPE_UNKNOWN: Final = Declaration(
     "record-type-unknown",
-    since="0.4.0",
+    since="0.5.0",
     meaning="files from ESR have a record type that the profile does not know, so its lines are not loaded",
     advice="Add the record type to the profile, or list it under `kinds_records.ignore_silently`.",
     severity=Severity.ADVANCE,

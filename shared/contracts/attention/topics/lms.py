@@ -278,7 +278,7 @@ UPCOMING_SUSPENSIONS: Final = Declaration(
 
 ANNOUNCED_LEAVERS: Final = Declaration(
     "announced-leavers",
-    since="0.4.0",
+    since="0.5.0",
     meaning="many people leave on a coming day, and their accounts will be suspended unless someone objects",
     advice="If they are leaving, do nothing. Otherwise reject their suspensions, and have ESR corrected.",
     severity=Severity.ADVANCE,

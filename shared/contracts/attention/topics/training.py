@@ -151,7 +151,7 @@ SUBJECTS_DIFFER: Final = Declaration(
 
 NAME_UNKNOWN: Final = Declaration(
     "competence-name-unknown",
-    since="0.4.0",
+    since="0.5.0",
     meaning="the framework does not know what a national competence means, so its training may not count",
     advice="Add the name to your framework file, or list it there under 'ignore'.",
     page="mappings",
@@ -391,7 +391,7 @@ COMPLETIONS_PARKED: Final = Declaration(
 
 LMS_COMPLETIONS: Final = Declaration(
     "lms-completions",
-    since="0.4.0",
+    since="0.5.0",
     meaning="training from ESR needs approval, because it would certify unusually many people in the LMS",
     advice="Check the mappings, and ask ESR's administrator about a bulk load. Then approve or reject the training.",
     page="guards",
