@@ -21,7 +21,7 @@ from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.dead_letters import letters, runs
 from services.console.web.pages.files import arrivals, full_file, upload
-from services.console.web.pages.frame import sign_in
+from services.console.web.pages.frame import manual, sign_in
 from services.console.web.pages.go_live import plan, task_list
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.outcomes import misses
@@ -45,7 +45,7 @@ log = structlog.get_logger(__name__)
 PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
-        *(sign_in, tonight, tasks, acknowledge, resync, audit, settings),
+        *(sign_in, manual, tonight, tasks, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, misses, lms),

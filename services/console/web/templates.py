@@ -6,6 +6,7 @@ from typing import Final
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from services.console.web import formatting
+from services.console.web.manual import link_citations
 from shared.contracts.rights import Right
 from shared.contracts.staff.post_gaps import HOW_TO_SUPPLY, describe_missing
 
@@ -17,6 +18,6 @@ def create_environment() -> Environment:
     loader = FileSystemLoader(WEB_DIR / "pages")
     environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     environment.lstrip_blocks = True
-    environment.filters |= formatting.FILTERS
+    environment.filters |= formatting.FILTERS | {"linked": link_citations}
     environment.globals |= {"Right": Right, "describe_missing": describe_missing, "HOW_TO_SUPPLY": HOW_TO_SUPPLY}
     return environment

@@ -36,7 +36,7 @@ console's tokens, whatever is forwarded to it. Takes the `ingress` or `httpRoute
 console:
   host: {{ .host | quote }}
   rules:
-    - {port: public, number: 8001, exact: [/], prefixes: [/trusts, /static, /sign-in, /sign-out, /signed-out, /switch, /accessibility]}
+    - {port: public, number: 8001, exact: [/], prefixes: [/trusts, /static, /sign-in, /sign-out, /signed-out, /switch, /accessibility, /manual]}
     {{- if .consoleApi }}
     - {port: http, number: 8000, exact: [], prefixes: [/v1]}
     {{- else if ne .host (.ingestHost | default "") }}
