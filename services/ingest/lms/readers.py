@@ -78,9 +78,9 @@ class FeedPoller:
         """Return the code of the last failure for each trust whose poll is waiting to be retried."""
         return self._poller.waiting
 
-    def make_due(self) -> None:
-        """Let the next ``run`` poll every trust again without waiting for its interval."""
-        self._poller.make_due()
+    def make_due(self, vpd: str = "") -> None:
+        """Let the next ``run`` poll a trust, or every trust, without waiting for its interval."""
+        self._poller.make_due(vpd)
 
     def inherit(self, previous: Self) -> None:
         """Keep the schedules of the trusts whose settings are unchanged. The end of an upgrade changes every read."""

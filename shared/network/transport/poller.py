@@ -58,6 +58,8 @@ class _TargetState:
     due: float = 0.0
     failures: int = 0
     code: str = ""
+    is_due_again: bool = False
+    """Whether it was made due during a poll, which may have begun too early to see the reason."""
 
 
 class ConnectionPoller:
@@ -88,11 +90,12 @@ class ConnectionPoller:
         """The last error code of each connection in backoff, keyed by trust and folder (``999/esr``)."""
         return {f"{target.vpd}/{target.folder}": state.code for target, state in self._states.items() if state.code}
 
-    def make_due(self) -> None:
-        """Let the next ``run`` poll every connection that is not in backoff."""
-        for state in self._states.values():
-            if not state.code:
+    def make_due(self, vpd: str = "") -> None:
+        """Let the next ``run`` poll a trust's connections, or everyone's, unless they are in backoff."""
+        for target, state in self._states.items():
+            if not state.code and vpd in ("", target.vpd):
                 state.due = 0.0
+                state.is_due_again = target in self._tasks.values()
 
     def inherit(self, previous: Self) -> set[PollTarget]:
         """Take over the unchanged targets' schedules and running polls, and return those targets. End other polls."""
@@ -158,7 +161,8 @@ class ConnectionPoller:
         state = self._states[target]
         if state.code:
             log.info("connection restored", job=self._job, vpd=target.vpd, origin=target.folder, host=target.address)
-        self._states[target] = _TargetState(due=self._settings.clock() + result.next_poll_seconds)
+        delay = 0.0 if state.is_due_again else result.next_poll_seconds
+        self._states[target] = _TargetState(due=self._settings.clock() + delay)
         self._metrics.connection_waiting.labels(self._job, target.vpd, target.folder).set(0)
 
     def _record_failure(self, target: PollTarget, error: BridgeError) -> None:
