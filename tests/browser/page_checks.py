@@ -67,6 +67,8 @@ class PageChecker:
             assert (name, device, scroll_width <= size["width"]) == (name, device, True)
         self._resize(DESKTOP)
         assert (name, self.errors) == (name, [])
+        # A page of the manual must be a link. The template's filter `linked` makes it one.
+        assert (name, re.findall(r"docs/\S+\.md", self.page.text_content("body"))) == (name, [])
 
     def _resize(self, size: dict[str, int]) -> None:
         """Resize the window and wait for the header to rearrange its links, which it does after a delay.

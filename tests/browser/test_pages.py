@@ -125,6 +125,7 @@ def test_error_pages(browser: Browser, axe: str, console: RunningConsole) -> Non
         ("letter", "/trusts/991/dead-letters/letter-1"),
         ("letter-done", "/trusts/991/dead-letters/letter-1?done=note"),
         ("settings", "/trusts/991/settings"),
+        ("manual", "/manual/quick-start.md"),
     ],
 )
 def test_pages_of_a_trust(browser: Browser, axe: str, busy: RunningConsole, name: str, path: str) -> None:
