@@ -50,14 +50,17 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     trust = report["trusts"][VPD]
     print_summary(trust, screen)
     print_repairs(trust, scenario.correction, screen)
-    screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
-    screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
-    screen.print(f"Next: esrbridge status {folder}   esrbridge dead list {folder}")
-    screen.print(f"      esrbridge reports starters {folder} --now {scenario.clock.today()}")
-    screen.print(
-        f"      esrbridge reports compliance {folder} --now {scenario.clock.today()} --pack --output pack.html"
-    )
     for period in report["starters"]:
         screen.print()
         print_figures(period, screen)
+    _print_next_steps(folder, scenario.clock.today(), screen)
     return SUCCESS if all(file["adds_up"] for file in trust["files"]) else ATTENTION
+
+
+def _print_next_steps(folder: Path, today: date, screen: Console) -> None:
+    screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
+    screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
+    screen.print(f"Next: esrbridge reports outcomes {folder} --now {today}")
+    screen.print(f"      esrbridge tasks list {folder} --now {today}")
+    screen.print(f"      esrbridge reports starters {folder} --now {today}")
+    screen.print(f"      esrbridge reports compliance {folder} --now {today} --pack --output pack.html")

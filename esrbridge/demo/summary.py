@@ -11,8 +11,12 @@ from shared.accounting import GROUPS, WORDS
 
 
 def print_summary(trust: dict[str, Any], screen: Console) -> None:
-    """Print a summary for a trust manager."""
-    table = Table(title=f"Trust {VPD}, {trust['name']}, after 3 nights", title_justify="left", show_header=False)
+    """Print the four outcomes, and then the counts behind them."""
+    screen.print(f"\nTrust {VPD}, {trust['name']}, after 3 nights", style="bold")
+    for outcome in trust["outcomes"]:
+        screen.print(f"  {outcome['text']}", style="yellow" if outcome["missed"] else "green")
+    screen.print()
+    table = Table(show_header=False)
     table.add_column("what", style="bold")
     table.add_column("count", justify="right")
     table.add_column("meaning", style="dim")

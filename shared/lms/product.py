@@ -59,6 +59,8 @@ class Capability(Flag):
     """The site's plugin counts training before the renewal window only if it is asked to."""
     ALWAYS_LINKED = auto()
     """The driver linked its own accounts before 0.5 too, so an edited idnumber was never repaired."""
+    NO_REQUIREMENTS = auto()
+    """The LMS cannot assign training, so a starter is ready without any."""
 
 
 class FeedContent(Flag):

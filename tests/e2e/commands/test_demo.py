@@ -55,6 +55,15 @@ def shown(tmp_path_factory: pytest.TempPathFactory) -> tuple[DemoOutput, DemoOut
     return _run_demo(folder), _run_demo(folder)
 
 
+def test_results_begin_with_the_four_outcomes(shown):
+    for output in shown:
+        lines = output.printed.partition("after 3 nights\n")[2].splitlines()
+        for line, words in zip(lines, ("ready", "leaver", "training counts", "has reached ESR"), strict=False):
+            assert words in line
+        assert len(lines) > 4
+        assert "not verified" not in output.printed
+
+
 def test_demo_counts_add_up(shown: tuple[DemoOutput, DemoOutput]) -> None:
     rows = shown[0].rows
 

@@ -27,6 +27,7 @@ from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.defaults import LEAVERS_WORKLIST
 from shared.contracts.attention.outcomes import Outcome
+from shared.lms.product import Capability
 
 
 class Judgement(NamedTuple):
@@ -142,6 +143,10 @@ def _describe_site(
     configured = {mapping.certification for mapping in trust.mappings if mapping.direction != "to-lms"}
     # An LMS that has stopped assigning anything is failing, and must not pass as one that never did.
     is_known_to_assign = trust.compliance.uses_lms or "assignments" in stored.memory.checks
+    assigns_training = is_known_to_assign or _assigns_to_most(assigned, settled)
+    if assigned is None and Capability.NO_REQUIREMENTS in trust.lms.learning_capabilities:
+        assigned = frozenset()
+        assigns_training = False
     return SiteFacts(
         trust.vpd,
         now,
@@ -149,7 +154,7 @@ def _describe_site(
         has_accounts=not read.accounts_reason,
         has_training=not read.training_reason,
         has_own_completions=has_own_completions,
-        assigns_training=is_known_to_assign or _assigns_to_most(assigned, settled),
+        assigns_training=assigns_training,
         assigned=assigned,
         settled=settled,
         for_esr=stored.for_esr | configured,

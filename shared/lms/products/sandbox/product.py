@@ -17,7 +17,12 @@ class SandboxApiDriver(Driver[SiteSettings]):
 
     name = "sandbox"
     capabilities = (
-        Capability.ACCOUNTS | Capability.JOBS | Capability.HIERARCHIES | Capability.LEARNING | Capability.NEEDS_URL
+        Capability.ACCOUNTS
+        | Capability.JOBS
+        | Capability.HIERARCHIES
+        | Capability.LEARNING
+        | Capability.NEEDS_URL
+        | Capability.NO_REQUIREMENTS
     )
 
     async def create_writer(self, context: "WriterContext[SiteSettings]") -> "Channel":
