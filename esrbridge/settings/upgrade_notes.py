@@ -23,6 +23,8 @@ SURGES_REVISION: Final = "outbound_0042"
 """The revision since which surges wait, in 0.4.0."""
 ASSIGNING_REVISION: Final = "outbound_0044"
 """The revision since which recording training need not assign anyone, in 0.4.0."""
+OUTCOMES_REVISION: Final = "outbound_0048"
+"""The revision since which outcomes are judged, in 0.5.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,6 +289,31 @@ TRUST_NOTES: Final = (
         rows="outbound.deliveries WHERE vpd = :vpd AND kind = 'certification' AND (there OR state = 'delivered')",
         revision=ASSIGNING_REVISION,
     ),
+    UpgradeNote(
+        "outcomes",
+        "the nightly check also lists starters who are not ready, leavers who are still open, training that does not "
+        "count, and accounts that your own import cannot match. None of these is changed unasked",
+        "Look at `esrbridge tasks list` after the first night. If you use a plugin, install this release's after the "
+        "bridge (docs/hosting/upgrading.md).",
+        concerns=_can_read_lms,
+        rows="outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL",
+        revision=OUTCOMES_REVISION,
+    ),
+    UpgradeNote(
+        "framework-names",
+        "a national competence whose name the framework does not know no longer counts as level 1, so compliance can "
+        "fall. Each such name will be a task",
+        "Add it to the framework (docs/reference/framework.md).",
+        rows="competency.facts WHERE vpd = :vpd AND entity = 'competency_element'",
+        revision=OUTCOMES_REVISION,
+    ),
+    UpgradeNote(
+        "profile-corrections",
+        "an edit of its ESR profile will make the bridge read the archived files again, and hold the differences",
+        "If you corrected the profile under an earlier release, run `esrbridge files reread` after the upgrade.",
+        concerns=lambda trust: trust.profile not in list_profiles(),
+        revision=OUTCOMES_REVISION,
+    ),
 )
 
 CONSOLE_TOKENS: Final = UpgradeNote(
@@ -310,6 +337,12 @@ SERVICE_NOTES: Final = (
         "broker-log",
         "RabbitMQ's write-ahead log can keep an erased person's messages for a long time",
         "On your own broker, limit its size as in 'RabbitMQ's files' in docs/reference/data-protection.md.",
+    ),
+    UpgradeNote(
+        "new-routes",
+        "the service ingest calls people and competency, and the console has pages under /manual",
+        "If you write your own network or proxy rules, allow both as the Helm chart does. Load the new alert rules.",
+        revision=OUTCOMES_REVISION,
     ),
 )
 """For the hosting team of running services."""

@@ -18,11 +18,15 @@ HELD = {
 }  # fmt: skip
 """The kinds of issue that every recorded folder has waiting for a decision."""
 
-REJECTED = {"0.3.0": {"repairs"}, "0.4.0": {"repairs"}}
+REJECTED = {"0.3.0": {"repairs"}, "0.4.0": {"repairs"}, "0.5.0": {"repairs"}}
 """By release, the holds whose rejection it recorded. They need no more attention."""
 STILL_ASSIGNING = {(vpd, "training-assigns"): None for vpd in ("901", "903")}
 """902 has recorded no training."""
 PRIOR_LEARNING = {(vpd, "prior-learning"): None for vpd in ("901", "902", "903")}
+NEW_CHECKS = {
+    **{(vpd, "outcomes"): None for vpd in ("901", "902")},
+    **{(vpd, "framework-names"): None for vpd in ("901", "902", "903")},
+}
 EXPECTED_CHANGES = {
     "0.2.0": {
         **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
@@ -36,6 +40,7 @@ EXPECTED_CHANGES = {
         ("901", "retention"): None,
         **STILL_ASSIGNING,
         **PRIOR_LEARNING,
+        **NEW_CHECKS,
     },
     "0.3.0": {
         ("901", "emptied-jobs"): 1,
@@ -43,7 +48,9 @@ EXPECTED_CHANGES = {
         ("902", "surges"): None,
         **STILL_ASSIGNING,
         **PRIOR_LEARNING,
+        **NEW_CHECKS,
     },
+    "0.4.0": NEW_CHECKS,
 }
 """By release, what ``check`` lists for each trust, with its count."""
 
