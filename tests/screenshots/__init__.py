@@ -1,0 +1,1 @@
+"""Generates the manual's screenshots from invented trusts: ``python -m tests.screenshots [NAME ...]``."""
