@@ -12,7 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from esrbridge.folder import CONFIG, STATE
 from esrbridge.folder_lock import lock_folder
 from shared.common.atomic_files import write_atomically
-from shared.config.compliance import ComplianceSettings
+from shared.config.compliance import ASSUMED_MINUTES, ComplianceSettings
 from shared.config.documents import Model, parse_yaml, write_yaml
 from shared.config.frameworks import load_framework
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
@@ -39,7 +39,7 @@ class ReportSettings(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    assumed_minutes: int = Field(default=60, ge=0, le=6000)
+    assumed_minutes: int = Field(default=ASSUMED_MINUTES, ge=0, le=6000)
     framework: str = ""
     compliance: ComplianceSettings = ComplianceSettings()
 

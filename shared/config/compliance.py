@@ -27,6 +27,9 @@ EsrRequirements = Literal["first", "added", "only", "ignored"]
 ``only``: only ESR's apply, for everyone. ``ignored``: only the rules apply.
 """
 
+ASSUMED_MINUTES: Final = 60
+"""How long training without a duration is taken to last, in every estimate of the hours saved."""
+
 RequirementSource = Literal["lms", "rules", "all"]
 """``lms``: only the LMS's assignments. ``rules``: the trust's rules and ESR's requirements. ``all``: all three."""
 
@@ -209,7 +212,7 @@ class ComplianceSettings(RequirementSet):
     starter_grace_days: int = Field(default=0, ge=0, le=366)
     """For how many days after their start people are left out of the figures."""
     duration_minutes: dict[str, Annotated[int, Field(ge=1, le=6000)]] = {}
-    """How long training takes, by subject key or competence name. Used to estimate the hours saved."""
+    """How long training takes, by subject key or competence name. Hours saved assumes 60 minutes for any other."""
     loaded_framework: SkipJsonSchema[FrameworkDocument | None] = Field(default=None, exclude_if=lambda value: not value)
     """The content of the framework files. It is stored with the settings, so every service and month has its own."""
 

@@ -6,6 +6,7 @@ from typing import Final
 from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.common.percentages import count_shortfall
+from shared.config.compliance import ASSUMED_MINUTES
 from shared.contracts.reporting.board import Assurance, BoardPack, ChartPoint, ChartSeries, Variation
 from shared.contracts.reporting.compliance import ComplianceMatrix, ComplianceRow
 from shared.contracts.staff.post_gaps import describe_missing
@@ -29,7 +30,8 @@ ASSURANCES: Final[dict[Assurance, str]] = {
 _MAX_NAMES: Final = 4
 STARTERS_NOTE: Final = (
     "Hours saved is an estimate, from the trust's durations for training that transferred with a starter and was not "
-    "repeated by the end of their first month."
+    "repeated by the end of their first month. "
+    f"Training without a duration is assumed to take {ASSUMED_MINUTES} minutes."
 )
 
 
@@ -114,6 +116,8 @@ def list_highlights(pack: BoardPack) -> list[str]:
             if month.hours_saved
             else ""
         )
+        if month.hours_assumed:
+            hours += f" That assumes {ASSUMED_MINUTES} minutes for training without a duration."
         lines.append(f"Starters: {month.starters:,}, of whom {month.fully_trained:,} fully trained on day one.{hours}")
     return lines
 
@@ -211,12 +215,14 @@ def tabulate_starters(pack: BoardPack) -> Sheet:
             month.repeated,
             month.hours_saved,
             month.without_duration,
+            month.hours_assumed,
         ]
         for month in reversed(pack.starters)
     ]
     headings = [
         "Month", "Starters", "With required training", "Fully trained on day one", "Fully trained, %",
         "Records transferred", "Repeated although valid", "Hours saved", "Transferred, duration not set",
+        "Hours assumed",
     ]  # fmt: skip
     return Sheet("Starters", headings, rows)
 

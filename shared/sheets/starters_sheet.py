@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from datetime import date
 from typing import Any, Final
 
+from shared.config.compliance import ASSUMED_MINUTES
 from shared.contracts.reporting.starters import (
     INDUCTION_DAYS,
     RENEWAL_DAYS,
@@ -54,7 +55,7 @@ DEFINITIONS: Final = {
     ),
     "Hours saved": (
         "An estimate: the trust's duration for each requirement that transferred training meets, unless the training "
-        "was repeated."
+        f"was repeated. Training without a duration is assumed to take {ASSUMED_MINUTES} minutes."
     ),
     "Repeated although still valid": (
         f"Transferred training that was done again within {INDUCTION_DAYS} days of the first day, while it had more "
@@ -73,11 +74,13 @@ def list_figures(report: StartersReport) -> list[tuple[str, str]]:
     """Return the headline figures. Their labels are the keys of ``DEFINITIONS``."""
     figures = report.figures
     share = "" if figures.percent is None else f" ({figures.percent:g}%)"
+    is_waiting = report.requirements.is_lms_unread
+    no_share = "Not known yet" if is_waiting else "Nobody to count"
     values = (
         f"{figures.starters:,}",
-        f"{figures.fully_trained:,} of {figures.with_requirements:,}{share}" if share else "Nobody to count",
+        f"{figures.fully_trained:,} of {figures.with_requirements:,}{share}" if share else no_share,
         f"{figures.records_transferred:,}",
-        "No durations set" if figures.hours_saved is None else f"{figures.hours_saved:,.1f} (estimate)",
+        "Not known yet" if is_waiting or figures.hours_saved is None else f"{figures.hours_saved:,.1f} (estimate)",
         f"{figures.repeated:,}",
     )
     return list(zip(DEFINITIONS, values, strict=True))
@@ -87,6 +90,7 @@ def list_caveats(report: StartersReport) -> list[str]:
     """Return what a reader of the figures needs to know."""
     figures = report.figures
     gap_note = report.post_gaps.describe()
+    untimed = "; ".join(figures.without_duration)
     caveats = (
         (report.requirements.warning, report.requirements.warning),
         (report.requirements.uses_lms, "Training that the LMS has not yet assigned to a starter is not listed."),
@@ -99,7 +103,7 @@ def list_caveats(report: StartersReport) -> list[str]:
         ),
         (
             figures.without_duration,
-            f"No duration is set, so no hours count, for: {'; '.join(figures.without_duration)}.",
+            f"Hours saved assumes {ASSUMED_MINUTES} minutes each, because no duration is set, for: {untimed}.",
         ),
     )
     return [sentence for applies, sentence in caveats if applies]

@@ -120,7 +120,7 @@ class Headcount(ResponseModel):
 
 
 class StarterMonth(ResponseModel):
-    """Those who started in a month up to ``day``. ``hours_saved`` is null if none of their training has a duration."""
+    """Those who started in a month up to ``day``. ``hours_saved`` can be null in a month closed before 0.5.0."""
 
     day: date
     starters: int
@@ -130,7 +130,8 @@ class StarterMonth(ResponseModel):
     records_transferred: int
     repeated: int
     hours_saved: float | None
-    without_duration: int = Field(description="Requirements met by transferred training that add no hours.")
+    without_duration: int = Field(description="Requirements met by transferred training that have no duration.")
+    hours_assumed: float = Field(default=0, description="The part of `hours_saved` that is assumed for those.")
 
 
 class BoardPack(ComplianceReport):

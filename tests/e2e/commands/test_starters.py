@@ -92,7 +92,7 @@ def test_coming_weeks_have_applicants_future_hires_non_staff_and_placements(fold
     assert [row["person_id"] for row in report["undated"]] == [str(OVERDUE), str(UNDATED)]
     assert [(row["required"], row["to_book"], row["hours_saved"]) for row in report["subjects"]] == [
         (3, 1, 3.0),
-        (2, 1, None),
+        (2, 1, 1.0),
     ]
     assert report["figures"]["without_duration"] == ["Information governance and data security"]
 

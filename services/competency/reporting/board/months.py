@@ -68,6 +68,7 @@ def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> Start
         if scope.includes(tree, group.organisation_id, group.organisation_ids, group.staff_group)
     ]
     total = StarterCounts(*map(sum, zip(*rows, strict=True)))
+    minutes = total.minutes_saved + total.minutes_assumed
     return StarterMonth(
         day=day,
         starters=total.starters,
@@ -76,7 +77,8 @@ def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> Start
         percent=compute_share(total.fully_trained, total.with_requirements),
         records_transferred=total.records_transferred,
         repeated=total.repeated,
-        hours_saved=round(total.minutes_saved / 60, 1) if total.minutes_saved or not total.without_duration else None,
+        hours_saved=round(minutes / 60, 1) if minutes or not total.without_duration else None,
+        hours_assumed=round(total.minutes_assumed / 60, 1),
         without_duration=total.without_duration,
     )
 

@@ -50,12 +50,11 @@ async def _build_report(
     if request.reveal:
         managers = index_by_record(everyone)
         shown_facts.append("managers")
-    has_durations = bool(requirements.settings.duration_minutes)
     return contract.StartersReport(
         today=today,
         first=request.first,
         last=request.last,
-        figures=views.compute_figures(counted, request.accounts, has_durations=has_durations),
+        figures=views.compute_figures(counted, request.accounts),
         subjects=views.total_subjects(counted),
         days=views.total_days(counted),
         starters=[views.to_starter(item, request.accounts, managers) for item in listed],

@@ -10,6 +10,7 @@ from services.competency.reporting.requirements.status import to_shown_expiry
 from services.competency.reporting.starters.assessment import Assessment, Need
 from services.competency.reporting.starters.brought import Brought
 from services.competency.reporting.statistics.figures import StarterCounts, StarterGroup, compute_share
+from shared.config.compliance import ASSUMED_MINUTES
 from shared.contracts.reporting.starters import (
     BLOCKED_ACCOUNTS,
     AccountStatus,
@@ -93,9 +94,7 @@ def _list_brought(assessment: Assessment) -> list[BroughtTraining]:
     return sorted(rows, key=lambda row: row.title.casefold())
 
 
-def compute_figures(
-    assessments: Sequence[Assessment], accounts: Mapping[str, AccountStatus] | None, *, has_durations: bool
-) -> StarterFigures:
+def compute_figures(assessments: Sequence[Assessment], accounts: Mapping[str, AccountStatus] | None) -> StarterFigures:
     """Return the headline figures."""
     starts = [assessment.start for assessment in assessments]
     brought: list[Brought] = []
@@ -120,7 +119,7 @@ def compute_figures(
         records_not_accepted=results["not_accepted"],
         records_expired=results["expired"],
         repeated=sum(item.repeated_on is not None for item in brought),
-        hours_saved=_sum_hours(needs) if has_durations else None,
+        hours_saved=_sum_hours(needs),
         without_duration=sorted({need.requirement.title for need in needs if need.saved_minutes is None}),
         accounts=dict(Counter(start.find_account(accounts) for start in starts)),
     )
@@ -136,7 +135,7 @@ def count_groups(assessments: Iterable[Assessment]) -> list[StarterGroup]:
 
 
 def _count_group(assessments: Sequence[Assessment]) -> StarterCounts:
-    figures = compute_figures(assessments, None, has_durations=False)
+    figures = compute_figures(assessments, None)
     minutes = [need.saved_minutes for item in assessments for need in item.needs]
     return StarterCounts(
         figures.starters,
@@ -146,6 +145,7 @@ def _count_group(assessments: Sequence[Assessment]) -> StarterCounts:
         figures.repeated,
         sum(filter(None, minutes)),
         minutes.count(None),
+        minutes.count(None) * ASSUMED_MINUTES,
     )
 
 
@@ -162,9 +162,6 @@ def total_subjects(assessments: Sequence[Assessment]) -> list[SubjectTotal]:
 
 
 def _total_subject(requirement: Requirement, needs: Sequence[Need], to_book: int) -> SubjectTotal:
-    hours_saved: float | None = _sum_hours(needs)
-    if not hours_saved and any(need.saved_minutes is None for need in needs):
-        hours_saved = None
     return SubjectTotal(
         subject=requirement.subject,
         title=requirement.title,
@@ -173,7 +170,7 @@ def _total_subject(requirement: Requirement, needs: Sequence[Need], to_book: int
         needed=sum(need.gap is not None for need in needs),
         to_book=to_book,
         transferred=sum(need.is_transferred for need in needs),
-        hours_saved=hours_saved,
+        hours_saved=_sum_hours(needs),
     )
 
 
@@ -196,4 +193,5 @@ def _list_to_book(assessment: Assessment) -> list[Requirement]:
 
 
 def _sum_hours(needs: Iterable[Need]) -> float:
-    return round(sum(need.saved_minutes or 0 for need in needs) / 60, 2)
+    minutes = [ASSUMED_MINUTES if need.saved_minutes is None else need.saved_minutes for need in needs]
+    return round(sum(minutes) / 60, 2)

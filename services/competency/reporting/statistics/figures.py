@@ -77,7 +77,9 @@ class StarterCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     repeated: int = 0
     minutes_saved: int = 0
     without_duration: int = 0
-    """Requirements that transferred training met, but which add nothing to the minutes."""
+    """Requirements that transferred training met, but which add nothing to ``minutes_saved``."""
+    minutes_assumed: int = 0
+    """What those are assumed to take. It is stored, so that a month that was closed without it stays as reported."""
 
 
 class StarterGroup(msgspec.Struct, frozen=True, gc=False):
