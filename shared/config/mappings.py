@@ -359,6 +359,11 @@ class MappingCode(Code):
         "ESR changed a renewal period, and earlier training keeps the period of its day",
         "To apply the new period to all training, set 'dates.period' to 'current'.",
     )
+    MW17 = (
+        "MW17",
+        "ESR has not sent its competences yet, so the mappings wait for its first full file",
+        "You can apply them now. Check them again after that file, which shows any mistyped competence.",
+    )
 
 
 def mappings_from_config(trust: MappingSet | None) -> MappingSet:

@@ -226,6 +226,7 @@ class Proposal(ResponseModel):
     listed: bool
     certifications: list[CertificationChoice]
     competences: list[ProposedMapping]
+    has_definitions: bool = Field(default=True, description="False until ESR has sent its competences.")
 
 
 class CompetenceDefinition(ResponseModel):

@@ -21,6 +21,7 @@ def build_proposal(
     """
     options = _list_options(catalogue, completed_idnumbers)
     return Proposal(
+        has_definitions=bool(catalogue.definitions),
         version=version,
         listed=catalogue.listed is not None,
         certifications=[CertificationChoice(**asdict(option)) for option in options],

@@ -28,7 +28,7 @@ def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingR
     """Return all findings on the business ``day``, errors and differing names first."""
     rows = _number_rows(catalogue)
     findings = [
-        *_check_definitions(rows),
+        *_check_definitions(rows, catalogue),
         *find_contradictions(catalogue),
         *_check_shared_certifications(rows),
         *check_names(catalogue, active),
@@ -118,7 +118,10 @@ def _is_covered(row: MappingRow, active: Sequence[MappingRow], catalogue: Catalo
     return (to_lms or not row.to_lms) and (to_esr or not row.to_esr)
 
 
-def _check_definitions(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+def _check_definitions(rows: Sequence[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    if rows and not catalogue.definitions:
+        yield MappingFinding(MappingCode.MW17, MappingCode.MW17.meaning)
+        return
     for number, row, definition in rows:
         if definition is None:
             yield MappingFinding(

@@ -32,8 +32,7 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
         assert await call("POST", "/draft", json={**REASON, "content": CONTENT}) == {"version": 1, "mappings": 1}
         assert (await call("GET", ""))["draft"]["content"] == CONTENT
         check_result = await call("GET", "/check")
-        assert [(entry["code"], entry["level"]) for entry in check_result["findings"]] == [("ME01", "error")]
-        assert "ME01" in (await call("POST", "/apply", 409, json=REASON))["detail"]
+        assert [(entry["code"], entry["level"]) for entry in check_result["findings"]] == [("MW17", "warning")]
         assert (await call("GET", "/preview"))["changes"] == []
         assert await call("POST", "/discard", json=REASON) == {"discarded": 1}
         assert "no draft" in (await call("GET", "/preview", 409))["detail"]
