@@ -106,6 +106,12 @@ SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.rec
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f.code
 """
 
+HELD_FILE_TASKS: Final = """
+SELECT code, sha256 AS subject, received_at AS since, 'files/' || name AS page
+FROM ingest.files WHERE vpd = :vpd AND status = 'held' AND code IN ('F023', 'F024')
+"""
+"""The held files that are tasks. The others are incidents."""
+
 FILE_QUARANTINED: Final = f"""
 SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {IS_REJECTED} AND NOT {IS_REPLACED}

@@ -9,6 +9,7 @@ from esrbridge.local import LocalRabbitMQ
 from esrbridge.local_client import create_local_client
 from shared.common.clock import LONDON
 from shared.contracts.administration.console import GET_ATTENTION
+from shared.contracts.attention.tasks import LIST_TASK_CAUSES
 from shared.contracts.feeds import ingest
 from shared.contracts.staff import erasure
 from tests.dialects import misreading
@@ -162,6 +163,8 @@ async def test_a_held_correction_follows_later_files_and_profiles(site):
         await site.run_nights([])
         assert (await site.get_rereading()).correction == "correction-2"
         assert "file-held F024" in await site.list_issues()
+        [task] = await site.client.call(LIST_TASK_CAUSES.on("ingest").at(VPD))
+        assert (task.page, "profile" in task.meaning) == ("files/correction-2", True)
 
         # It is released just as a newer file arrives, which it must not overwrite.
         await site.run_nights([f"CMA~9001~71~31~{sample.FIRE}~13/01/2025~13/01/2027"])

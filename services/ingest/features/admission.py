@@ -21,9 +21,11 @@ from services.ingest.features.to_esr import build_requester
 from services.ingest.schema import MENTIONS, ROSTER
 from shared.common.json_types import Json
 from shared.contracts.attention.issues import IssueKind
+from shared.esr.faults import FileCode
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts
 from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_person
+from shared.platform.task_causes import CauseQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -51,7 +53,8 @@ def _build_parts(context: Context) -> Parts:
     )
     admit = context.share(build_reingester).precede(admission.run)
     return Parts(
-        jobs=(BackgroundTask("judge", admit, prompt=True, when=store.HAS_UNDECIDED),), metrics=(metrics.read_metrics,)
+        jobs=(BackgroundTask("judge", admit, lambda: admission.waiting, prompt=True, when=store.HAS_UNDECIDED),),
+        metrics=(metrics.read_metrics,),
     )
 
 
@@ -63,6 +66,10 @@ async def _list_files(request: StatusRequest) -> Json:
 
 async def _list_absent(request: StatusRequest) -> Json:
     return {"absent": await roster.list_absent(request.connection, request.vpd)}
+
+
+def _explain_hold(code: str) -> dict[str, str]:
+    return {"meaning": FileCode(code).meaning, "advice": FileCode(code).advice}
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
@@ -81,6 +88,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.FILE_HELD, issue_store.FILE_HELD),
         IssueQuery(IssueKind.FILE_QUARANTINED, issue_store.FILE_QUARANTINED, issue_store.collect_unrelated_kinds),
     ),
+    task_causes=(CauseQuery(IssueKind.FILE_HELD, issue_store.HELD_FILE_TASKS, _explain_hold),),
     backlogs=(backlogs.NOT_STARTED,),
     status=(StatusPart(_list_files), StatusPart(_list_absent, roster.HAS_ABSENT, {"absent": []})),
     add_routes=_add_routes,
