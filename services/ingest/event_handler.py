@@ -1,8 +1,9 @@
-"""Stores what ``competency`` tells this service."""
+"""Stores what ``competency`` and ``outbound`` publish for this service."""
 
 from collections.abc import Sequence
 from typing import Final
 
+from services.ingest.lms.read_requests import request_read
 from services.ingest.lms.reader_store import save_mapped
 from services.ingest.progress.cut_off import save_cut_off
 from shared import events
@@ -13,7 +14,7 @@ QUEUE: Final = "ingest.events"
 
 
 async def on_events(work: UnitOfWorkFactory, messages: Sequence[Message]) -> None:
-    """Store each trust's cut-off and mapped certifications."""
+    """Store each trust's cut-off, mapped certifications and requests to read its LMS."""
     received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
     for event in received:
         async with work.engine.begin() as connection:
@@ -21,3 +22,5 @@ async def on_events(work: UnitOfWorkFactory, messages: Sequence[Message]) -> Non
                 await save_cut_off(connection, event)
             elif isinstance(event, events.CertificationsMapped):
                 await save_mapped(connection, event)
+            elif isinstance(event, events.LinksChanged | events.AssignmentsRequested):
+                await request_read(connection, event.vpd)

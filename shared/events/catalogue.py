@@ -6,6 +6,7 @@ import msgspec
 
 from shared.events.competency import (
     AchievementMissing,
+    AssignmentsRequested,
     CertificationCompleted,
     CertificationsMapped,
     CertificationWithdrawn,
@@ -64,6 +65,7 @@ from shared.events.outbound import (
     CompletionSent,
     CompletionWithheld,
     DeliveryFailed,
+    LinksChanged,
     PersonLinked,
     PersonMatchNeeded,
     RecordSuperseded,
@@ -132,6 +134,7 @@ _EVENTS_BY_SERVICE: Final = {
         AchievementMissing,
         MappingMissing,
         CertificationsMapped,
+        AssignmentsRequested,
         CutOffSet,
         MonthStaffRequested,
         MonthHoldsRequested,
@@ -143,6 +146,7 @@ _EVENTS_BY_SERVICE: Final = {
         AccountReactivated,
         PersonMatchNeeded,
         PersonLinked,
+        LinksChanged,
         SuspensionsHeld,
         CertificationDelivered,
         DeliveryFailed,

@@ -233,6 +233,10 @@ class MappingMissing(Event, frozen=True, kw_only=True):
     name: str
 
 
+class AssignmentsRequested(Event, frozen=True, kw_only=True):
+    """Someone has chosen the LMS's assignments as requirements, so they are read again."""
+
+
 class CertificationsMapped(Event, frozen=True, kw_only=True):
     """The ID numbers of all LMS certifications that the active mappings name."""
 

@@ -173,7 +173,7 @@ class AssignmentsChanged(Event, frozen=True, kw_only=True):
 
 
 class AssignmentsRead(Event, frozen=True, kw_only=True):
-    """The LMS's assignments have been read to the end. Published once a day."""
+    """The LMS's assignments have been read to the end. Published once a day, and after a requested read."""
 
     number: int
     read_at: datetime

@@ -48,6 +48,10 @@ class PersonLinked(Event, frozen=True, kw_only=True):
     decided_by: str
 
 
+class LinksChanged(Event, frozen=True, kw_only=True):
+    """The LMS has stored or removed links, or created accounts for a go-live, so it is read again."""
+
+
 class SuspensionsHeld(Event, frozen=True, kw_only=True):
     """A sync pass would suspend more accounts than the trust's limit allows; an operator must release them."""
 

@@ -161,7 +161,16 @@ QUEUES: Final = (
             "ingest.AssignmentsRead",
         ),
     ),
-    Queue("ingest.events", _bind(EVENTS, "competency.CutOffSet", "competency.CertificationsMapped")),
+    Queue(
+        "ingest.events",
+        _bind(
+            EVENTS,
+            "competency.CutOffSet",
+            "competency.CertificationsMapped",
+            "competency.AssignmentsRequested",
+            "outbound.LinksChanged",
+        ),
+    ),
     Queue("ingest.outcomes", _bind(OUTCOMES, "#")),
     Queue("console.outcomes", _bind(OUTCOMES, "#")),
     Queue("console.audit", _bind(AUDIT, "#")),

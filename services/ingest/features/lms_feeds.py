@@ -18,7 +18,7 @@ from shared.config.shared_sites import list_neighbours
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery, StatusPart, StatusRequest
 from shared.platform.progress.model import Direction
-from shared.platform.service.component import BackgroundTask, Context, Parts
+from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -53,10 +53,14 @@ def build_pollers(context: Context) -> list[FeedPoller]:
 
 
 def _build_parts(context: Context) -> Parts:
+    from services.ingest.lms.read_requests import HAS_REQUESTS, ReadRequestWatcher
+
     pollers = context.share(build_pollers)
     tasks = [
         BackgroundTask(poller.name, poller.run, poller.get_waiting, direction=Direction.TO_ESR) for poller in pollers
     ]
+    watcher = ReadRequestWatcher(context.work, [poller.make_due for poller in pollers])
+    tasks.append(BackgroundTask("read-requests", watcher.run, phase=Phase.REREAD, gives_way=True, when=HAS_REQUESTS))
     return Parts(
         jobs=tuple(tasks),
         feed_resets=tuple(poller.make_due for poller in pollers),

@@ -10,6 +10,7 @@ from sqlalchemy.dialects.postgresql import insert
 
 from services.ingest.erasure import find_erased_users
 from services.ingest.lms.neighbours import is_neighbours_account
+from services.ingest.lms.read_requests import request_read
 from services.ingest.schema import LMS_ASSIGNMENT_READS as READS
 from services.ingest.schema import LMS_ASSIGNMENTS as ACCOUNTS
 from shared.common.clock import LONDON
@@ -95,7 +96,7 @@ class DatabaseAssignmentStore:
 
 
 async def republish_assignments(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
-    """Republish a page of accounts. After the last, have the next poll read the LMS again."""
+    """Republish a page of accounts. After the last, have the LMS read again."""
     remaining = select(ACCOUNTS.c.user_id).where(ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.user_id > int(after or 0))
     user_ids = list(await uow.connection.scalars(remaining.order_by(ACCOUNTS.c.user_id).limit(limit)))
     if user_ids:
@@ -103,7 +104,7 @@ async def republish_assignments(uow: UnitOfWork, vpd: str, after: str, limit: in
     if len(user_ids) == limit:
         return str(user_ids[-1])
     await _publish_end_if_complete(uow, vpd, READS)
-    await uow.connection.execute(update(READS).where(READS.c.vpd == vpd).values(is_requested=True))
+    await request_read(uow.connection, vpd)
     return ""
 
 

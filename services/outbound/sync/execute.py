@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import starmap
 from typing import Any, Final, assert_never, cast, get_args
+from uuid import uuid4
 
 from services.outbound.holds.gate import Admitted, admit
 from services.outbound.lms.drivers import LmsDrivers
@@ -15,6 +16,8 @@ from services.outbound.rules.reversal import list_replaced_values
 from services.outbound.store.go_live import earlier_store
 from services.outbound.sync.context import SyncContext
 from shared.errors import LmsBusyError
+from shared.events import LinksChanged
+from shared.events.terms import NO_CAUSE
 from shared.lms.assignment_port import SupportsAssignmentRemoval
 from shared.lms.linking_port import (
     AccountLink,
@@ -28,6 +31,7 @@ from shared.lms.writer_port import Jobs, Learning, OperationResult, SupportsWith
 from shared.messaging.tracing.tracer import TRACER
 
 _ACCEPTED: Final = OperationResult("accepted")
+_LINK_OPERATIONS: Final = frozenset({"link_accounts", "adopt", "unlink_accounts", "retract_links"})
 _TRACED_AS: Final = {
     "record_completion": "deliver certification",
     "add_evidence": "deliver evidence",
@@ -50,6 +54,7 @@ async def execute(context: SyncContext, admitted: Admitted[ChangeT]) -> list[Out
         _trace(context.trust.vpd, operation, batch, started)
         outcomes += list(starmap(Outcome, zip(batch, results, strict=True)))
     await _forget_refused_retries(context, outcomes)
+    await _publish_changed_links(context, outcomes)
     return outcomes
 
 
@@ -70,6 +75,16 @@ def require_known(results: Iterable[OperationResult]) -> None:
     """Raise LmsBusyError if any outcome is unknown, so that the idempotent calls are retried after a backoff."""
     if any(result.status == "unknown" for result in results):
         raise LmsBusyError("the outcome of an LMS request is unknown and will be checked later")
+
+
+async def _publish_changed_links(context: SyncContext, outcomes: Sequence[Outcome[ChangeT]]) -> None:
+    """What was last read from the LMS is now under the wrong person, or under nobody."""
+    done = {outcome.change.operation for outcome in outcomes if outcome.result.is_successful}
+    # A live trust's starters wait for the daily read, or every night would read the whole site twice.
+    has_first_accounts = context.trust.is_planning and "ensure_account" in done
+    if has_first_accounts or done & _LINK_OPERATIONS:
+        async with context.work.unit() as uow:
+            uow.emit(LinksChanged(vpd=context.trust.vpd, cause=NO_CAUSE), uuid4().hex)
 
 
 async def _call_driver(  # noqa: C901, PLR0911, PLR0912 - one case for each operation

@@ -39,7 +39,7 @@ CAUSES: Final[dict[Cause, CauseText]] = {
     "no_account": CauseText(
         "No account, or nothing assigned",
         "At the last read, no account that was linked to the person had an assignment. "
-        "Accounts that were linked since then show after tonight's read, or after a resync.",
+        "Training that was assigned since then shows after tonight's read, or after a resync.",
     ),
     "suspended": CauseText("Suspended account", "The person is current staff, but their account is suspended."),
     "not_assigned": CauseText("Not assigned", "Your rules or ESR require it, but no mapped assignment does."),

@@ -12,7 +12,9 @@ ASSUMED_WARNING: Final = (
     "the trust's own."
 )
 UNREAD_WARNING: Final = (
-    "It is not known which training is required, because the LMS's assignments have not been read for this day."
+    "It is not known which training is required, because the LMS's assignments have not been read for this day. "
+    "The bridge is waiting for a read that finds assignments in linked accounts. Accounts are linked after ESR's "
+    "first full file."
 )
 
 

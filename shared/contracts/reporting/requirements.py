@@ -5,6 +5,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import AwareDatetime, Field
 
+from shared.common.counts import format_count
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, RequestModel, ResponseModel
 from shared.contracts.command import Command, Option, Table
@@ -152,6 +153,11 @@ class RequirementTotals(ResponseModel):
 
     required: int
     valid: int
+    is_known: bool = Field(default=True, description="False while ESR's staff or the LMS's assignments are awaited.")
+
+    def describe(self) -> str:
+        """Return how many are met, in words."""
+        return f"{self.valid:,} of {self.required:,}" if self.is_known else "not known yet"
 
 
 class RequirementChange(ResponseModel):
@@ -255,6 +261,15 @@ def _describe_check(check: dict[str, Any]) -> Iterator[str]:
     yield f"rules: {len(check['rules'])}, warnings: {len(check['warnings'])}"
 
 
+def _describe_totals(response: dict[str, Any]) -> Iterator[str]:
+    preview = RequirementPreview.model_validate(response)
+    people = format_count(preview.people, "person", "people")
+    effect = f"affects {people}" if preview.after.is_known else "can be applied, but its effect is not known yet"
+    yield f"Version {preview.version} in place of version {preview.in_place_of} {effect}."
+    yield f"Requirements met: {preview.before.describe()}{' now' if preview.before.is_known else ''}."
+    yield f"With the draft: {preview.after.describe()}."
+
+
 COMMANDS: Final = (
     Command(
         "requirements check",
@@ -278,9 +293,7 @@ COMMANDS: Final = (
         PREVIEW_DRAFT,
         "Show how applying the draft would change what people need. Nothing is applied.",
         text=(
-            "Version {version} in place of version {in_place_of} affects {people:person/people}.",
-            "Requirements met: {before.valid:,} of {before.required:,} now.",
-            "With the draft: {after.valid:,} of {after.required:,}.",
+            _describe_totals,
             lambda preview: preview.get("notes", ()),
             Table(
                 {

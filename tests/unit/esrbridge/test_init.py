@@ -108,5 +108,6 @@ def test_requirements_are_assumed_unless_a_source_is_given(tmp_path, source, esr
     command = ["init", str(tmp_path), "--vpd", "999", "--lms", "files", "--requirements"]
     assert "only the LMS's plugin" in CliRunner().invoke(app, [*command, "lms"]).output
     assert CliRunner().invoke(app, [*command, source]).exit_code == 0
+    assert run_cli("check", tmp_path).output == "trusts: 1, errors: 0\n"
     settings = load_trust(tmp_path).compliance
     assert (settings.is_assumed, settings.esr_requirements) == (not source, esr)

@@ -10,7 +10,7 @@ import msgspec
 from services.competency.reporting.compliance.requirement_versions import load_settings
 from services.competency.reporting.compliance.store import staff as store
 from services.competency.reporting.compliance.store.individuals import load_exemptions, load_expiries, load_individuals
-from services.competency.reporting.lms_assignments.store import load_assignments, load_read_at
+from services.competency.reporting.lms_assignments.store import has_linked_accounts, load_assignments
 from services.competency.reporting.requirements.organisations import OrganisationTree
 from services.competency.reporting.requirements.personal import LmsRequirements, index_due_dates
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
@@ -113,8 +113,10 @@ async def load_lms_requirements(
     """Return what the LMS requires of everyone, or of some people. The mappings default to those of the day."""
     assignments = await load_assignments(connection, vpd, day, person_ids)
     # A day before the first read has no assignments, even after that read.
-    is_empty = person_ids is None and not assignments
-    is_read = not is_empty and await load_read_at(connection, vpd) is not None
+    # A read from before the accounts were linked has some, but says nothing about any person.
+    is_read = any(assignment.person_id for assignment in assignments)
+    if not is_read and person_ids is not None:
+        is_read = await has_linked_accounts(connection, vpd)
     if mappings is None:
         mappings = await load_mappings_on(connection, vpd, day)
     return LmsRequirements(index_due_dates(assignments), mappings, is_read)

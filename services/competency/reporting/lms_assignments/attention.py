@@ -17,8 +17,11 @@ MAX_READ_AGE: Final = timedelta(days=2)
 async def find_unread(connection: Connection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return an issue for each such trust."""
     configured = {trust.vpd: trust.compliance for trust in trusts}
+    planning = {trust.vpd for trust in trusts if trust.is_planning}
     issues = []
     for row in await list_unread(connection, list(configured), now - MAX_READ_AGE):
+        if row.read_at is None and row.vpd in planning:
+            continue  # its accounts have yet to be linked
         active = configured[row.vpd] if row.content is None else requirements_from_json(row.content, stored=True)
         if active.uses_lms:
             since = row.read_at + MAX_READ_AGE if row.read_at else None

@@ -89,6 +89,14 @@ async def load_read_at(connection: AsyncConnection, vpd: str) -> datetime | None
     return read_at
 
 
+async def has_linked_accounts(connection: AsyncConnection, vpd: str) -> bool:
+    """Whether a read that has wholly arrived found assignments in any person's account."""
+    arrived = select(func.max(READS.c.number)).where(READS.c.vpd == vpd, READS.c.has_arrived).scalar_subquery()
+    accounts = LMS_ASSIGNMENTS.c
+    query = select(accounts.user_id).where(accounts.vpd == vpd, accounts.person_id != "", accounts.number <= arrived)
+    return await connection.scalar(query.limit(1)) is not None
+
+
 async def save_events(connection: AsyncConnection, received: Sequence[ReadEvent]) -> None:
     """Store changed accounts and the ends of reads. Nothing counts until ``mark_arrived`` finds its read whole."""
     versions: dict[object, tuple[object, ...]] = {}
@@ -137,7 +145,10 @@ async def _load_versions(
 
 
 async def list_unread(connection: AsyncConnection, vpds: Sequence[str], oldest: datetime) -> Sequence[Row[Any]]:
-    """Return the trusts with no read since ``oldest``: ``vpd``, ``read_at`` and their requirements' ``content``."""
+    """Return the trusts with no read since ``oldest``: ``vpd``, ``read_at`` and their requirements' ``content``.
+
+    Reads do not count while they have found assignments only in accounts that belong to nobody.
+    """
     return (await connection.execute(_UNREAD, {"vpd": vpds, "oldest": oldest})).all()
 
 
@@ -175,7 +186,10 @@ DELETE FROM competency.lms_assignments old WHERE old.vpd = :vpd AND old.number <
 _UNREAD: Final = text("""
 SELECT t.vpd, v.content, newest.read_at FROM unnest(CAST(:vpd AS text[])) AS t(vpd)
 LEFT JOIN LATERAL (SELECT r.read_at FROM competency.lms_assignment_reads r
-    WHERE r.vpd = t.vpd AND r.has_arrived ORDER BY r.number DESC LIMIT 1) newest ON true
+    WHERE r.vpd = t.vpd AND r.has_arrived
+        AND (EXISTS (SELECT FROM competency.lms_assignments a WHERE a.vpd = t.vpd AND a.person_id <> '')
+            OR NOT EXISTS (SELECT FROM competency.lms_assignments a WHERE a.vpd = t.vpd))
+    ORDER BY r.number DESC LIMIT 1) newest ON true
 LEFT JOIN competency.requirement_state s ON s.vpd = t.vpd
 LEFT JOIN competency.requirement_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
 WHERE newest.read_at IS NULL OR newest.read_at < :oldest

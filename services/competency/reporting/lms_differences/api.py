@@ -51,7 +51,7 @@ async def _compare(
     report = contract.LmsComparison(
         **copy_header(workforce.description), read_at=read_at, lms=None, bridge=bridge, steps=[], total=0, rows=[]
     )
-    if read_at is None:
+    if read_at is None or requirements.is_lms_unread:
         report.notes.append("The LMS's assignments have not been read, so there is nothing to compare.")
         return report
     report.notes.append(

@@ -54,6 +54,8 @@ def find_warnings(
     requirements: Requirements, population: Population, effects: Sequence[RuleEffect]
 ) -> list[RuleWarning]:
     """Return the warnings about the rules, the trust's subjects and ESR's requirements."""
+    if not (population.people or requirements.definitions):
+        return []  # before ESR's first full file, every rule would seem to be wrong
     warnings = list(_check_replaced(effects))
     for rule, effect in zip(requirements.settings.effective_rules, effects, strict=True):
         found = [*_check_audience(rule, effect, population), *_check_training(rule, requirements)]

@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import date, datetime
+from uuid import uuid4
 
 from services.competency.reporting.compliance.loading import build_requirements
 from services.competency.reporting.compliance.requirement_versions import load_version
@@ -30,6 +31,8 @@ from shared.contracts.reporting import requirements as contract
 from shared.contracts.training.mappings import AppliedVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.events import AssignmentsRequested
+from shared.events.terms import NO_CAUSE
 
 
 class RequirementCommands(VersionCommands[RequirementSet]):
@@ -80,7 +83,7 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             configured = await self._load(uow, vpd, BRIDGE_YAML)
             findings = await watch.load_findings(uow.connection, vpd)
         report = await asyncio.to_thread(_check, number, requirements, individuals)
-        if is_active and configured.to_json() not in ({}, requirements.settings.to_json()):
+        if is_active and _has_own_requirements(configured) and configured.to_json() != requirements.settings.to_json():
             message = f"The requirements in bridge.yaml are not used, because version {number} is active."
             report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW10, message)))
         for finding in findings:
@@ -126,7 +129,16 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         return status.version  # a draft is validated when it is saved, and undo may return to bridge.yaml
 
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> int:
+        _request_read_if_chosen(uow, vpd, before, after)
         return (await self._compare(uow, vpd, before, after)).people
+
+    async def _write_draft(
+        self, uow: UnitOfWork, vpd: str, status: ActiveVersion, content: RequirementSet, who: str, why: str
+    ) -> int:
+        if content.uses_lms:
+            before, _ = await self._draft_or_active(uow, vpd)
+            _request_read_if_chosen(uow, vpd, before, content)
+        return await super()._write_draft(uow, vpd, status, content, who, why)
 
     def _with_framework(self, vpd: str, content: RequirementSet) -> ComplianceSettings:
         trust = self._config.trust(vpd)
@@ -148,6 +160,16 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             await load_holdings(uow.connection, vpd),
             self._work.clock.today(),
         )
+
+
+def _request_read_if_chosen(uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> None:
+    if after.uses_lms and not before.uses_lms:
+        uow.emit(AssignmentsRequested(vpd=vpd, cause=NO_CAUSE), uuid4().hex)
+
+
+def _has_own_requirements(configured: RequirementSet) -> bool:
+    """Whether the file has more than the first choice of a source, which ``init`` writes for every trust."""
+    return bool(configured.to_json().keys() - {"source", "esr_requirements"})
 
 
 def _check(version: int, requirements: Requirements, individuals: list[Individual]) -> contract.RequirementCheck:

@@ -1,7 +1,7 @@
 """Compares what people need under two sets of requirements. No I/O."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
@@ -27,12 +27,16 @@ class RequirementComparison(NamedTuple):
 def compare_requirements(
     before: Requirements,
     after: Requirements,
-    individuals: Iterable[Individual],
+    individuals: Sequence[Individual],
     holdings: Mapping[str, Sequence[Holding]],
     day: date,
 ) -> RequirementComparison:
     """Return the totals under each, and for each requirement how many people gain it, lose it or change status."""
-    totals = RequirementTotals(required=0, valid=0), RequirementTotals(required=0, valid=0)
+    has_staff = bool(individuals)
+    totals = (
+        RequirementTotals(required=0, valid=0, is_known=has_staff and not before.is_lms_unread),
+        RequirementTotals(required=0, valid=0, is_known=has_staff and not after.is_lms_unread),
+    )
     changes, people = Counter[tuple[str, str]](), 0
     for individual in individuals:
         if not individual.traits:
@@ -42,7 +46,7 @@ def compare_requirements(
         for total, assessed in zip(totals, (old, new), strict=True):
             total.required += len(assessed)
             total.valid += sum(assessed.values())
-        if old != new:
+        if old != new and not after.is_lms_unread:  # or everyone would seem to need nothing any more
             people += 1
             for title in old | new:
                 for change in _classify(old.get(title), new.get(title)):
@@ -53,6 +57,8 @@ def compare_requirements(
         by_requirement.append(RequirementChange(requirement=title, **counts))
     warnings = {"Now": describe_source(before).warning, "With the draft": describe_source(after).warning}
     notes = [f"{label}: {warning}" for label, warning in warnings.items() if warning]
+    if not has_staff:
+        notes.append("The bridge is waiting for ESR's first full file. The requirements apply to its staff then.")
     return RequirementComparison(people, *totals, by_requirement, notes)
 
 

@@ -30,6 +30,8 @@ async def test_every_view_follows_the_assignments_once_they_are_read(database, p
     async with serve_requirements(database, passwords, source=source) as api:
         await api.rig.deliver_people(person("1", hire_date="2026-03-02"), person("2"))
         await api.rig.deliver_records(achieved("1", FIRE, "2026-01-01"), required("R", LIFTING))
+        await api.read_lms(make_account(3, "", make_assignment("FIRE")))  # before any account is linked
+        assert (await api.get("people/1/training-record"))["requirements"]["is_lms_unread"]
         for path in ("compliance", "compliance/matrix"):
             unread = await api.get(path)
             assert (unread["total"]["percent"], unread["notes"][1]) == (0, UNREAD_WARNING)

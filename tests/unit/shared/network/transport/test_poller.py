@@ -91,6 +91,18 @@ async def test_connection_is_polled_again_after_its_interval(world: PollSimulati
     assert world.polled == ["991", "991"]
 
 
+async def test_a_skipped_poll_does_not_end_a_failure_and_is_soon_tried_again(world: PollSimulation) -> None:
+    poller = world.create_poller(ONE)
+    for result in (TransportUnavailableError("down"), PollResult(0, 3600, is_skipped=True)):
+        world.results[ONE] = result
+        await until_idle(poller)
+        world.now += 10
+        assert poller.waiting == {"991/esr": "TRANSPORT_UNAVAILABLE"}
+    del world.results[ONE]
+    await until_idle(poller)
+    assert poller.waiting == {}
+
+
 async def test_only_the_current_cause_is_reported(world: PollSimulation) -> None:
     poller = world.create_poller(ONE)
     for error in (TransportRefusedError("no"), TransportUnavailableError("away")):
@@ -289,3 +301,14 @@ async def test_retry_after_is_respected(world: PollSimulation) -> None:
         world.now += seconds
         await poller.run()
         assert len(world.polled) == polls
+
+
+async def test_a_trust_that_is_made_due_during_its_poll_is_polled_once_more(world: PollSimulation) -> None:
+    poller = world.create_poller(ONE, TWO)
+    world.hanging.add(ONE)
+    await poller.run()
+    poller.make_due(ONE.vpd)
+    world.resume.set()
+    for _ in range(3):
+        await poller.run()
+    assert world.polled == [ONE.vpd, TWO.vpd, ONE.vpd]
