@@ -49,7 +49,8 @@ def apply(
     why: Why,
     organisation: Organisation = "",
     number: Annotated[
-        int | None, typer.Option("--plan", metavar="N", min=1, help="The plan you reviewed. Default: the latest.")
+        int | None,
+        typer.Option("--plan", metavar="N", min=1, help="The plan you reviewed. Default: the last one asked for."),
     ] = None,
     json_: JsonOption = False,
     wait: Wait = 1800,

@@ -7,6 +7,7 @@ from typing import Final, TypeVar
 from services.outbound.holds.corrections import announce_withdrawn
 from services.outbound.model.copies import DeliveryEvent
 from services.outbound.store import desired_store
+from services.outbound.store.go_live.outdated_store import mark_outdated
 from services.outbound.store.outcomes import news
 from services.outbound.store.schema import SCHEMA
 from services.outbound.store.to_esr import confirmation_store, esr_record_store
@@ -40,6 +41,16 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
 
 Each transaction locks a table's rows once and in key order, so workers and replicas cannot deadlock.
 """
+
+_PLANNED_EVENTS: Final[tuple[type[events.Event], ...]] = (
+    events.PersonEvent,
+    events.HierarchyChanged,
+    events.TrainingHistoryChanged,
+    events.CompletionAnswer,
+    events.FileCompleted,
+    *COMPLETION_EVENTS,
+)
+"""The events, besides achievements, that may change what a go-live plan lists."""
 
 
 class OutboundHandlers:
@@ -84,8 +95,15 @@ class OutboundHandlers:
             await announce_withdrawn(self._work, withdrawn)
         if completed:
             await self.open_barriers()
+        await self._outdate_plans([*achievements, *_of_type(received, *_PLANNED_EVENTS)])
         for request in _of_type(received, MonthHoldsRequested):
             await self._publish_month_holds(request)
+
+    async def _outdate_plans(self, received: Sequence[events.Event]) -> None:
+        for vpd in {event.vpd for event in received}:
+            if vpd in self._trusts and self._trusts[vpd].is_planning:
+                async with autocommit(self._work.engine) as connection:
+                    await mark_outdated(connection, vpd)
 
     async def _publish_month_holds(self, request: MonthHoldsRequested) -> None:
         from services.outbound.holds.month_holds import publish_holds  # noqa: PLC0415 - needed once a month

@@ -103,6 +103,7 @@ def review(checker):
     page = checker.page
     start_task(page, "Make and review a plan")
     page.get_by_role("button", name="Make a new plan").click()
+    expect(page.locator("#announcer")).to_contain_text("shows the result. Plan", timeout=1000 * TIMEOUT_SECONDS)
     wait_for_task(page, "Answer the questions", "3 people")
     start_task(page, "Make and review a plan", "Completed")
     page.get_by_role("link", name="Links to existing accounts").click()
@@ -125,21 +126,21 @@ def review(checker):
 
 
 def apply_stage(page, stage, ward="Everyone"):
-    """Apply a stage. A plan that earlier decisions have outdated approves nothing, and is replaced."""
+    """Apply a stage at the first attempt, and see its result without reloading the page."""
+    page.goto(f"/trusts/999/plan?apply={stage}")
+    wait_until_settled(page)
+    option = page.locator("#apply-organisation option", has_text=re.compile(f"^{re.escape(ward)}")).first
+    page.select_option("#apply-organisation", option.get_attribute("value"))
+    page.fill("#apply-why", "agreed by the project board")
+    page.get_by_role("button", name="Apply stage").click()
+    page.wait_for_url("**check=*")
+    wait_until_settled(page)
+    expect(page.get_by_role("main")).to_contain_text("The stage is approved.")
+    expect(page.locator(f"section[aria-labelledby=stage-{stage}]")).to_contain_text(f"for {ward}", ignore_case=True)
 
-    def try_to_apply():
-        page.goto(f"/trusts/999/plan?apply={stage}")
-        text = page.locator(f"section[aria-labelledby=stage-{stage}]").inner_text()
-        is_approved = f"approved for {ward}".lower() in text.lower()
-        if not is_approved and not page.get_by_text("A new plan is being made").count():
-            option = page.locator("#apply-organisation option", has_text=re.compile(f"^{re.escape(ward)}")).first
-            page.select_option("#apply-organisation", option.get_attribute("value"))
-            page.fill("#apply-why", "agreed by the project board")
-            page.get_by_role("button", name="Apply stage").click()
-            expect(page.get_by_text("The bridge is planning again")).to_be_visible()
-        return is_approved and "Applied" in text if stage != "completions" else is_approved
 
-    poll(page, try_to_apply)
+def wait_until_settled(page):
+    expect(page.locator("[data-progress]")).to_have_count(0, timeout=1000 * TIMEOUT_SECONDS)
 
 
 def test_a_trust_goes_from_its_first_file_to_live_without_a_terminal(browser, axe, tmp_path):

@@ -201,6 +201,12 @@ class PageRequest:
         url = "/".join(("/trusts", self.vpd, *(quote(part, safe="") for part in parts)))
         return f"{url}?{urlencode(query)}" if query else url
 
+    def own_url(self, **changes: str) -> str:
+        """Return this page's URL with some query parameters changed. An empty value removes its parameter."""
+        params = [(name, value) for name, value in self.request.query_params.multi_items() if name not in changes]
+        params += [(name, value) for name, value in changes.items() if value]
+        return _add_query(quote(self.request.scope["path"]), urlencode(params))
+
     def query_param(self, name: str) -> str:
         """Return a query parameter, truncated and without NUL characters, which the database cannot store."""
         return self.request.query_params.get(name, "").replace("\0", "").strip()[:300]

@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.decisions.stages import (
     go_live,
+    list_changed_kinds,
     request_approval,
     require_plan_mode,
     return_to_plan,
@@ -83,6 +84,14 @@ def _add_stage_routes(router: APIRouter, work: UnitOfWorkFactory, reader: TrustR
         async with reader.trust(vpd) as connection:
             return await _describe_status(connection, trust, work.clock.today(), query.organisation, since)
 
+    @handle(router, contract.REFRESH_PLAN, refusal_code=False)
+    async def refresh_plan(vpd: Vpd, body: StrictReason) -> contract.PlanStatus:
+        """Request a plan if the latest is outdated. Only an approval that gives its number is compared with it."""
+        require_plan_mode(get_trust(vpd))
+        async with work.engine.begin() as connection:
+            await plan_store.request_refresh(connection, vpd, work.clock.now())
+        return await get_plan_status(vpd, contract.PlanQuery())
+
     @handle(router, contract.APPROVE_STAGE, refusal_code=False)
     async def approve_stage(vpd: Vpd, body: contract.StageApproval) -> contract.ApprovalResult:
         """Plan again, and approve the stage if it is unchanged. Poll the returned plan for the outcome."""
@@ -133,12 +142,23 @@ async def _describe_status(
         newest_plan=newest.number if newest else 0,
         plan=await describe_plan(connection, vpd, shown, scope) if shown else None,
         request=await describe_plan(connection, vpd, request, scope) if request else None,
+        refresh=await _describe_refresh(connection, vpd, shown, scope),
         stages=[await _describe_stage(connection, trust, stage, stages.get(stage), day) for stage in STAGE_LABELS],
         is_fully_approved=all(stage in stages and stages[stage].covers(None) for stage in STAGE_LABELS),
         questions=decisions["matches"],
         held_suspensions=decisions["suspensions"],
         lms_error=await site_store.get_error(connection, vpd),
     )
+
+
+async def _describe_refresh(
+    connection: AsyncConnection, vpd: str, shown: StoredPlan | None, scope: Scope
+) -> contract.PlanRefresh | None:
+    if shown is None or not shown.is_refresh:
+        return None
+    reviewed = await plan_store.get_reviewed(connection, vpd) or shown
+    changed = await list_changed_kinds(connection, vpd, reviewed.number, shown.number, scope)
+    return contract.PlanRefresh(replaces=reviewed.number, changed=changed)
 
 
 async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan, scope: Scope = None) -> contract.Plan:
@@ -165,6 +185,7 @@ async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan,
         notes=[*_describe_gaps(plan.gaps), *(problem.sentence for problem in renewal_problems)],
         can_withdraw_training=plan.gaps.can_withdraw_training,
         changed=list(plan.approval.changed) if plan.approval else [],
+        is_outdated=plan.is_outdated,
     )
 
 
@@ -238,7 +259,7 @@ def _describe_gaps(gaps: PlanGaps) -> list[str]:
         accounts = format_count(gaps.awaiting_history, "linked account", "linked accounts")
         notes.append(
             f"The training in {accounts} has not arrived yet, so training and completions are incomplete. "
-            "Plan again after the next read of the LMS's feed, which is hourly unless 'every_minutes' is set."
+            "Plan again after the next read of the LMS's feed, which new links start at once."
         )
     if gaps.overdue_history:
         accounts = format_count(gaps.overdue_history, "linked account", "linked accounts")

@@ -6,6 +6,7 @@ A stage is approved only if a fresh plan lists what the reviewed one did.
 from dataclasses import asdict
 from datetime import datetime
 from typing import Final
+from uuid import uuid4
 
 import msgspec
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -23,6 +24,8 @@ from shared.contracts.base import Reason
 from shared.contracts.lms.plan import STAGE_LABELS, PlanState, StageApproval, StageRollback
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.events import LinksChanged
+from shared.events.terms import NO_CAUSE
 from shared.settings import live_trusts
 
 PLAN_SUBJECT: Final = "plan"
@@ -59,7 +62,7 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
         if request.plan:
             reviewed = await plan_store.get(connection, vpd, request.plan)
         else:
-            reviewed = await plan_store.get_shown(connection, vpd)
+            reviewed = await plan_store.get_reviewed(connection, vpd)
         if reviewed is None or reviewed.state not in SHOWN_STATES:
             missing = f"there is no plan {request.plan} to approve" if request.plan else "there is no plan yet"
             raise DecisionError(f"{missing}. Run 'esrbridge go-live plan' and review it first")
@@ -102,6 +105,17 @@ async def decide_approval(
     return state, msgspec.structs.replace(approval, changed=changed)
 
 
+async def list_changed_kinds(connection: AsyncConnection, vpd: str, old: int, new: int, scope: Scope) -> list[str]:
+    """Return the kinds of item in which two plans differ, apart from what is approved already."""
+    stages = await stage_store.load_stages(connection, vpd)
+    changed = set()
+    for stage in ORDER:
+        before = await _load_digests(connection, vpd, old, stage, scope, stages.get(stage))
+        after = await _load_digests(connection, vpd, new, stage, scope, stages.get(stage))
+        changed |= {kind for _, kind, _ in before ^ after}
+    return sorted(changed)
+
+
 async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: StageRollback) -> None:
     """Start a stage's rollback, unless it has started already. Raises DecisionError."""
     vpd = trust.vpd
@@ -137,7 +151,8 @@ async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -
     """End plan mode. Every stage must be approved for everyone, so nothing unseen is written. Raises DecisionError."""
     vpd = trust.vpd
     now = work.clock.now()
-    async with work.engine.begin() as connection:
+    async with work.unit() as uow:
+        connection = uow.connection
         await plan_store.lock_trust(connection, vpd)
         if trust.is_live_in_files or await live_trusts.get_start(connection, vpd):
             raise DecisionError("the trust is live already")
@@ -146,6 +161,8 @@ async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -
         if missing:
             raise DecisionError(f"apply the {missing[0]} stage for everyone first")
         await live_trusts.set_start(connection, vpd, now)
+        # The LMS assigns training to new accounts some time after the accounts stage has created them.
+        uow.emit(LinksChanged(vpd=vpd, cause=NO_CAUSE), uuid4().hex)
         decision = AuditedDecision(PLAN_SUBJECT, "go live", reason.who, reason.why, {})
         await decision_store.record_decision(connection, vpd, decision, now)
 

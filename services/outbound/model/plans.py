@@ -64,6 +64,10 @@ class StoredPlan:
     code: str
     approval: Approval | None
     gaps: PlanGaps
+    is_outdated: bool = False
+    """Whether something that it depends on may have changed since its listing began."""
+    is_refresh: bool = False
+    """Whether it replaced an outdated plan without anyone asking for it."""
 
 
 Scope = frozenset[str] | None

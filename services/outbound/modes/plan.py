@@ -92,6 +92,8 @@ class Planner(SyncWorker):
         abilities = await self._context.fetch_abilities()
         preview = NightPreview(self._context, self._site_accounts or (), abilities)
         self._site_accounts = None
+        async with autocommit(work.engine) as connection:
+            await plan_store.save(connection, self._vpd, plan.number, is_outdated=False)
         can_withdraw = self._site.learning is None or self._site.can_withdraw
         async with work.engine.begin() as connection:
             plan_gaps = await stage_store.find_gaps(

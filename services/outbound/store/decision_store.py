@@ -7,6 +7,7 @@ from typing import Any, Final, Literal, get_args
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.store.go_live.outdated_store import mark_outdated
 from services.outbound.store.schema import DECISIONS
 
 MatchVerdict = Literal["link", "new", "undo"]
@@ -24,6 +25,11 @@ class AuditedDecision:
     why: str
     details: dict[str, Any]
 
+    @property
+    def outdates_plan(self) -> bool:
+        """Whether it may change what a go-live plan lists. Rules decide while planning, and applying follows a plan."""
+        return self.who != "rule" and self.decision != "apply"
+
 
 async def record_decision(connection: AsyncConnection, vpd: str, decision: AuditedDecision, now: datetime) -> None:
     """Append a decision to the permanent log."""
@@ -37,3 +43,5 @@ async def record_decisions(
     if decisions:
         rows = [asdict(decision) | {"vpd": vpd, "decided_at": now} for decision in decisions]
         await connection.execute(DECISIONS.insert(), rows)
+    if any(decision.outdates_plan for decision in decisions):
+        await mark_outdated(connection, vpd)

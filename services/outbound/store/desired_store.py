@@ -23,6 +23,7 @@ from services.outbound.rules.desired_state import suspension_date
 from services.outbound.rules.groups import AccountUse, Member, Role, assign_roles, list_related
 from services.outbound.rules.ownership import list_lms_owned
 from services.outbound.store.accounts import match_store, people_store
+from services.outbound.store.go_live.outdated_store import mark_outdated
 from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINING_HISTORY
 from shared import events
 from shared.config import TrustConfig
@@ -216,6 +217,7 @@ async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: dat
     async with engine.begin() as connection:
         if has_changed:
             await _requeue_all(connection, trust)
+            await mark_outdated(connection, trust.vpd)
         if has_new_rules:
             await _review_links(connection, trust, now)
         row = insert(POLICIES).values(vpd=trust.vpd, **values)

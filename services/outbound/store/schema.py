@@ -559,6 +559,8 @@ PLANS: Final = _define_table(
     _defaulted("code", Text, "", comment="why the last attempt failed"),
     Column("approval", JSONB(none_as_null=True), comment="the stage to approve if the plan has not changed"),
     _defaulted("gaps", JSONB, "{}", comment="what it could not know"),
+    _defaulted("is_outdated", Boolean, "false"),
+    _defaulted("is_refresh", Boolean, "false"),
     Index("plans_open", "vpd", postgresql_where=text(OPEN_PLAN)),
 )
 

@@ -1,7 +1,7 @@
 """HTTP contract of ``outbound`` for plan mode: plans, their items, and the approval and rollback of stages."""
 
-from collections.abc import Mapping
-from typing import Annotated, Final, Literal
+from collections.abc import Iterator, Mapping
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
 
@@ -78,7 +78,9 @@ class StageApproval(StrictReason):
 
     stage: PlanStage
     organisation: Identifier = ""
-    plan: PlanNumber | None = Field(default=None, description="The plan that was reviewed. Default: the latest.")
+    plan: PlanNumber | None = Field(
+        default=None, description="The plan that was reviewed. Default: the latest that someone asked for."
+    )
 
 
 class StageRollback(StrictReason):
@@ -118,6 +120,15 @@ class Plan(ResponseModel):
     digests: dict[str, str]
     notes: list[str]
     can_withdraw_training: bool
+    changed: list[str]
+    is_outdated: bool = False
+    """Whether answers, files, mappings or settings have changed since it was made."""
+
+
+class PlanRefresh(ResponseModel):
+    """The last plan that someone asked for, and the kinds of item in which its automatic replacement differs."""
+
+    replaces: int
     changed: list[str]
 
 
@@ -173,6 +184,19 @@ class PlanStatus(ResponseModel):
     """The number of the newest plan. One that only confirmed an approval is not shown."""
     live_since: Timestamp | None = None
     """When the go-live was approved. Null in plan mode, and for a trust that is live by its settings."""
+    refresh: PlanRefresh | None = None
+    """Set if the latest plan replaced an outdated one automatically."""
+
+    @property
+    def is_plan_pending(self) -> bool:
+        """Whether a plan is being made."""
+        return self.request is not None and self.request.state != "failed"
+
+    @property
+    def needs_new_plan(self) -> bool:
+        """Whether a stage has yet to be applied from a plan that is outdated, and no other was requested."""
+        is_needed = self.mode == "plan" and not self.is_fully_approved
+        return is_needed and self.request is None and self.plan is not None and self.plan.is_outdated
 
 
 class ApprovalResult(ResponseModel):
@@ -196,6 +220,18 @@ REQUEST_PLAN: Final = Operation(
     status=202,
     right=Right.MATCH,
     is_routine=True,
+)
+REFRESH_PLAN: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/plan/refresh",
+    StrictReason,
+    PlanStatus,
+    Audit("plan: refresh", "plan"),
+    status=202,
+    right=Right.MATCH,
+    is_routine=True,
+    since="0.5.0",
 )
 GET_PLAN: Final = Operation("outbound", "GET", f"{_PLANS}/{{number}}", PlanQuery, Plan, right=Right.SEE)
 LIST_PLAN_ITEMS: Final = Operation(
@@ -264,13 +300,19 @@ _PROGRESS: Final = (
     "[The bridge is waiting for the LMS ({lms_error}).]",
 )
 
+
+def _describe_outdated(status: dict[str, Any]) -> Iterator[str]:
+    if PlanStatus.model_validate(status).needs_new_plan:
+        yield "The plan is out of date. Make a new one with 'esrbridge go-live plan' before you apply a stage."
+
+
 COMMANDS: Final = (
     Command(
         "go-live status",
         GET_PLAN_STATUS,
         "Show whether the trust is live, how far each stage is, and what is still pending.",
         omit=("organisation",),
-        text=("Mode: {mode}[, since {live_since}]", *_PROGRESS),
+        text=("Mode: {mode}[, since {live_since}]", *_PROGRESS, _describe_outdated),
     ),
     Command(
         "go-live wards",

@@ -1,6 +1,7 @@
 // Progressive enhancement: every page works without this file. It initialises the design system's components, and
 // preserves focus and scroll position when part of a page is refreshed.
 import { initAll } from "/static/nhsuk/nhsuk-frontend.min.js";
+import "/static/updates.js";
 
 document.body.classList.add("js-enabled", "nhsuk-frontend-supported");
 initAll();

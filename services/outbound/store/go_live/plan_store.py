@@ -27,9 +27,19 @@ async def request(connection: AsyncConnection, vpd: str, now: datetime, approval
     is_same = _C.approval == stored if approval else _C.approval.is_(None)
     existing = await _find(connection, vpd, _IS_OPEN, is_same)
     if existing:
+        if existing.is_refresh:
+            await save(connection, vpd, existing.number, is_refresh=False)
         return existing.number
     row = insert(PLANS).values(vpd=vpd, state="requested", requested_at=now, approval=stored)
     return int((await connection.execute(row.returning(_C.number))).scalar_one())
+
+
+async def request_refresh(connection: AsyncConnection, vpd: str, now: datetime) -> None:
+    """Request a plan in place of an outdated one, unless another is being made."""
+    await lock_trust(connection, vpd)
+    shown = await get_shown(connection, vpd)
+    if shown and shown.is_outdated and not await get_open(connection, vpd):
+        await connection.execute(insert(PLANS).values(vpd=vpd, state="requested", requested_at=now, is_refresh=True))
 
 
 async def get(connection: AsyncConnection, vpd: str, number: int) -> StoredPlan | None:
@@ -45,6 +55,11 @@ async def get_newest(connection: AsyncConnection, vpd: str) -> StoredPlan | None
 async def get_shown(connection: AsyncConnection, vpd: str) -> StoredPlan | None:
     """Return the newest plan that was made for an operator to see, or None."""
     return await _find(connection, vpd, _C.state.in_(SHOWN_STATES))
+
+
+async def get_reviewed(connection: AsyncConnection, vpd: str) -> StoredPlan | None:
+    """Return the newest shown plan that someone asked for, or None. Nobody may have seen a later refresh."""
+    return await _find(connection, vpd, _C.state.in_(SHOWN_STATES), ~_C.is_refresh)
 
 
 async def get_open(connection: AsyncConnection, vpd: str) -> StoredPlan | None:

@@ -179,6 +179,7 @@ async def test_file_page_refreshes_while_processing_unless_it_has_a_form(site: C
     url = f"/trusts/991/files/{FILE}"
     for arrivals, refreshes in (
         ([in_progress], True),
+        ([in_progress | {"status": "held", "code": "F006", "offers": ["release"], "released": True}], True),
         ([in_progress | {"status": "complete"}], False),
         ([in_progress, in_progress | {"status": "held", "code": "F006", "offers": ["release", "discard"]}], False),
     ):

@@ -69,10 +69,31 @@ async def test_page_warns_of_files_that_make_no_sense(site):
 async def test_page_explains_a_stale_plan(site):
     stale = PLAN | {"state": "stale", "changed": ["suspension"]}
     site.responses["outbound/plan"] = RESPONSES["outbound/plan"] | {"plan": stale}
-    body = await get_page(site, f"{PAGE}?done=apply")
-    assert ("These had changed: Suspensions." in body, "planning again" in body) == (True, False)
+    body = await get_page(site, PAGE)
+    assert "These had changed: Suspensions." in body
     site.responses["outbound/plan"] |= {"newest_plan": 8}  # which approved the stage
     assert "approved nothing" not in await get_page(site, PAGE)
+
+
+async def test_applying_says_done_only_once_the_stage_is_approved(site):
+    for check, expected in (
+        ({"state": "matched", "finished_at": None}, "Nothing is approved yet"),
+        ({"state": "incomplete"}, "approved nothing"),
+        ({"state": "approved"}, "The stage is approved"),
+    ):
+        site.responses["outbound/plans/8"] = PLAN | check
+        body = await get_page(site, f"{PAGE}?check=8")
+        assert (expected in body, "Done" in body) == (True, check["state"] == "approved")
+
+
+async def test_an_outdated_plan_is_replaced_before_it_can_be_applied(site):
+    site.responses["outbound/plan"] = RESPONSES["outbound/plan"] | {"plan": PLAN | {"is_outdated": True}}
+    site.responses["POST outbound/plan/refresh"] = {"request": {"number": 8, "state": "requested"}}
+    body = await get_page(site, PAGE)
+    assert ("A new plan is being made" in body, "Apply stage" in body) == (True, False)
+    await site.sign_in("viewer")
+    assert "This plan is out of date" in await get_page(site, PAGE)
+    assert [route for route, _ in site.posted] == ["outbound/plan/refresh"]
 
 
 @pytest.mark.parametrize(

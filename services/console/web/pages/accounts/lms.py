@@ -17,7 +17,7 @@ from shared.contracts.completions import outbound
 from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 
-SUCCESS_MESSAGE: Final = "The LMS connection is being retried. Refresh this page in a minute to see the result."
+SUCCESS_MESSAGE: Final = "The LMS connection is being retried. This page shows the result."
 
 
 async def retry(context: PageRequest) -> Response:

@@ -19,9 +19,9 @@ PAGE_SIZE: Final = 50
 MAX_EXPECTED: Final = 99_999_999
 
 SUCCESS_MESSAGES: Final = {
-    "run": "The check has been requested. Refresh this page in a few minutes to see the result.",
+    "run": "The check has been requested.",
     "accept": "Your decision has been saved. An accepted difference needs attention again if its details change.",
-    "repair": "The repair has been requested. Refresh this page in a few minutes to see the result.",
+    "repair": "The repair has been requested.",
 }
 VIEWS: Final[dict[contract.DifferenceView, str]] = {
     "attention": "Needs attention",

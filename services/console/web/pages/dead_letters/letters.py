@@ -293,7 +293,6 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         shows_values=shows_values,
         edits=edits,
         history=await _load_history(context, row.id),
-        live=row.state == "replayed" and context.query_param("updates") != "off",
         **variables,
     )
 

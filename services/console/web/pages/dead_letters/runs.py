@@ -20,8 +20,6 @@ from shared.contracts.rights import Right
 
 PAGE_SIZE: Final = 50
 MAX_PLAN_NUMBER: Final = 2**63 - 1
-LIVE_STATES: Final = ("collecting", "running")
-"""States in which the page refreshes automatically."""
 
 STATES: Final = {
     "collecting": ("blue", "Selecting records"),
@@ -237,7 +235,6 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         after=str(rows[PAGE_SIZE - 1].place) if len(rows) > PAGE_SIZE else "",
         paged=cursor > 0,
         state=state if state in OUTCOME_LABELS else "",
-        live=plan.state in LIVE_STATES and context.query_param("updates") != "off",
         states=STATES,
         expected=PREDICTION_LABELS,
         became=OUTCOME_LABELS,

@@ -17,7 +17,12 @@ from services.console.web.page_helpers import (
     form_reason,
     parse_digits,
 )
-from services.console.web.pages.files.decisions import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
+from services.console.web.pages.files.decisions import (
+    DECISION_LABELS,
+    SUCCESS_MESSAGES,
+    available_decisions,
+    awaits_admission,
+)
 from services.console.web.pages.overview.night_summary import (
     RUNNING_STATUSES,
     count_finished_lines,
@@ -58,8 +63,15 @@ class FileView:
     """The available decisions, with their labels."""
 
     @property
+    def is_released(self) -> bool:
+        """Whether an operator has released the file, and ``ingest`` has yet to start on it."""
+        return awaits_admission(self.file)
+
+    @property
     def style(self) -> tuple[str, str]:
         """The colour and label of the status tag."""
+        if self.is_released:
+            return ("blue", "Released")
         return STATUS_STYLES.get(self.file.status, ("blue", self.file.status.capitalize()))
 
     @property
@@ -75,7 +87,7 @@ class FileView:
     @property
     def in_progress(self) -> bool:
         """Whether the file is being checked or applied."""
-        return self.file.status in RUNNING_STATUSES
+        return self.file.status in RUNNING_STATUSES or self.is_released
 
     @property
     def day(self) -> date | None:
@@ -219,7 +231,6 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
         name=name,
         arrivals=shown,
         in_progress=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
-        live=in_progress and not needs_decision and context.query_param("updates") != "off",
         line=line,
         outcome=outcome,
         problem=problem,

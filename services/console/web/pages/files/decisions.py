@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.feeds.ingest import FileDetail
+from shared.contracts.feeds.ingest import FileDetail, FileSummary
 
 RELEASE_LABELS: Final = {
     "F006": "Release it: data in the missing file will be lost until ESR sends it again",
@@ -21,13 +21,20 @@ DECISION_LABELS: Final = {
 SUCCESS_MESSAGES: Final = {
     "release": "The file has been released.",
     "discard": "The file has been discarded. None of it will be applied.",
-    "recheck": "The file is being checked again. The result will appear on this page.",
-    "hand-in": "The file has been uploaded and is being checked and applied. The result will appear on this page.",
+    "recheck": "The file has been sent to be checked again. This page shows the result.",
+    "hand-in": "The file has been uploaded. This page shows the result.",
 }
+
+
+def awaits_admission(file: FileSummary) -> bool:
+    """Whether a file was released. Its stored status stays ``held`` until ``ingest`` next decides on its stream."""
+    return file.status == "held" and file.released and file.code in RELEASE_LABELS
 
 
 def available_decisions(file: FileDetail) -> list[tuple[str, str]]:
     """Return the actions available for a received file, each with its label."""
+    if awaits_admission(file):
+        return []
     choices = {name: label for name, label in DECISION_LABELS.items() if name in file.offers}
     if "release" in choices:
         choices["release"] = RELEASE_LABELS.get(file.code, choices["release"])

@@ -7,6 +7,7 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import attachment_headers
 from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     fetch_optional,
@@ -16,6 +17,7 @@ from services.console.web.page_helpers import (
     parse_number,
     submit_action,
 )
+from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
 from shared.contracts.base import MAX_BIGINT
 from shared.contracts.choices import PlanStage
 from shared.contracts.feeds.doubts import GET_FEED_DOUBTS
@@ -28,12 +30,6 @@ from shared.platform.plan_workbook import build_workbook
 PAGE_SIZE: Final = 50
 EVERYONE: Final = "*"
 
-SUCCESS_MESSAGES: Final = {
-    "make": "The plan has been requested.",
-    "apply": "The bridge is planning again. It will apply the stage if nothing in it has changed.",
-    "rollback": "The rollback has started.",
-}
-
 
 async def make_plan(context: PageRequest) -> Response:
     """Request a new plan."""
@@ -42,7 +38,7 @@ async def make_plan(context: PageRequest) -> Response:
         await call_action(context, operation, who=context.caller.who, why="requested in the console")
     except RefusedError as error:
         return await show(context, 409, ("make-stage", error.sentence))
-    return RedirectResponse(context.path("plan", done="make"), 303)
+    return RedirectResponse(context.path("plan"), 303)
 
 
 async def apply_stage(context: PageRequest) -> Response:
@@ -55,15 +51,24 @@ async def apply_stage(context: PageRequest) -> Response:
     ward = form_field(context, "organisation")
     if not ward:
         return await show(context, 422, ("apply-organisation", "Select a ward, or everyone"))
-    fields = {"stage": stage, "plan": number, "organisation": "" if ward == EVERYONE else ward}
-    done_url = context.path("plan", done="apply")
-    return await submit_action(context, contract.APPROVE_STAGE, "apply-why", show, done_url, **fields)
+    why = form_reason(context)
+    if not why:
+        return await show(context, 422, ("apply-why", REASON_REQUIRED_MESSAGE))
+    operation = contract.APPROVE_STAGE.at(context.vpd)
+    organisation = "" if ward == EVERYONE else ward
+    try:
+        result = await call_action(
+            context, operation, who=context.caller.who, why=why, stage=stage, plan=number, organisation=organisation
+        )
+    except RefusedError as error:
+        return await show(context, 409, ("apply-why", error.sentence))
+    return RedirectResponse(context.path("plan", check=str(result.plan or "")), 303)
 
 
 async def roll_back_stage(context: PageRequest) -> Response:
     """Start the rollback of a stage."""
     stage = _parse_stage(form_field(context, "stage"))
-    done_url = context.path("plan", done="rollback")
+    done_url = context.path("plan")
     if stage is None:
         return await show(context, 422, ("rollback-stage", "Select the stage to roll back"))
     return await submit_action(context, contract.ROLL_BACK_STAGE, "rollback-why", show, done_url, stage=stage)
@@ -109,14 +114,17 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     listed = await fetch_optional(context, contract.LIST_ORGANISATIONS.at(context.vpd))
     wards = {organisation.id: organisation.name for organisation in listed or ()}
     ward = context.query_param("ward") if context.query_param("ward") in wards else ""
+    check = await _fetch_check(context)
     current = await fetch_optional(context, contract.GET_PLAN_STATUS.at(context.vpd), organisation=ward)
-    if current and current.plan and current.mode == "plan":
+    if current:
+        current = await refresh_if_outdated(context, current)
+    if current and current.plan and current.mode == "plan" and not current.is_plan_pending:
         current = current.model_copy(update={"plan": await _add_doubts(context, current.plan)})
     stage = _parse_stage(context.query_param("stage"))
     kind = context.query_param("kind")
     after = parse_number(context.query_param("after"), contract.MAX_POSITION)
     items = None
-    if current and current.plan and stage and kind in current.plan.counts[stage]:
+    if current and current.plan and not current.is_plan_pending and stage and kind in current.plan.counts[stage]:
         operation = contract.LIST_PLAN_ITEMS.at(context.vpd, current.plan.number)
         items = await fetch_visible(
             context, operation, stage=stage, kind=kind, organisation=ward, after=after, limit=PAGE_SIZE + 1
@@ -139,8 +147,15 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         everyone=EVERYONE,
         chosen_stage=form_field(context, "stage") or context.query_param("apply"),
         problem=problem,
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
+        check=check,
+        work=describe_work(current) if current else "",
     )
+
+
+async def _fetch_check(context: PageRequest) -> contract.Plan | None:
+    """Return the plan that checks the user's request to apply a stage. Its state is the request's outcome."""
+    number = parse_number(context.query_param("check"), MAX_BIGINT)
+    return await fetch_optional(context, contract.GET_PLAN.at(context.vpd, number)) if number else None
 
 
 def _parse_stage(text: str) -> PlanStage | None:

@@ -9,7 +9,8 @@ from services.console import audit_trail
 from services.console.audit_trail import AuditFilter
 from services.console.web.connection_checks import check_all_connections
 from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import fetch, submit_action
+from services.console.web.page_helpers import fetch, fetch_optional, submit_action
+from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
 from shared.config.requirements import requirements_from_json
 from shared.contracts.administration import connections
@@ -39,12 +40,15 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
     )
     async with context.site.reader.trust(context.vpd) as connection:
         tests = await audit_trail.list_entries(connection, context.vpd, AuditFilter(deed=_TESTED), limit=1)
+    current = await refresh_if_outdated(context, current)
+    mapping_check = await fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd))
     progress = Progress(
         current,
         have_connections_passed=audit_trail.describe_entry(tests[0]).about == "passed" if tests else None,
         people=sum(counts.values()),
         unapplied_files=sum(issue.number for issue in report.of(context.vpd) if issue.what in _UNAPPLIED_FILES),
         mappings=len(mapped.in_force.get("mappings", ())),
+        mapping_errors=mapping_check.errors if mapping_check else 0,
         has_mapping_draft=mapped.draft is not None,
         are_requirements_assumed=requirements_from_json(required.in_force, stored=True).is_assumed,
         has_requirements_draft=required.draft is not None,
@@ -54,6 +58,7 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
         status,
         trust=context.trust,
         current=current,
+        work=describe_work(current) if progress.people else "Waiting for ESR's first full file.",
         groups=list_tasks(progress),
         problem=problem,
         done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),

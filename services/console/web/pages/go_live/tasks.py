@@ -38,6 +38,8 @@ class Progress:
     has_mapping_draft: bool
     are_requirements_assumed: bool
     has_requirements_draft: bool
+    mapping_errors: int = 0
+    """Mappings that were applied before the first full file could not be checked against it."""
 
 
 def list_tasks(progress: Progress) -> dict[str, list[Task]]:
@@ -78,10 +80,16 @@ def _describe_mappings(progress: Progress) -> Task:
     title = "Map competences to certifications"
     if progress.has_mapping_draft:
         return Task(title, "A draft waits for an approver.", "In progress", "mappings/preview")
+    if progress.mapping_errors:
+        hint = f"The mappings have {format_count(progress.mapping_errors, 'error')}. Create a draft to see the details."
+        return Task(title, hint, "Needs attention", "mappings")
+    if progress.mappings and not progress.people:
+        hint = f"{format_count(progress.mappings, 'mapping waits', 'mappings wait')} for ESR's first full file."
+        return Task(title, hint, "Completed", "mappings")
     if progress.mappings:
         return Task(title, f"{format_count(progress.mappings, 'mapping')} active.", "Completed", "mappings")
     hint = "Do this before the training stage, because unmapped training becomes evidence."
-    return Task(title, hint, "Not started" if progress.people else "Cannot start yet", "mappings")
+    return Task(title, hint, "Not started", "mappings")
 
 
 def _describe_source(progress: Progress) -> Task:
@@ -100,6 +108,8 @@ def _describe_plan(progress: Progress) -> Task:
         return Task(title, f"The last attempt failed ({request.error}).", "Needs attention", "plan")
     if request and request.state != "failed":
         return Task(title, "A plan is being made.", "In progress", "plan")
+    if progress.status.needs_new_plan:
+        return Task(title, "The plan is out of date.", "In progress", "plan")
     if plan:
         return Task(title, f"Plan {plan.number} lists what each stage would do.", "Completed", "plan")
     hint = "Lists everything that the bridge would change."

@@ -84,6 +84,7 @@ async def _render(context: PageRequest, status: int = 200, problem: Problem | No
         fitting=sum(row.proposed.sure for row in rows),
         certifications=choices(proposal.certifications),
         listed=proposal.listed,
+        has_definitions=proposal.has_definitions,
         number=number,
         seen=checksum,
         why=form_reason(context) if context.form else DEFAULT_REASON,

@@ -95,7 +95,6 @@ async def home(context: PageRequest) -> Response:
         others=others,
         unread=needs.unread,
         now=now,
-        live=context.query_param("updates") != "off",
     )
 
 
@@ -137,7 +136,6 @@ async def tonight(context: PageRequest) -> Response:
         issues=[issue for issue in select_alarms(context.trust, data.issues) if not issue.is_transient(data.now)],
         acknowledged=data.acknowledged,
         nights=nights[context.vpd],
-        live=context.query_param("updates") != "off",
         now=data.now,
     )
 

@@ -139,7 +139,6 @@ async def show_progress(context: PageRequest, status: int = 200, problem: Proble
         progress=progress,
         stores=STORES,
         remains=requests.remains,
-        live=bool(progress.unfinished) and context.query_param("updates") != "off",
         problem=problem,
     )
 

@@ -32,9 +32,13 @@ def list_states(status, **changes):
     return {task.title: task.state for tasks in groups.values() for task in tasks}
 
 
-def test_a_new_trust_can_only_test_its_connections_and_load_a_file():
+def test_a_new_trust_can_only_prepare():
     states = list_states(build_status(), have_connections_passed=None, people=0, mappings=0)
-    assert list(states.values()) == ["Not started"] * 2 + ["Cannot start yet", "Not started"] + ["Cannot start yet"] * 6
+    assert list(states.values()) == ["Not started"] * 4 + ["Cannot start yet"] * 6
+
+
+def test_mappings_need_attention_if_the_first_file_shows_errors():
+    assert list_states(build_status(), mapping_errors=1)["Map competences to certifications"] == "Needs attention"
 
 
 @pytest.mark.parametrize(
