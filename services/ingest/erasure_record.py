@@ -103,7 +103,10 @@ class ErasureRecorder:
         return [vpd for vpd, due_at in self._due_at.items() if due_at <= time.monotonic()]
 
     def _has_files(self, vpd: str) -> bool:
-        return any(any((root / vpd).glob(FILE_PATTERN)) for root in self._roots)
+        try:
+            return any(any((root / vpd).glob(FILE_PATTERN)) for root in self._roots)
+        except OSError:  # reading them then reports the fault as this trust's
+            return True
 
     async def _update(self, vpd: str) -> None:
         folders = [root / vpd for root in self._roots]

@@ -70,6 +70,11 @@ def is_transient(error: BaseException) -> bool:
     return classify_error(error) is not None
 
 
+def is_storage_error(error: BaseException) -> bool:
+    """Return whether a file or folder could not be read or written."""
+    return classify_error(error) is errors.StorageUnavailableError
+
+
 def is_database_error(error: BaseException) -> bool:
     """Return whether the database failed, rather than another system or a disk.
 

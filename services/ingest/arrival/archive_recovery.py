@@ -20,6 +20,7 @@ from services.ingest.store import AnyRow, is_arrival
 from shared.common.inboxes import INBOX_FOLDERS, display_name
 from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import StorageUnavailableError
 from shared.esr.faults import FileCode
 
 JOB: Final = "archive"
@@ -45,13 +46,18 @@ class ArchiveRecovery:
         return self._missing
 
     async def run(self) -> int:
-        """Recover missing files and return their number. Raises StorageUnavailableError."""
+        """Recover missing files and return their number."""
         async with self._work.reading() as connection:
             rows = (await connection.execute(_NEEDED, {"vpd": sorted({vpd for vpd, _ in self._sources})})).all()
         missing: dict[str, str] = {}
         recovered = 0
         for row in await asyncio.to_thread(self._filter_missing, rows):
-            if mtime_ns := await asyncio.to_thread(self._recover, row):
+            try:
+                mtime_ns = await asyncio.to_thread(self._recover, row)
+            except (OSError, StorageUnavailableError) as error:  # it stays lost, and other trusts' files are recovered
+                log.warning("failed to restore file to archive", vpd=row.vpd, error=type(error).__name__)
+                mtime_ns = 0
+            if mtime_ns:
                 recovered += 1
                 await self._mark_recovered(row, mtime_ns)
             else:
@@ -61,7 +67,12 @@ class ArchiveRecovery:
         return recovered
 
     def _filter_missing(self, rows: Sequence[AnyRow]) -> list[AnyRow]:
-        return [row for row in rows if not self._archive.path(row.vpd, row.sha256).exists()]
+        missing = []
+        for row in rows:
+            with suppress(OSError):  # an unreadable file is not lost, and the task that needs it reports its trust
+                if not self._archive.path(row.vpd, row.sha256).exists():
+                    missing.append(row)
+        return missing
 
     def _recover(self, row: AnyRow) -> int:
         """Re-archive a file from its inbound folder. Return its modification time, or 0 if it is not there."""

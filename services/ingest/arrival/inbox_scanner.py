@@ -22,6 +22,7 @@ from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared import events
 from shared.common.inboxes import INBOX_FOLDERS, display_name
+from shared.common.transient_errors import is_storage_error
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.esr.faults import FileCode
@@ -118,9 +119,16 @@ class InboxScanner:
                     log.warning("failed to read file", vpd=vpd, origin=origin, error=type(error).__name__)
                     unreadable.add((vpd, origin))
                     continue
-                if archived is not None and await self._ingest(vpd, origin, path, *archived):  # None: still growing
-                    ingested += 1
-                    self.ingested_count += 1
+                if archived is None:  # still growing
+                    continue
+                try:
+                    added = await self._ingest(vpd, origin, path, *archived)
+                except Exception as error:
+                    if is_storage_error(error):
+                        unreadable.add((vpd, origin))
+                    raise
+                ingested += added
+                self.ingested_count += added
         return ingested
 
     async def would_overwrite(self, vpd: str, origin: str, entry: Entry) -> bool:

@@ -34,7 +34,7 @@ from services.ingest.posts.store import date_list, load_choice
 from services.ingest.progress import cut_off
 from services.ingest.source import FileCheckResult, FileSource, refresh_source
 from shared import events
-from shared.common.transient_errors import is_transient
+from shared.common.transient_errors import is_storage_error, is_transient
 from shared.config import FileCalendar, TrustConfig
 from shared.config.trust_profiles import load_trust_profile
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -85,6 +85,8 @@ class AdmissionController:
         self._decide_corrections = decide_corrections
         self._slots = slots or FileSlots()
         self._admission_slots = asyncio.Semaphore(MAX_CONCURRENT_ADMISSIONS)
+        self.waiting: dict[str, str] = {}
+        """The error code of each trust whose archived files cannot be read."""
 
     async def run(self) -> int:
         """Validate new files and decide on waiting ones, for each trust separately. Return the number of changes.
@@ -102,6 +104,7 @@ class AdmissionController:
                     unchecked[row.vpd].append(row)
                 elif row.vpd in self._policies:
                     streams[row.vpd].add(row.stream)
+        self.waiting = {vpd: code for vpd, code in self.waiting.items() if vpd in unchecked or vpd in streams}
         return {vpd: partial(self._process_trust, vpd, unchecked[vpd], streams[vpd]) for vpd in [*unchecked, *streams]}
 
     async def _process_trust(self, vpd: str, unchecked: Sequence[store.AnyRow], streams: set[str]) -> int:
@@ -129,6 +132,10 @@ class AdmissionController:
                     changed += await self._admit_stream(vpd, stream)
             except Exception as error:  # noqa: BLE001 - one failure must not block other streams
                 failure = failure or error
+        if failure and is_storage_error(failure):
+            self.waiting[vpd] = StorageUnavailableError.code
+        else:
+            self.waiting.pop(vpd, None)
         if failure:
             raise failure
         return changed

@@ -41,7 +41,9 @@ def _build_tasks(context: Context) -> tuple[BackgroundTask, ...]:
     monitor = stalled.StalledFileMonitor(context.work, context.broker)
     resender = OutstandingResender(splitter, context.reader, [trust.vpd for trust in context.config.trusts])
     tasks = [
-        BackgroundTask("split", splitter.run, prompt=True, gives_way=True, when=leases.HAS_CLAIMABLE),
+        BackgroundTask(
+            "split", splitter.run, lambda: splitter.waiting, prompt=True, gives_way=True, when=leases.HAS_CLAIMABLE
+        ),
         BackgroundTask(stalled.JOB, monitor.run, when=stalled.HAS_STALLED),
         BackgroundTask("start-over", resender.recover, phase=Phase.RECOVER, when=leases.HAS_STARTED),
     ]

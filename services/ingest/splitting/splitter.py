@@ -25,10 +25,11 @@ from services.ingest.splitting.pipeline import PublishPipeline
 from services.ingest.splitting.report_diff import UnchangedRowFilter
 from shared import events
 from shared.accounting import Fate, LineFate, Range, to_ranges
+from shared.common.transient_errors import is_storage_error
 from shared.db.engine import autocommit
 from shared.db.ledger import FileKey
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.errors import FileRefusedError
+from shared.errors import FileRefusedError, StorageUnavailableError
 from shared.messaging.broker import Broker
 from shared.messaging.topology import Topology
 from shared.platform.erasure import register
@@ -57,6 +58,8 @@ REFILL_DIVISOR: Final = 4
 TURN_SHARE_OF_LEASE: Final = 1 / 3
 """A turn ends after this share of its lease, so that there is always time to checkpoint."""
 
+FAULT_LEASES: Final = 4
+"""An unreadable file is reported for this many leases. Unless it fails again by then, another replica has taken it."""
 
 log = structlog.get_logger(__name__)
 
@@ -79,6 +82,13 @@ class FileSplitter:
         self._claim_seconds = claim_seconds
         self._topology = Topology()
         self._vpds = sorted({vpd for vpd, _ in sources})
+        self._unreadable_until: dict[str, float] = {}
+
+    @property
+    def waiting(self) -> dict[str, str]:
+        """The error code of each trust whose file could not be read lately."""
+        now = time.monotonic()
+        return {vpd: StorageUnavailableError.code for vpd, until in self._unreadable_until.items() if now < until}
 
     async def run(self) -> int:
         """Give one file a turn, and more while no other file waits. Return the number of records sent."""
@@ -86,6 +96,7 @@ class FileSplitter:
             lease = await leases.claim(connection, self._vpds, self._claim_seconds, _in_flight_limits())
         if lease is None:
             return 0
+        self._unreadable_until.pop(lease.vpd, None)
         pipeline = PublishPipeline(self._broker, lease.resume_at)
         try:
             return await self._send(lease, pipeline)
@@ -96,6 +107,10 @@ class FileSplitter:
             async with self._work.engine.begin() as connection:
                 await leases.revalidate(connection, lease)
             return 0
+        except Exception as error:
+            if is_storage_error(error):
+                self._unreadable_until[lease.vpd] = time.monotonic() + FAULT_LEASES * self._claim_seconds
+            raise
         except asyncio.CancelledError:
             with suppress(Exception):  # if the release fails, the lease expires anyway
                 async with self._work.engine.begin() as connection:

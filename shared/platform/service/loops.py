@@ -12,6 +12,7 @@ import structlog
 
 from shared.common.transient_errors import get_error_code, is_transient, safe_log_message
 from shared.db.conditions import check_conditions
+from shared.errors import StorageUnavailableError
 from shared.messaging.consumer import Progress
 from shared.platform.service.component import BackgroundTask, Component
 from shared.platform.service.polling import TaskPoller
@@ -30,6 +31,9 @@ IDLE_WAIT_FACTOR: Final = 10
 
 MAX_IDLE_WAIT_SECONDS: Final = 0.2
 """The cap on that wait, because everything is slow on a busy machine."""
+
+SHARED_FAULT_PREFIXES: Final = ("DATABASE_", "BROKER_")
+"""Error codes that concern all trusts, even if a task met them in the work of one."""
 
 Current = Callable[[], Awaitable[None]]
 
@@ -86,6 +90,20 @@ class ServiceLoops:
     def waits(self) -> dict[str, str]:
         """Blocked parts of running tasks, such as ``collect 999/esr``, with the reason code."""
         return {f"{job.name} {what}": code for job in self._all for what, code in job.waiting().items()}
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether a loop waits for something that all trusts need.
+
+        Every file is in one trust's folder, so a fault of the storage never counts. It stops the trusts' marks instead.
+        """
+        trusts_codes = {job.name: set(job.waiting().values()) for job in self._component.jobs}
+        for progress in self.progress:
+            code = progress.waiting_for
+            is_trusts_fault = code == StorageUnavailableError.code or code in trusts_codes.get(progress.name, ())
+            if code.startswith(SHARED_FAULT_PREFIXES) or (code and not is_trusts_fault):
+                return True
+        return False
 
     @property
     def ended(self) -> list[str]:

@@ -110,13 +110,13 @@ def health_routes(name: str, context: Context, loops: ServiceLoops, follower: Co
     async def get_readiness(response: Response) -> common.Readiness:
         """Report whether the database and broker are available.
 
-        An unavailable trust server is listed, but the status is still 200.
+        A fault of a trust's folder, server or LMS is listed, but the status is still 200.
         """
+        database = await _check_database(context)
         waiting = {progress.name: progress.waiting_for for progress in loops.progress if progress.waiting_for}
-        waiting |= await _check_database(context)
-        response.status_code = 503 if waiting else 200
+        response.status_code = 503 if database or loops.is_blocked else 200
         settings = {f"settings {part}": ConfigurationError.code for part in follower.faults}
-        return common.Readiness(waiting=waiting | loops.waits | settings)
+        return common.Readiness(waiting=waiting | database | loops.waits | settings)
 
     @handle(router, common.GET_SERVING)
     async def get_serving(response: Response) -> common.Readiness:
