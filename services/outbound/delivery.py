@@ -182,7 +182,7 @@ class FileDeliverer:
                 trust_lock(self._work.engine, f"deliver/{target.key}", target.line.vpd) as acquired,
             ):
                 if not acquired:
-                    return PollResult(0, LOCK_RETRY_SECONDS)
+                    return PollResult(0, LOCK_RETRY_SECONDS, is_skipped=True)
                 files = await self._filter_undelivered(target, files)  # another replica may have delivered them
                 sent, delivery_error = await self._deliver(target, session, files)
         problem = delivery_error or unreadable

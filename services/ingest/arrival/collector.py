@@ -92,7 +92,7 @@ class FileCollector:
             collector_store.try_lock(self._work.engine, source.line.vpd, source.key) as acquired,
         ):
             if not acquired:
-                return PollResult(0, source.connection.every_seconds)
+                return PollResult(0, source.connection.every_seconds, is_skipped=True)
             await asyncio.to_thread(clear_unfinished, source.local)
             return await self._collect(source, session)
 

@@ -117,7 +117,7 @@ class FeedPoller:
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
             if not is_held:
-                return PollResult(0, interval_seconds)
+                return PollResult(0, interval_seconds, is_skipped=True)
             began_at = self._work.clock.now()
             reader = self._feed.create_reader(context)
             try:

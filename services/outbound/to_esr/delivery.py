@@ -67,7 +67,6 @@ class CompletionFileDelivery:
         async with trust_lock(self._work.engine, "completion-delivery", trust.vpd) as acquired:
             if not acquired:
                 return 0
-            self.waiting.pop(trust.vpd, None)
             try:
                 # Query again under the lock: another replica may have delivered them, and ESR collected them.
                 async with self._work.reading() as connection:
@@ -80,6 +79,8 @@ class CompletionFileDelivery:
             except (TransportConflictError, StorageUnavailableError) as error:
                 self.waiting[trust.vpd] = error.code
                 log.warning("completion file not delivered", vpd=trust.vpd, code=error.code, reason=error.sentence)
+            else:
+                self.waiting.pop(trust.vpd, None)
         return done
 
     async def _deliver_file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:

@@ -51,6 +51,8 @@ class PollResult:
 
     files: int
     next_poll_seconds: float = 0.0
+    is_skipped: bool = False
+    """Whether another replica had the lock, so that nothing was tried."""
 
 
 @dataclass(slots=True)
@@ -154,7 +156,10 @@ class ConnectionPoller:
         except Exception:
             self._postpone(target, self._settings.initial_backoff)
             raise
-        self._record_success(target, result)
+        if result.is_skipped and self._states[target].code:
+            self._postpone(target, self._settings.initial_backoff)
+        else:
+            self._record_success(target, result)
         return result.files
 
     def _record_success(self, target: PollTarget, result: PollResult) -> None:

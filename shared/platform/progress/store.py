@@ -1,7 +1,7 @@
 """Stores the services' marks, and reads them together with the backlogs."""
 
 from collections.abc import Collection, Mapping, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import cache
 from typing import Final, NamedTuple
 
@@ -24,12 +24,22 @@ class MarkKey(NamedTuple):
 
 
 async def save_marks(
-    connection: AsyncConnection, causes: Mapping[MarkKey, Collection[str]], now: datetime, *, is_final: bool
+    connection: AsyncConnection,
+    causes: Mapping[MarkKey, Collection[str]],
+    now: datetime,
+    *,
+    is_final: bool,
+    quiet_period: timedelta = timedelta(0),
 ) -> None:
-    """Move each mark that has no causes up to ``now``, and store the causes of the others."""
+    """Move each mark that has no causes up to ``now``, and store the causes of the others.
+
+    A stored failure stays until no replica has reported it for ``quiet_period``.
+    """
     rows = [(*key, to_json(sorted(causes[key]))) for key in sorted(causes)]
     lifetime = None if is_final else GRACE_PERIOD
-    await execute_bulk(connection, _SAVE, (*MarkKey._fields, "causes"), rows, now=now, lifetime=lifetime)
+    await execute_bulk(
+        connection, _SAVE, (*MarkKey._fields, "causes"), rows, now=now, lifetime=lifetime, quiet_period=quiet_period
+    )
 
 
 class WorkReader:
@@ -100,4 +110,7 @@ FROM {build_unnest(*MarkKey._fields, "causes")}, CAST(:now AS timestamptz) AS at
 ON CONFLICT (vpd, service, direction) DO UPDATE SET checked_at = excluded.checked_at, causes = excluded.causes,
     expires_at = excluded.expires_at, complete_up_to = COALESCE(excluded.complete_up_to, stored.complete_up_to),
     failing_since = CASE WHEN excluded.causes <> '[]' THEN LEAST(stored.failing_since, excluded.failing_since) END
+WHERE excluded.causes <> '[]' OR stored.causes = '[]'
+    OR (excluded.expires_at - stored.expires_at < CAST(:quiet_period AS interval)) IS NOT TRUE
 """)  # noqa: S608 - made of constants
+"""Two expiries are as far apart as their reports, on the one clock that all replicas share."""

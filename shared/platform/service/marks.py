@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import timedelta
 from time import monotonic
 from typing import Final, NamedTuple
 
@@ -16,6 +17,9 @@ JOB: Final = "progress"
 
 POLLS_PER_CHECK: Final = 30
 """The first check waits too, because a task that has not been tried has not failed."""
+
+QUIET_CHECKS: Final = 3
+"""A failure ends when no replica has reported it for this many checks."""
 
 _WAITING_KEY: Final = re.compile(r"(?P<vpd>\d*)(?:/(?P<folder>[a-z-]+)$)?")
 
@@ -62,7 +66,10 @@ def _describe_wait(task: BackgroundTask, key: str, code: str) -> _Failure:
 
 
 class MarkWriter:
-    """Renews a running service's marks. One replica whose tasks succeed is enough to move them."""
+    """Renews a running service's marks.
+
+    A replica without failures proves nothing, because it may only have skipped the work that another has locked.
+    """
 
     def __init__(self, component: Component, trusts: Sequence[TrustConfig], poll_seconds: float) -> None:
         self._component = component
@@ -81,7 +88,8 @@ class MarkWriter:
         errors = {loop.name: loop.waiting_for or "stuck" for loop in loops if loop.waiting_for or loop.stuck}
         work = self._component.work
         causes = list_causes(self._component, self._trusts, errors)
+        quiet_period = timedelta(seconds=QUIET_CHECKS * self._interval_seconds)
         async with work.reading() as connection:  # one statement needs no transaction
-            await save_marks(connection, causes, work.clock.now(), is_final=False)
+            await save_marks(connection, causes, work.clock.now(), is_final=False, quiet_period=quiet_period)
         self._due_at = monotonic() + self._interval_seconds
         return 0
