@@ -65,7 +65,7 @@ def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
     routes.append(Mount("/static", StaticFiles(directory=WEB_DIR / "static")))
     pages = Starlette(routes=routes, exception_handlers=_exception_handlers(site))
     https = site.secure and (site.config.console.address or "").startswith("https")
-    return SecurityHeaders(pages, (site.provider.origin,) if site.provider else (), https=https)
+    return SecurityHeaders(pages, https=https)
 
 
 def _exception_handlers(site: ConsoleContext) -> dict[int | type[Exception], Callable[[Request, Exception], Response]]:

@@ -1,6 +1,5 @@
 """Security headers for the console's responses."""
 
-from collections.abc import Sequence
 from typing import Final
 
 from starlette.datastructures import MutableHeaders
@@ -15,32 +14,19 @@ STATIC_HEADERS: Final = {
     "Cross-Origin-Resource-Policy": "same-origin",
 }
 
-
-def content_security_policy(form_origins: Sequence[str]) -> str:
-    """Return the content security policy: same-origin resources only, nothing inline.
-
-    ``form_origins`` lists other origins a form may submit to; sign-out ends at the identity provider.
-    """
-    return "; ".join(
-        (
-            "default-src 'none'",
-            "script-src 'self'",
-            "style-src 'self'",
-            "img-src 'self' data:",
-            "connect-src 'self'",
-            " ".join(("form-action 'self'", *form_origins)),
-            "frame-ancestors 'none'",
-            "base-uri 'none'",
-        )
-    )
+CONTENT_SECURITY_POLICY: Final = (
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; "
+    "form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
+)
+"""Same-origin resources and forms only, and nothing inline."""
 
 
 class SecurityHeaders:
     """Middleware that adds the security headers to every response, including errors."""
 
-    def __init__(self, app: ASGIApp, form_origins: Sequence[str], https: bool) -> None:
+    def __init__(self, app: ASGIApp, https: bool) -> None:
         self.app = app
-        self._headers = STATIC_HEADERS | {"Content-Security-Policy": content_security_policy(form_origins)}
+        self._headers = STATIC_HEADERS | {"Content-Security-Policy": CONTENT_SECURITY_POLICY}
         if https:
             self._headers["Strict-Transport-Security"] = "max-age=31536000; includeSubDomains"
 

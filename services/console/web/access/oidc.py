@@ -108,12 +108,6 @@ class IdentityProvider:
         """The redirect URI, which must be registered with the provider."""
         return f"{self._address}/sign-in/callback"
 
-    @property
-    def origin(self) -> str:
-        """The provider's origin, to which the sign-out form redirects."""
-        parts = urlsplit(self._settings.issuer)
-        return f"{parts.scheme}://{parts.netloc}"
-
     async def check(self) -> str:
         """Fetch the provider's metadata and keys, and return its issuer.
 
@@ -183,7 +177,7 @@ class IdentityProvider:
         if not self._settings.sign_out_everywhere:
             return ""
         endpoints = await self._discover()
-        if not endpoints.sign_out:
+        if urlsplit(endpoints.sign_out).scheme not in {"https", "http"}:
             return ""
         params = {
             "client_id": self._settings.client_id,

@@ -67,10 +67,21 @@ async def test_sign_out_gives_the_id_token_unless_it_is_too_long_for_a_redirect(
     idp.discovery["end_session_endpoint"] += "?policy=staff"
     idp.claims["groups"] += ["another group"] * 200 * is_long
     await sign_in(console, idp)
-    redirect = await console.form("/accessibility", "/sign-out")
-    query = parse_qs(urlsplit(redirect.headers["location"]).query)
+    page = await console.form("/accessibility", "/sign-out")
+    query = parse_qs(urlsplit(page.headers["refresh"].removeprefix("0; url=")).query)
     assert query["policy"] == ["staff"]
     assert query.get("id_token_hint") == (None if is_long else [idp.sign_token()])
+
+
+@pytest.mark.parametrize(("endpoint", "is_used"), [("https://logout.example/end", True), ("javascript:end()", False)])
+async def test_sign_out_reaches_another_origin_without_redirecting_the_form(console, idp, endpoint, is_used):
+    idp.discovery["end_session_endpoint"] = endpoint
+    await sign_in(console, idp)
+    page = await console.form("/accessibility", "/sign-out")
+    assert page.headers.get("location", "/signed-out") == "/signed-out"
+    assert (endpoint in page.headers.get("refresh", ""), f'href="{endpoint}' in page.text) == (is_used, is_used)
+    assert "form-action 'self';" in page.headers["content-security-policy"]
+    assert (await console.browser.get("/trusts/991/person")).status_code == 303
 
 
 async def test_a_session_has_the_roles_that_are_granted_now(console, idp):

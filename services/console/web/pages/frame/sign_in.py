@@ -1,7 +1,8 @@
 """Sign-in and sign-out pages."""
 
+import string
 from typing import Final
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 import structlog
 from starlette.responses import RedirectResponse, Response
@@ -114,14 +115,22 @@ async def sign_out(context: PageRequest) -> Response:
     site = context.site
     if context.session is not None:
         await site.sessions.close(context.session)
-    target = "/signed-out"
+    target = ""
     if site.provider is not None:
         try:
-            target = await site.provider.sign_out(context.caller.identity) or target
+            target = await site.provider.sign_out(context.caller.identity)
         except ProviderUnavailableError as error:
             log.warning("sign-out", code=error.code, error=error.sentence)
-    response = RedirectResponse(target, 303)
+    response = _continue_to_provider(context, target) if target else RedirectResponse("/signed-out", 303)
     site.delete_cookie(response, "session")
+    return response
+
+
+def _continue_to_provider(context: PageRequest, url: str) -> Response:
+    """Browsers apply ``form-action`` to every redirect after a form, and a provider's may lead to any origin."""
+    url = quote(url, safe=string.punctuation)
+    response = context.page("frame/signing_out.html", provider_url=url, signed_in=None, trusts=[])
+    response.headers["Refresh"] = f"0; url={url}"
     return response
 
 
