@@ -121,6 +121,31 @@ services:
       - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:/etc/esrbridge/bridge.yaml:ro"
       - &trusts "${ESRBRIDGE_TRUSTS:-./deploy/compose/trusts}:/etc/esrbridge/trusts.d:ro"
 
+  # For commands that need the owner's database login and both disks. `up` does not start it:
+  #   docker compose run --rm admin esrbridge admin pause 999 --why REASON
+  admin:
+    <<: *service
+    profiles: [admin]
+    entrypoint: [env]
+    command: [sh]
+    restart: "no"
+    healthcheck: {disable: true}
+    # Commands can print personal data.
+    logging: {driver: none}
+    # A command must not start what was stopped for a restore.
+    depends_on: {}
+    environment:
+      # The name in the audit trail.
+      LOGNAME: ${USER:-esrbridge}
+    secrets:
+      - {source: admin_database_url, target: esrbridge_admin_database_url}
+    volumes:
+      - *config
+      - *trusts
+      - "${ESRBRIDGE_FILES:-files}:/var/lib/esrbridge/files"
+      - "${ESRBRIDGE_ARCHIVE:-archive}:/var/lib/esrbridge/archive"
+      - "${ESRBRIDGE_EXPORTS:-./deploy/compose/exports}:/exports"
+
   ingest:
     <<: *service
     command: [serve, ingest]

@@ -8,6 +8,7 @@ x-authorities: &authorities
 
 services:
   migrate: *authorities
+  admin: *authorities
   ingest: *authorities
   people: *authorities
   competency: *authorities

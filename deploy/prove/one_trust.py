@@ -1,4 +1,4 @@
-"""Verify one trust end to end with the sandbox ESR and LMS: confinement, the data loop and an upgrade."""
+"""Verify one trust end to end with the sandbox ESR and LMS: confinement, the data loop, a move and an upgrade."""
 
 import json
 import os
@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 from urllib.request import urlopen
 
-from stack import ASK, ROOT, SERVICES, Stack, demand, healthy, running, say, wait
+from stack import REQUEST_SCRIPT, ROOT, SERVICES, Stack, is_healthy, log, require, run_stack, wait_for
 
 SAMPLES = ROOT / "tests" / "samples"
 FULL, CHANGES = SAMPLES / "CS_999_CST_CSF_20260302_00000001.DAT", SAMPLES / "CS_999_CST_CSC_20260303_00000002.DAT"
@@ -33,7 +33,7 @@ def check_confinement(stack: Stack) -> None:
     containers = stack.containers()
     for name, container in containers.items():
         host = container["HostConfig"]
-        demand(
+        require(
             host["ReadonlyRootfs"]
             and host["CapDrop"] == ["ALL"]
             and not host["CapAdd"]
@@ -49,9 +49,9 @@ def check_confinement(stack: Stack) -> None:
         for bindings in (container["HostConfig"]["PortBindings"] or {}).values()
         for binding in bindings
     }
-    demand({address for address, _ in published} == {"127.0.0.1"}, f"ports on 127.0.0.1 only: {sorted(published)}")
+    require({address for address, _ in published} == {"127.0.0.1"}, f"ports on 127.0.0.1 only: {sorted(published)}")
     with urlopen("http://127.0.0.1:8106/health/ready", timeout=20) as response:
-        demand(response.status == 200, "console answers on this host")
+        require(response.status == 200, "console answers on this host")
     secrets = [path.read_text().strip() for path in stack.secrets.iterdir()]
     exposed = json.dumps(
         [
@@ -59,20 +59,22 @@ def check_confinement(stack: Stack) -> None:
             for container in containers.values()
         ]
     )
-    demand(not any(secret in exposed for secret in secrets), "no secret in any environment or command line")
-    refused, _ = json.loads(stack.python("ingest", ASK, "GET", f"http://127.0.0.1:8000/v1/trusts/{VPD}/files", ""))
-    demand(refused == 401, "the API refuses requests without a token")
+    require(not any(secret in exposed for secret in secrets), "no secret in any environment or command line")
+    refused, _ = json.loads(
+        stack.python("ingest", REQUEST_SCRIPT, "GET", f"http://127.0.0.1:8000/v1/trusts/{VPD}/files", "")
+    )
+    require(refused == 401, "the API refuses requests without a token")
     writes = "from pathlib import Path\nPath('/opt/esrbridge/x').write_text('')"
     failed = stack.compose("exec", "-T", "people", "python", "-c", writes, check=False) == ""
-    demand(
+    require(
         failed and "x" not in stack.compose("exec", "-T", "people", "ls", "/opt/esrbridge").split(),
         "code cannot be changed",
     )
     own, other = (
         stack.python("people", DB_ACCESS_SCRIPT, table).split() for table in ("people.people", "ingest.files")
     )
-    demand(own == ["esrbridge_people", "allowed"], "people reads its own tables as esrbridge_people")
-    demand(other == ["esrbridge_people", "denied"], "people cannot read a table of ingest")
+    require(own == ["esrbridge_people", "allowed"], "people reads its own tables as esrbridge_people")
+    require(other == ["esrbridge_people", "denied"], "people cannot read a table of ingest")
 
 
 def check_data_loop(stack: Stack) -> None:
@@ -81,40 +83,40 @@ def check_data_loop(stack: Stack) -> None:
     wait_until_complete(stack, FULL.name)
     stack.compose("stop", "rabbitmq")
     deliver_file(stack, "from-esr", CHANGES)
-    wait("ingest reports not ready while the broker is down", lambda: not is_ready(stack, "ingest"))
+    wait_for("ingest reports not ready while the broker is down", lambda: not is_ready(stack, "ingest"))
     stack.compose("start", "rabbitmq")
     wait_until_complete(stack, CHANGES.name)
-    wait("every service ready again", lambda: all(is_ready(stack, service) for service in SERVICES))
-    accounts = wait(
+    wait_for("every service ready again", lambda: all(is_ready(stack, service) for service in SERVICES))
+    accounts = wait_for(
         "two accounts in the sandbox LMS",
         lambda: len(result := query_lms(stack, "accounts")["accounts"]) >= 2 and result,
     )
-    say(
+    log(
         "accounts: "
         f"{[(account['idnumber'], 'suspended' if account['suspended'] else 'active') for account in accounts]}"
     )
-    say(f"people: {stack.call_api('people', f'/v1/trusts/{VPD}/people/summary')}")
-    wait("certifications in the sandbox LMS", lambda: query_lms(stack, "certifications")["current"])
+    log(f"people: {stack.call_api('people', f'/v1/trusts/{VPD}/people/summary')}")
+    wait_for("certifications in the sandbox LMS", lambda: query_lms(stack, "certifications")["current"])
     check_completion_round_trip(stack)
     letters = stack.call_api("console", f"/v1/trusts/{VPD}/dead-letters")
-    demand(letters == [], "no dead letter")
+    require(letters == [], "no dead letter")
 
 
 def check_completion_round_trip(stack: Stack) -> None:
     """Check that learners' completions reach ESR and are confirmed."""
     deliver_file(stack, "from-lms", COMPLETIONS)
     wait_until_complete(stack, COMPLETIONS.name)
-    say(f"decisions: {stack.call_api('competency', f'/v1/trusts/{VPD}/decisions/summary')}")
+    log(f"decisions: {stack.call_api('competency', f'/v1/trusts/{VPD}/decisions/summary')}")
     summary = f"/v1/trusts/{VPD}/completions/summary"
     # After the daily cut-off, outbound may already have sent them.
-    wait(
+    wait_for(
         "completions on their way to ESR",
         lambda: (
             stack.call_api("outbound", f"/v1/trusts/{VPD}/completion-files", "POST")["completions"]
             or stack.call_api("confirmations", summary)
         ),
     )
-    confirmations = wait(
+    confirmations = wait_for(
         "ESR's answer to both",
         lambda: (
             sum((result := stack.call_api("confirmations", summary)).values()) == 2
@@ -122,34 +124,52 @@ def check_completion_round_trip(stack: Stack) -> None:
             and result
         ),
     )
-    demand(confirmations == {"confirmed": 2}, f"ESR confirmed them: {confirmations}")
-    wait("every file complete", lambda: all(file["adds_up"] for file in list_files(stack).values()))
-    say(f"outbound: {stack.call_api('outbound', f'/v1/trusts/{VPD}/outbound/summary')}")
+    require(confirmations == {"confirmed": 2}, f"ESR confirmed them: {confirmations}")
+    wait_for("every file complete", lambda: all(file["adds_up"] for file in list_files(stack).values()))
+    log(f"outbound: {stack.call_api('outbound', f'/v1/trusts/{VPD}/outbound/summary')}")
 
 
 def is_ready(stack: Stack, service: str) -> bool:
     """Whether a service reports that it is ready."""
-    status, _ = json.loads(stack.python(service, ASK, "GET", "http://127.0.0.1:8000/health/ready", ""))
+    status, _ = json.loads(stack.python(service, REQUEST_SCRIPT, "GET", "http://127.0.0.1:8000/health/ready", ""))
     return bool(status == 200)
 
 
 def wait_until_complete(stack: Stack, name: str) -> None:
     """Wait until every line of a file is accounted for."""
-    wait(f"{name} complete", lambda: list_files(stack).get(name, {}).get("adds_up"))
+    wait_for(f"{name} complete", lambda: list_files(stack).get(name, {}).get("adds_up"))
     file = list_files(stack)[name]
-    say(f"{name}: {file['records']} records, {file['accounted']}")
+    log(f"{name}: {file['records']} records, {file['accounted']}")
+
+
+def check_move(stack: Stack) -> None:
+    """Check that the container ``admin`` can hand the trust over, import it and resume it."""
+    summary = f"/v1/trusts/{VPD}/people/summary"
+    before = stack.call_api("people", summary)
+    export = (VPD, "/exports/trust.zip", "--files", "files", "--archive", "archive")
+    run_admin(stack, "export", *export, "--hand-over")
+    report = run_admin(stack, "import", *export, "--keep", "/exports/before.zip", "--yes")
+    require(report["imported"] and report["raw_files"], "the trust handed over and imported, with its raw files")
+    run_admin(stack, "resume", VPD)
+    require(stack.call_api("people", summary) == before, "it has the same people")
+
+
+def run_admin(stack: Stack, *arguments: str) -> Any:  # noqa: ANN401 - JSON
+    """Return the result of a command of ``esrbridge admin``."""
+    command = ("esrbridge", "admin", *arguments, "--why", "a check", "--json")
+    return json.loads(stack.compose("run", "--rm", "-T", "admin", *command))
 
 
 def check_upgrade(stack: Stack) -> None:
     """Check what upgrades and busy nights need: repeated migration, more replicas, and a crashed replica."""
     before = stack.call_api("people", f"/v1/trusts/{VPD}/people/summary")
-    demand("up to date" in stack.compose("run", "--rm", "migrate"), "migrating again is harmless")
+    require("up to date" in stack.compose("run", "--rm", "migrate"), "migrating again is harmless")
     stack.compose("up", "-d", "--no-deps", "--no-build", "--force-recreate", "--scale", "people=3", "people")
-    wait("three replicas of people, healthy", lambda: healthy(stack) and len(list_people_replicas(stack)) == 3)
-    demand(stack.call_api("people", f"/v1/trusts/{VPD}/people/summary") == before, "they hold the same people")
+    wait_for("three replicas of people, healthy", lambda: is_healthy(stack) and len(list_people_replicas(stack)) == 3)
+    require(stack.call_api("people", f"/v1/trusts/{VPD}/people/summary") == before, "they hold the same people")
     victim = list_people_replicas(stack)[0]
     os.kill(victim["State"]["Pid"], 9)
-    wait("a killed replica is started again", lambda: healthy(stack) and was_restarted(stack, victim))
+    wait_for("a killed replica is started again", lambda: is_healthy(stack) and was_restarted(stack, victim))
 
 
 def was_restarted(stack: Stack, victim: dict[str, Any]) -> bool:
@@ -176,13 +196,17 @@ def list_files(stack: Stack) -> dict[str, dict[str, Any]]:
 def query_lms(stack: Stack, resource: str) -> Any:  # noqa: ANN401 - JSON
     """Return what the sandbox LMS holds."""
     url = f"http://127.0.0.1:8090/api/{resource}"
-    _, response = json.loads(stack.python("sandbox-lms", ASK, "GET", url, "/run/secrets/lms_token"))
+    _, response = json.loads(stack.python("sandbox-lms", REQUEST_SCRIPT, "GET", url, "/run/secrets/lms_token"))
     return response
 
 
 def prove(folder: Path) -> None:
     """Start the stack with the sandbox and run all checks."""
-    with running(Stack(folder / "secrets", COMPOSE_PROFILES="sandbox")) as stack:
+    exports = folder / "exports"
+    exports.mkdir()
+    exports.chmod(0o777)
+    with run_stack(Stack(folder / "secrets", COMPOSE_PROFILES="sandbox", ESRBRIDGE_EXPORTS=str(exports))) as stack:
         check_confinement(stack)
         check_data_loop(stack)
+        check_move(stack)
         check_upgrade(stack)

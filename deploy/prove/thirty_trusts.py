@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from stack import ASK, IMAGE, SERVICES, Stack, UnprovedError, demand, running, say, wait
+from stack import IMAGE, REQUEST_SCRIPT, SERVICES, Stack, VerificationError, log, require, run_stack, wait_for
 
 TRUSTS = [str(901 + number) for number in range(30)]
 ADDED = "931"
@@ -107,16 +107,16 @@ def prove(folder: Path) -> None:
     with start_stack(baseline, folder, settings) as stack:
         for day in range(DAYS + 1):  # one day at a time, as in the disturbed run: what has reached the LMS stays there
             baseline.deliver(day, settings)
-            wait(f"files of day {day} complete", lambda day=day: are_files_complete(stack, list(settings), day + 1))
-        expected = wait("all trusts stable in the undisturbed run", make_stable_state_probe(stack, settings))
+            wait_for(f"files of day {day} complete", lambda day=day: are_files_complete(stack, list(settings), day + 1))
+        expected = wait_for("all trusts stable in the undisturbed run", make_stable_state_probe(stack, settings))
     disturbed = TrustFixtures(folder / "busy", generated, settings)
     disturbed.write_settings(CHANGED, mappings=settings[CHANGED]["mappings"][:5])
     with start_stack(disturbed, folder, [vpd for vpd in TRUSTS if vpd != CHANGED]) as stack:
         disturb(stack, disturbed)
         stable_state = make_stable_state_probe(stack, settings)
-        wait("every trust matches the undisturbed run", lambda: matches_expected(stable_state(), expected))
+        wait_for("every trust matches the undisturbed run", lambda: matches_expected(stable_state(), expected))
         crashed = [name for name, container in stack.containers().items() if container["RestartCount"]]
-        demand(not crashed, "no container crashed")
+        require(not crashed, "no container crashed")
 
 
 def generate_trusts(folder: Path) -> dict[str, Settings]:
@@ -144,42 +144,42 @@ def start_stack(trusts: TrustFixtures, folder: Path, served: Iterable[str]) -> A
     for vpd in served:
         trusts.write_settings(vpd)
     twice = [option for service in SERVICES for option in ("--scale", f"{service}=2")]
-    return running(Stack(folder / "secrets", **trusts.environment), *twice)
+    return run_stack(Stack(folder / "secrets", **trusts.environment), *twice)
 
 
 def disturb(stack: Stack, trusts: TrustFixtures) -> None:
     """Apply a year's worth of disruptions to the trusts, one per simulated day."""
     trusts.deliver(0, [*TRUSTS, ADDED])
-    wait("thirty full files complete", lambda: are_files_complete(stack, TRUSTS, 1))
+    wait_for("thirty full files complete", lambda: are_files_complete(stack, TRUSTS, 1))
 
     trusts.write_settings(ADDED)
     trusts.deliver(1, [*TRUSTS, ADDED])
-    wait(
+    wait_for(
         "one trust added, and every trust's next file complete", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 2)
     )
     people = get_summaries(stack, [ADDED])[ADDED]
     accounts = people["outbound/summary"]["accounts"].get("permanent", 0)
-    demand(
+    require(
         0 < accounts <= people["people/summary"]["employee"] < people["people/summary"]["out_of_scope"],
         f"the new trust's accounts are those of the ward it wants: {accounts}",
     )
 
     trusts.write_settings(BROKEN, lms={"drivr": "files"})
     trusts.deliver(2, [*TRUSTS, ADDED])
-    wait(
+    wait_for(
         "an error in one trust's settings reported by every service",
         lambda: get_config_errors(stack) == {f"settings {BROKEN}"},
     )
-    wait(
+    wait_for(
         "every trust's next file complete, including that trust's",
         lambda: are_files_complete(stack, [*TRUSTS, ADDED], 3),
     )
     trusts.write_settings(BROKEN)
-    wait("no configuration error once it is fixed", lambda: get_config_errors(stack) == set())
+    wait_for("no configuration error once it is fixed", lambda: get_config_errors(stack) == set())
 
     trusts.deliver(3, [*TRUSTS, ADDED])
     trusts.write_settings(CHANGED)
-    wait("one trust's mappings changed while files came", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 4))
+    wait_for("one trust's mappings changed while files came", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 4))
 
     trusts.deliver(4, [*TRUSTS, ADDED])
     replicas = {
@@ -188,13 +188,13 @@ def disturb(stack: Stack, trusts: TrustFixtures) -> None:
     for number in ("1", "2"):
         restarted = [container_id for name, container_id in replicas.items() if name.endswith(number)]
         stack.run("docker", "restart", "--time", "40", *restarted)
-        wait(
+        wait_for(
             f"replica {number} of every service restarted and ready",
             lambda restarted=restarted: all(
                 get_readiness(stack, container_id) is not None for container_id in restarted
             ),
         )
-    wait("every trust's last file complete", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 5))
+    wait_for("every trust's last file complete", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 5))
 
 
 def get_latest_training(stack: Stack) -> dict[str, Any]:
@@ -207,7 +207,7 @@ def get_summaries(stack: Stack, vpds: Iterable[str]) -> dict[str, Any]:
     """Return the services' summaries of the trusts; empty while a service does not respond."""
     try:
         return dict(json.loads(stack.python("console", SUMMARY_SCRIPT, *vpds)))
-    except UnprovedError:
+    except VerificationError:
         return {}
 
 
@@ -257,7 +257,7 @@ def matches_expected(actual: dict[str, Any], expected: dict[str, Any]) -> bool:
         for section in expected[vpd]:
             actual_items, expected_items = (_to_string_set(states[vpd][section]) for states in (actual, expected))
             if actual_items != expected_items:
-                say(
+                log(
                     f"not yet: {vpd}, {section}: {actual_items - expected_items} instead of "
                     f"{expected_items - actual_items}"
                 )
@@ -270,10 +270,20 @@ def _to_string_set(value: Any) -> set[str]:  # noqa: ANN401 - JSON
 
 def get_readiness(stack: Stack, container: str) -> dict[str, Any] | None:
     """Return the ``waiting`` part of a replica's readiness response, or None while it is not ready."""
-    command = ["docker", "exec", container, "python", "-c", ASK, "GET", "http://127.0.0.1:8000/health/ready", ""]
+    command = [
+        "docker",
+        "exec",
+        container,
+        "python",
+        "-c",
+        REQUEST_SCRIPT,
+        "GET",
+        "http://127.0.0.1:8000/health/ready",
+        "",
+    ]
     try:
         status, body = json.loads(stack.run(*command))
-    except (UnprovedError, ValueError):
+    except (VerificationError, ValueError):
         return None
     return dict(body["waiting"]) if status == 200 else None
 

@@ -34,7 +34,8 @@ database:
   secret: esrbridge-database
   # Services whose database URL is in a different Secret, for example `people: {secret: people-login, key: url}`.
   services: {}
-  # Database URL with the login of the owner, who must be allowed to create roles. Only the migration reads it.
+  # Database URL with the login of the owner, who must be allowed to create roles. No service reads it: only the
+  # migration and the admin pod do.
   admin: {secret: esrbridge-admin, key: database_url}
   # Prefix of the services' roles, for a second installation on one PostgreSQL server. The logins in `secret` must use it
   # too. Empty: the database keeps its prefix, and a new one gets `esrbridge`.
@@ -105,6 +106,7 @@ podSecurityContext:
 migrate:
   # Runs `esrbridge admin migrate` before every install and upgrade. If false, run it yourself (docs/hosting/upgrading.md).
   enabled: true
+  # The admin pod has these too.
   resources:
     requests: {cpu: 100m, memory: 192Mi}
     limits: {cpu: "2", memory: 384Mi}
@@ -119,7 +121,7 @@ storage:
     # ReadWriteOnce is enough if all pods run on one node.
     accessMode: ReadWriteMany
     size: 20Gi
-  # Raw files as received. Only ingest uses them.
+  # Raw files as received. Of the services, only ingest uses them.
   archive:
     existingClaim: ""
     storageClass: ""
@@ -127,7 +129,7 @@ storage:
     size: 100Gi
 
 autoscaling:
-  # Needs KEDA 2 in the cluster.
+  # Needs KEDA 2.10 or later, but not 2.11.0 (docs/reference/deployment.md#keda).
   enabled: false
   # RabbitMQ URL that KEDA can reach from its own namespace. Empty: the same as `broker`.
   broker: {secret: "", key: ""}
@@ -142,7 +144,7 @@ autoscaling:
   # From the first scheduled steps of the night until ESR's files are due (docs/reference/operating.md).
   night: {start: "50 23 * * *", end: "0 11 * * *", timezone: Europe/London}
   # Daytime, night-time and maximum replicas. Services not listed here are not autoscaled. people, competency and
-  # confirmations can have 0 during the day; see docs/hosting/kubernetes.md#no-replicas-by-day for what is then unavailable.
+  # confirmations can have 0 during the day; see docs/reference/deployment.md#no-replicas-by-day for the cost.
   services:
     ingest: {day: 2, night: 2, most: 4}
     people: {day: 2, night: 3, most: 6}

@@ -2,7 +2,7 @@
 # `storage.files.storageClass` and `storage.archive.storageClass`.
 #
 # JuiceFS stores metadata in a database and only content in the bucket, so renames are atomic. Drivers that mount a
-# bucket directly (Mountpoint for Amazon S3) cannot rename files and will not work. See docs/hosting/kubernetes.md#volumes for
+# bucket directly (Mountpoint for Amazon S3) cannot rename files and will not work. See docs/reference/deployment.md#volumes for
 # the file system requirements.
 #
 # The Secret juicefs has the keys name, metaurl, storage (s3), bucket, access-key and secret-key.

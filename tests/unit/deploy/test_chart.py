@@ -93,12 +93,18 @@ def test_migration_hook_runs_first_and_needs_no_chart_resources(values):
 @each_values
 def test_upgrade_and_rollback_need_no_order(values):
     """A new pod is ready while it stands by, so the old one can stop. No hook runs the earlier release's migration."""
-    for deployment in of_kind("Deployment", values).values():
+    for service in SERVICES:
+        deployment = of_kind("Deployment", values)[f"{NAME}-{service}"]
         [container] = deployment["spec"]["template"]["spec"]["containers"]
         assert container["readinessProbe"]["httpGet"]["path"] == "/health/serving"
         assert "initContainers" not in deployment["spec"]["template"]["spec"]
     hooks = [resource["metadata"].get("annotations", {}).get("helm.sh/hook", "") for resource in rendered(values)]
     assert [hook for hook in hooks if "rollback" in hook] == []
+
+
+@each_values
+def test_the_admin_pod_runs_only_on_request(values):
+    assert of_kind("Deployment", values)[f"{NAME}-admin"]["spec"]["replicas"] == 0
 
 
 def test_migration_job_can_be_disabled():
@@ -120,6 +126,7 @@ def test_only_services_that_use_a_volume_have_it():
         for name, pod in pods().items()
     }
     assert {name: volumes for name, volumes in claims.items() if volumes} == {
+        "admin": {"files", "archive"},
         "ingest": {"files", "archive"},
         "outbound": {"files"},
     }

@@ -98,8 +98,9 @@ def test_a_service_finds_its_settings_in_what_its_pod_mounts(service, secrets, t
     assert len(settings.api_token) == 48
 
 
-def test_the_migration_finds_its_passwords_in_what_its_pod_mounts(secrets, tmp_path):
-    write_secrets(pods()["migrate"], secrets, tmp_path)
+@pytest.mark.parametrize("pod", ["migrate", "admin"])
+def test_the_migration_finds_its_passwords_in_what_its_pod_mounts(secrets, tmp_path, pod):
+    write_secrets(pods()[pod], secrets, tmp_path)
     url, passwords = service_passwords({"ESRBRIDGE_SECRETS_DIR": str(tmp_path)})
     assert url == "postgresql://a@b/c"
     assert passwords == {service: secrets["esrbridge-database"][f"{service}_password"] for service in SERVICES}

@@ -1,5 +1,8 @@
 """``docker compose up -d`` is a whole upgrade."""
 
+import subprocess
+import sys
+
 import yaml
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
@@ -20,6 +23,18 @@ def test_services_wait_for_the_migration_of_their_own_image_and_not_for_each_oth
 def test_check_can_read_the_settings_and_the_database_in_the_migration_container():
     assert CONTAINERS["migrate"]["volumes"] == CONTAINERS["console"]["volumes"]
     assert "esrbridge_admin_database_url" in [secret["target"] for secret in CONTAINERS["migrate"]["secrets"]]
+
+
+def test_admin_has_the_owners_login_and_both_disks_and_runs_only_on_request():
+    admin = CONTAINERS["admin"]
+    assert set(admin["volumes"]) > set(CONTAINERS["ingest"]["volumes"])
+    assert [secret["target"] for secret in admin["secrets"]] == ["esrbridge_admin_database_url"]
+    assert (admin["profiles"], admin["depends_on"]) == (["admin"], {})
+
+
+def test_the_deployment_check_starts():
+    result = subprocess.run([sys.executable, ROOT / "deploy/prove/run"], env={}, capture_output=True, check=False)
+    assert result.stderr.startswith(b"set DOCKER_HOST")
 
 
 def test_the_image_is_built_once():

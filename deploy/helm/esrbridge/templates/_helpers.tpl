@@ -93,6 +93,21 @@ env:
 - secret: {name: {{ .secret }}, items: [{key: {{ .key }}, path: {{ .path }}}]}
 {{- end }}
 
+{{/* The volume with the database owner's URL, and the passwords that a migration gives the services. */}}
+{{- define "esrbridge.ownerLogin" -}}
+- name: login
+  projected:
+    defaultMode: 0440
+    sources:
+      {{- include "esrbridge.secret" (merge (dict "path" "esrbridge_admin_database_url") .Values.database.admin) | nindent 6 }}
+      - secret:
+          name: {{ .Values.database.secret }}
+          items:
+            {{- range $name, $_ := include "esrbridge.services" . | fromYaml }}
+            - {key: {{ $name }}_password, path: esrbridge_{{ $name }}_password}
+            {{- end }}
+{{- end }}
+
 {{/* An egress rule. Takes ports, such as 443 or "50000-50100", and peers (`to`). */}}
 {{- define "esrbridge.egress" -}}
 - ports:

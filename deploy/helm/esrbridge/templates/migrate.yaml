@@ -27,16 +27,6 @@ spec:
           volumeMounts:
             {{- include "esrbridge.mounts" $ | nindent 12 }}
       volumes:
-        - name: login
-          projected:
-            defaultMode: 0440
-            sources:
-              {{- include "esrbridge.secret" (merge (dict "path" "esrbridge_admin_database_url") .Values.database.admin) | nindent 14 }}
-              - secret:
-                  name: {{ .Values.database.secret }}
-                  items:
-                    {{- range $name, $_ := include "esrbridge.services" . | fromYaml }}
-                    - {key: {{ $name }}_password, path: esrbridge_{{ $name }}_password}
-                    {{- end }}
+        {{- include "esrbridge.ownerLogin" $ | nindent 8 }}
         {{- include "esrbridge.volumes" $ | nindent 8 }}
 {{- end }}
