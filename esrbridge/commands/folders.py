@@ -184,8 +184,8 @@ def simulate(
         day = date(start.year, start.month, start.day)
         vpds = write_simulation(folder, trusts=trusts, people=people, days=days, seed=seed, start=day)
     typer.echo(
-        f"{folder}: {format_count(len(vpds), 'trust')} ({', '.join(vpds)}), {people} people each; next: esrbridge "
-        f"once {folder}"
+        f"{folder}: {format_count(len(vpds), 'trust')} ({', '.join(vpds)}), {people} people each; "
+        f"next: esrbridge once {folder}"
     )
 
 

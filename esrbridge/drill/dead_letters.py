@@ -35,7 +35,7 @@ class PoisonRecord(Incident):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"A ward manager phones to say that the new starter with person ID {self._starter} cannot log in to the "
+            f"A ward manager phones to say that the new starter with person ID {self._starter} cannot sign in to the "
             f"LMS. HR confirms that the hire date in the contract is {self._hired}. ESR will not send this person's "
             "record again for weeks."
         )

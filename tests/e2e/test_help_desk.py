@@ -94,10 +94,10 @@ def test_a_subject_shows_where_its_training_is_and_why(
 def test_the_page_says_who_someone_is_and_whether_they_can_log_in(help_desk: httpx2.Client) -> None:
     [link] = search(help_desk, "sian obrein")
     page = help_desk.get(link).text
-    for expected in ("previously Maidenly", "Staff Nurse, Ward 7", "manager Fay Failedrow", "Can log in"):
+    for expected in ("previously Maidenly", "Staff Nurse, Ward 7", "manager Fay Failedrow", "Can sign in"):
         assert expected in to_text(page)
     assert not re.search("QQ0|1980|Subject access", page)
-    assert "Cannot log in" in help_desk.get(f"{PEOPLE}/10").text
+    assert "Cannot sign in" in help_desk.get(f"{PEOPLE}/10").text
 
 
 def test_someone_whose_first_record_is_dated_ahead_is_found(help_desk: httpx2.Client) -> None:

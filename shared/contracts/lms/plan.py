@@ -49,7 +49,7 @@ KIND_LABELS: Final[Mapping[str, str]] = {
     "suspension": "Suspensions",
     "reactivation": "Reactivations",
     "left-open": "Leavers' accounts left open",
-    "cannot-log-in": "People who cannot log in",
+    "cannot-log-in": "People who cannot sign in",
     "shared-address": "People who share an e-mail address",
     "hierarchy": "Organisations and positions",
     "job": "Job assignments",

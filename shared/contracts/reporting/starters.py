@@ -30,7 +30,7 @@ AccountStatus = Literal[
     "ready", "waiting", "refused", "needs_decision", "suspended", "other_trust", "on_first_day", "left", "unknown"
 ]  # fmt: skip
 BLOCKED_ACCOUNTS: Final[tuple[AccountStatus, ...]] = ("refused", "needs_decision", "suspended")
-"""The statuses in which a starter cannot log in until someone acts."""
+"""The statuses in which a starter cannot sign in until someone acts."""
 TrainingResult = Literal["accepted", "not_required", "not_accepted", "expired", "undated", "undefined"]
 Gap = Literal["none_brought", "not_accepted", "expired", "other_level", "incomplete"]
 

@@ -175,7 +175,7 @@ POSTS_STALE: Final = Declaration(
     owner=Owner.ESR,
     alert=Alert("PostsStale"),
     page="staff-list",
-    command=NextCommand("staff-list status"),
+    command=NextCommand("people staff-list status"),
     topic=Topic.FILES,
     runbook="""
     Nothing from the [source of posts](connecting/staff-list.md) has been applied for `posts.stale_after_days`. Everyone

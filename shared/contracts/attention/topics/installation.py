@@ -72,7 +72,7 @@ STEP_LATE: Final = Declaration(
     meaning="a scheduled step did not finish on time",
     advice="Check what is blocking the step. Fix the cause, then run the step.",
     section="steps",
-    command=NextCommand("nights show"),
+    command=NextCommand("admin nights show"),
     needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert(
@@ -146,7 +146,7 @@ UPGRADE_UNFINISHED: Final = Declaration(
     alert=Alert("UpgradeUnfinished", after="5m", by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
-    An [upgrade](hosting/upgrading.md#while-two-releases-run) has stopped halfway. Find out why the named service was
+    An [upgrade](hosting/upgrade-notes.md#while-two-releases-run) is unfinished. Find out why the named service was
     not replaced, with `kubectl get pods` or `docker compose ps`. If no earlier process is left, a lost machine's
     database sessions are still open. In `pg_stat_activity`, their `application_name` does not end in the new version;
     end them with `pg_terminate_backend`.

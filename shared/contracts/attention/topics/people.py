@@ -55,7 +55,7 @@ POSTS_UNMATCHED: Final = Declaration(
     owner=Owner.ESR,
     alert=Alert("PostsUnmatched", by_code=True),
     page="staff-list",
-    command=NextCommand("staff-list status"),
+    command=NextCommand("people staff-list status"),
     topic=Topic.PEOPLE,
     runbook="""
     `esrbridge people staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a

@@ -88,7 +88,7 @@ UNEXPLAINED_IN_ESR: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     They were sent before their basis was known, usually before an upgrade, and they still count.
-    [List them](reference/prior-learning.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
+    [List them](hosting/upgrade-notes.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
     """,
     since="0.4.0",
 )
@@ -447,7 +447,7 @@ TRAINING_ASSIGNS: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     The trust recorded training in Totara before 0.4, and keeps that behaviour until it
-    [chooses](hosting/upgrading.md#choose-whether-training-assigns-people). Neither choice removes an assignment
+    [chooses](hosting/upgrade-notes.md#choose-whether-training-assigns-people). Neither choice removes an assignment
     unasked.
     """,
 )

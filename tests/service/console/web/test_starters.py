@@ -63,7 +63,7 @@ async def test_page_lists_ten_with_blocked_accounts_first_and_the_download_keeps
     await site.browser.get(f"{PAGE}/download?format=csv")
 
     assert (page.count('class="app-starter"'), "Page 2 of 3" in page) == (10, True)
-    assert "3 starters cannot log in" in page
+    assert "3 starters cannot sign in" in page
     assert [(body["offset"], body["attention_first"]) for _, body in site.posted] == [(10, True), (0, False)]
 
 

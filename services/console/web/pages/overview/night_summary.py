@@ -160,7 +160,7 @@ def _summarise_arrivals(data: NightData, today: date) -> list[SummarySection]:
     if data.files is None:
         return [
             _unavailable_section("files", "Files from ESR and the LMS", "ingest"),
-            _unavailable_section("accounted", "Line outcomes", "ingest"),
+            _unavailable_section("accounted", "Lines received", "ingest"),
         ]
     return [summarise_files(data.files, data.of("files"), today), summarise_lines(data.files, today)]
 
@@ -204,7 +204,7 @@ def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today
 
 def summarise_lines(files: Sequence[FileSummary], today: date) -> SummarySection:
     """Summarise whether every line has a result."""
-    title = "Line outcomes"
+    title = "Lines received"
     tonight = [file for file in latest_files(files, today) if file.accounted]
     if not tonight:
         return SummarySection(

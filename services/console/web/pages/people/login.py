@@ -1,4 +1,4 @@
-"""Says whether a person can log in to the LMS, and why not. No I/O."""
+"""Says whether a person can sign in to the LMS, and why not. No I/O."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -28,14 +28,14 @@ _NO_PASSWORD: Final = Note(
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """Whether a person can log in; None if this trust cannot tell."""
+    """Whether a person can sign in; None if this trust cannot tell."""
 
     is_possible: bool | None
     note: Note | None = None
 
 
 def explain_login(person: PersonProfile, deliveries: Deliveries, match_key: str) -> Login:
-    """Return whether the person can log in. ``match_key`` names them on the page for matching accounts."""
+    """Return whether the person can sign in. ``match_key`` names them on the page for matching accounts."""
     account = deliveries.account
     if account is not None and account.other_trust:
         sentence = f"They use the account that trust {account.other_trust} manages on the shared LMS site."

@@ -25,7 +25,7 @@ _LOGIN_UNKNOWN: Final = Login(None, Note("unavailable", "The outbound service di
 
 
 async def show(context: PageRequest) -> Response:
-    """Show who a person is, whether they can log in, and their training with the reason for anything missing."""
+    """Show who a person is, whether they can sign in, and their training with the reason for anything missing."""
     return await _render(context, "people/training.html")
 
 
