@@ -256,7 +256,7 @@ TRUST_NOTES: Final = (
         "emptied-jobs",
         "earlier releases emptied the organisation, position or manager of an adopted job where they had none to "
         "write, so Totara may have unassigned training. That stops, but nothing is put back unasked",
-        "After the upgrade, follow 'Jobs that an earlier release emptied' in docs/reference/reconciliation.md.",
+        "After the upgrade, follow 'Jobs that an earlier release emptied' in docs/hosting/upgrade-notes.md.",
         rows="outbound.earlier_values WHERE (vpd, cause, kind) = (:vpd, 'link', 'job')",
         counts="adopted jobs",
         revision="outbound_0044",
@@ -284,7 +284,7 @@ TRUST_NOTES: Final = (
         "recording training keeps assigning people to its certification for good, which a new trust's no longer does. "
         "The status says so until you choose",
         "After the upgrade, set lms.plugin.assign to true to keep that. Or install plugin 6.0 and set it to false, and "
-        "the bridge's own assignments are offered for removal (docs/hosting/upgrading.md).",
+        "the bridge's own assignments are offered for removal (docs/hosting/upgrade-notes.md).",
         concerns=lambda trust: trust.lms.is_assigning_unset,
         rows="outbound.deliveries WHERE vpd = :vpd AND kind = 'certification' AND (there OR state = 'delivered')",
         revision=ASSIGNING_REVISION,
@@ -294,7 +294,7 @@ TRUST_NOTES: Final = (
         "the nightly check also lists starters who are not ready, leavers who are still open, training that does not "
         "count, and accounts that your own import cannot match. None of these is changed unasked",
         "Look at `esrbridge tasks list` after the first night. If you use a plugin, install this release's after the "
-        "bridge (docs/hosting/upgrading.md).",
+        "bridge (docs/hosting/upgrade-notes.md).",
         concerns=_can_read_lms,
         rows="outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL",
         revision=OUTCOMES_REVISION,
