@@ -23,7 +23,9 @@ Files = Annotated[
 ]
 
 
-@returns(note="what the export holds, what was `stored` here before, and whether it was `imported`")
+@returns(
+    note="what the export holds, what was `stored` here before, the `decisions` since, and whether it was `imported`"
+)
 def import_trust(
     vpd: Vpd,
     file: Annotated[Path, typer.Argument(help="The ZIP file from `admin export`.", exists=True, dir_okay=False)],
@@ -53,7 +55,7 @@ def import_trust(
     if json_:
         print_json(msgspec.to_builtins(report))
         return
-    for line in (*_describe_export(report), *_describe_outcome(report, keep, folder)):
+    for line in (*_describe_export(report), *_describe_decisions(report), *_describe_outcome(report, keep, folder)):
         typer.echo(line)
 
 
@@ -137,6 +139,27 @@ def _describe_export(report: "ImportReport") -> Iterator[str]:
     if stored.rows:
         last = f"{stored.last_file_at.astimezone(LONDON):%Y-%m-%d %H:%M}" if stored.last_file_at else "none"
         yield f"It replaces the trust's data here. People: {stored.people:,}. Rows: {stored.rows:,}. Last file: {last}."
+
+
+def _describe_decisions(report: "ImportReport") -> Iterator[str]:
+    from shared.common.clock import LONDON
+
+    headings = {
+        False: "The import undoes these later decisions. Make those again that were right:",
+        True: "These later decisions still apply after the import:",
+    }
+    for is_kept, heading in headings.items():
+        decisions = [decision for decision in report.decisions if decision.is_kept == is_kept]
+        if decisions:
+            yield heading
+        for decision in decisions:
+            when = f"{decision.at.astimezone(LONDON):%Y-%m-%d %H:%M}"
+            line = f"  {when}  {decision.action} {decision.subject}, by {decision.who}: {decision.why}"
+            yield "".join(character if character.isprintable() else " " for character in line)
+    if report.unsent_withdrawals:
+        yield f"Withdrawals that have not reached ESR: {report.unsent_withdrawals:,}. ESR may keep those records."
+        if not report.imported:
+            yield "Import after the next completion file has taken them to ESR."
 
 
 def _describe_outcome(report: "ImportReport", keep: Path | None, folder: Path | None) -> Iterator[str]:

@@ -1,7 +1,7 @@
 """``esrbridge admin import``: replaces what a bridge stores about one trust with an export."""
 
 from collections.abc import AsyncIterator
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
@@ -10,9 +10,10 @@ from sqlalchemy import delete
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder_database import get_url
-from esrbridge.moving import earlier_releases
+from esrbridge.moving import earlier_releases, withdrawals
 from esrbridge.moving.export_file import ExportFile, open_export
 from esrbridge.moving.home import Disks, Request, audit, open_home
+from esrbridge.moving.later_decisions import LaterDecision, list_later_decisions
 from esrbridge.moving.pausing import request_resync, wait_for_services
 from esrbridge.moving.trust_files import StagedFiles, list_superseded, require_same_owner
 from esrbridge.trust_export import require_new_file, write_export
@@ -44,6 +45,9 @@ class ImportReport:
     imported: bool = False
     partners: tuple[str, ...] = ()
     """The trusts with which the imported people are linked."""
+    decisions: tuple[LaterDecision, ...] = ()
+    """Those that were made here and that the export lacks."""
+    unsent_withdrawals: int = 0
 
 
 async def import_file(request: Request, disks: Disks, file: Path, keep: Path | None, *, apply: bool) -> ImportReport:
@@ -67,7 +71,7 @@ async def import_file(request: Request, disks: Disks, file: Path, keep: Path | N
             await importer.run(keep if report.stored.rows else None)
             async with engine.connect() as connection:
                 partners = await import_trust.list_partners(connection, request.vpd)
-            return replace(report, imported=True, partners=partners)
+            return replace(report, imported=True, partners=partners, decisions=importer.decisions)
 
 
 class _Importer:
@@ -78,6 +82,8 @@ class _Importer:
         self._disks = disks
         self._export = export
         self._needs_conversion = False
+        self.decisions: tuple[LaterDecision, ...] = ()
+        """The decisions that the export lacked when the rows were replaced, which may be more than were inspected."""
 
     async def inspect(self) -> ImportReport:
         """Compare the export with what is stored. Raises ConfigurationError if it cannot be imported here."""
@@ -100,6 +106,8 @@ class _Importer:
                 raw_files=manifest.raw_files,
                 stored=await import_trust.describe_stored(connection, vpd),
                 paused=bool((await pauses.load(connection, vpd)).reason),
+                decisions=await list_later_decisions(connection, self._export),
+                unsent_withdrawals=await withdrawals.count_unsent(connection, vpd),
             )
 
     async def run(self, keep: Path | None) -> None:
@@ -154,12 +162,18 @@ class _Importer:
         started = request.clock.now()
         async with self._engine.begin() as connection:
             erasures = await history.merge(connection, vpd, (), ())
-            await import_trust.replace_rows(connection, vpd, tables.manifest.rows, tables.read_table)
+            self.decisions = await list_later_decisions(connection, tables)
+            pause = await pauses.load(connection, vpd)
+            async with AsyncExitStack() as stack:
+                # When a trust moves back, what is stored here is older than the export.
+                is_move = self._export.manifest.handed_over and pause.reason and not self.decisions
+                if not is_move:
+                    await stack.enter_async_context(withdrawals.keep_withdrawals(connection, vpd, self.decisions))
+                await import_trust.replace_rows(connection, vpd, tables.manifest.rows, tables.read_table)
             await history.merge(connection, vpd, erasures, ())
             if not request.is_folder:  # only a folder rewrites its database's files
                 await connection.execute(delete(TASKS).where(TASKS.c.vpd == vpd, TASKS.c.service == STORAGE))
             superseded = await list_superseded(connection, vpd, self._disks.files / vpd)
             await audit(connection, vpd, "imported the trust's data", request.why, started)
-            pause = await pauses.load(connection, vpd)
             await pauses.save(connection, vpd, replace(pause, is_importing=True, since=started, replaced_at=started))
         return superseded

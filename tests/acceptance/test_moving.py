@@ -16,7 +16,7 @@ from esrbridge.local.processes import free_ports
 from esrbridge.moving.earlier_releases import UNSTATED_REVISIONS
 from shared.db.releases import SERVICES
 from shared.settings import syncing
-from tests.acceptance.trust import FIRE, account
+from tests.acceptance.trust import FIRE, SAFEGUARDING, account
 from tests.released.folder import open_released_folder
 from tests.service.harness import running
 from tests.support.acceptance.erasure import ERASE, search
@@ -208,6 +208,61 @@ def test_restore_repeats_no_file_number_and_keeps_later_erasures_and_audit_entri
     trust.run_nights(2)
     assert trust.esr.days(learner, FIRE) == [trust.ago(40), trust.ago(5)]
     assert set(sent).isdisjoint(list_sent(trust.folder))
+
+
+def decide(trust, verdict, hold):
+    checksum = trust.run("approvals show", hold, "--json")["checksum"]
+    trust.run(f"approvals {verdict}", hold, "--checksum", checksum, "--why", "checked", "--json")
+
+
+def test_restore_lists_later_decisions_and_returns_no_withdrawn_training_to_esr(trust, tmp_path):
+    early, late, removed, recalled, rejected, genuine = people = [trust.employ() for _ in range(6)]
+    day, backup = trust.ago(40), ("901", tmp_path / "backup.zip", "--folder", trust.folder)
+    trust.run_nights()
+    trust.lms.complete(account(early), "FIRE", day)
+    trust.apply_mappings()
+    run_admin(trust.clock, "export", *backup)
+    for person in (late, removed):
+        trust.lms.complete(account(person), "FIRE", day)
+    trust.lms.complete(account(recalled), "SGA", day)
+    trust.run_nights()
+    trust.lms.remove(account(removed), "FIRE", day)
+    trust.run("completions recall open", "--course", "SGA", "--why", "false")
+    decide(trust, "approve", "recall-1")
+    for reference in ("L901-0000000001", "L901-0000000002"):
+        trust.run("completions withdraw", "--reference", reference, "--why", "did not attend")
+
+    preview = run_cli("admin", "import", *backup, "--why", "wrong links").stdout
+    assert "completions: withdraw L901-0000000002" in preview
+    assert "Withdrawals that have not reached ESR: 3" in preview
+
+    trust.settings["surges"] = {"max_completions_always": 0, "max_completions_factor": 0}
+    trust.lms.complete(account(rejected), "FIRE", day)
+    trust.run_nights()
+    decide(trust, "reject", "esr-completions")
+    del trust.settings["surges"]
+    trust.run("approvals show", "recall-1", "--reveal", "--json")
+    received = len(trust.received_by_esr())
+
+    report = run_admin(trust.clock, "import", *backup, "--keep", tmp_path / "before.zip", "--yes")
+    assert [(decision["action"], decision["is_kept"]) for decision in report["decisions"]] == [
+        ("recall: open", True),
+        ("approvals: approve", True),
+        *[("completions: withdraw", True)] * 2,
+        ("approvals: reject", False),
+    ]
+    new_day = trust.ago(5)
+    trust.lms.complete(account(genuine), "FIRE", new_day)
+    trust.run_nights(2)
+
+    assert [record for record in trust.received_by_esr()[received:] if record[0] != "WITHDRAWAL"] == [("NEW", new_day)]
+    assert [person for person in people if trust.esr.days(person, FIRE) + trust.esr.days(person, SAFEGUARDING)] == [
+        genuine
+    ]
+    assert not trust.lms.completions(account(removed), "FIRE")
+    for kind in ("CMP", "CTC"):
+        numbers = [int(number) for sent_kind, number in list_sent(trust.folder) if sent_kind == kind]
+        assert numbers == list(range(1, len(numbers) + 1))
 
 
 def write_as_released(source, target, release):

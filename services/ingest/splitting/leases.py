@@ -202,10 +202,18 @@ _OTHERS_ACTIVE: Final = (
     "AND o.last_turn > now() - make_interval(secs => :recently)))"
 )
 
+_AWAITS_RELOADED_LMS_FILES: Final = f"""(f.origin = 'esr' AND EXISTS (
+    SELECT FROM settings.pauses p JOIN ingest.files l ON l.vpd = p.vpd AND l.received_at <= p.replaced_at
+    WHERE p.vpd = f.vpd AND l.origin = 'lms' AND l.code <> '{FileCode.F019}'
+        AND l.status IN ('received', 'checked', 'ready', 'splitting', 'split')))"""
+"""A restored trust reloads the LMS's files first, because it has forgotten which completions it sent.
+
+ESR's copy of one would otherwise count as ESR's own training, and return to an LMS that has since removed it.
+"""
 _CLAIMABLE: Final = (
     f"ingest.files f CROSS JOIN LATERAL (SELECT {_OTHERS_ACTIVE.format(vpd='f.vpd')} AS others) besides "
     f"WHERE f.status IN ('ready', 'splitting') AND f.{_IN_TRUSTS} AND f.code <> '{FileCode.F019}' "
-    "AND (f.claimed_until IS NULL OR f.claimed_until < now()) "
+    f"AND (f.claimed_until IS NULL OR f.claimed_until < now()) AND NOT {_AWAITS_RELOADED_LMS_FILES} "
     "AND f.position - (SELECT coalesce(sum(CAST(value AS bigint)), 0) FROM jsonb_each_text(f.fates)) "
     "<= CASE WHEN others THEN CAST(:among_others AS bigint) ELSE CAST(:alone AS bigint) END "
     f"* CASE WHEN f.bundled THEN {BUNDLED_LIMIT_FACTOR} ELSE 1 END"

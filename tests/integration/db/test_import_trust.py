@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from collections import defaultdict
 from zipfile import ZipFile
 
 import asyncpg
@@ -9,6 +10,8 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.moving import importing, pausing
+from esrbridge.moving.later_decisions import is_decision
+from shared.catalogue import list_operations
 from shared.db.engine import make_engine
 from shared.db.export_trust import OMITTED_TABLES
 from tests.support.cli import run_cli
@@ -116,6 +119,35 @@ def test_existing_trust_is_shown_first_and_kept(old, new, tmp_path):
     assert new.read_rows(MOVES) == before[0]
     actions = [deed.split()[0] for deed in new.query("SELECT deed FROM console.deeds ORDER BY id")]
     assert actions == ["x", "exported", "imported", "exported", "imported"]
+
+
+def test_every_kind_of_decision_is_listed_and_no_reading_is():
+    for operation in list_operations():
+        if operation.audit:
+            action = operation.audit.action.format_map(defaultdict(lambda: "accept"))
+            assert is_decision(action) == operation.is_decision, action
+            assert not is_decision(f"{action} (refused)")
+    assert is_decision("people: erase by force")
+    assert is_decision("approvals: reject (no answer)")
+
+
+def test_a_restore_keeps_a_rollback_of_completions_and_a_move_back_keeps_nothing(new, tmp_path):
+    new.fill(MOVES)
+    execute_sql(new.url, "UPDATE outbound.stages SET stage = 'completions', state = 'approved'")
+    execute_sql(new.url, "UPDATE outbound.completions SET barred = false")
+    new.run("export", MOVES, tmp_path / "export.zip", *new.disks, "--hand-over")
+
+    def withdraw_and_import(keep):
+        execute_sql(new.url, "DELETE FROM outbound.stages; UPDATE outbound.completions SET barred = true")
+        new.load(tmp_path / "export.zip", "--yes", "--keep", tmp_path / keep)
+        approved = new.query("SELECT stage FROM outbound.stages WHERE state = 'approved'")
+        return approved, new.query("SELECT barred FROM outbound.completions")
+
+    assert withdraw_and_import("moved.zip") == (["completions"], [False])
+    new.run("resume", MOVES)
+    entry = "'991', now(), 'sam', 'plan: roll back', 'completions', '', ''"
+    execute_sql(new.url, f'INSERT INTO console.deeds (vpd, at, who, deed, subject, "column", why) VALUES ({entry})')
+    assert withdraw_and_import("restored.zip") == ([], [True])
 
 
 def rewrite(source, target, changes):
