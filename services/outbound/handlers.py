@@ -7,8 +7,8 @@ from typing import Final, TypeVar
 from services.outbound.holds.corrections import announce_withdrawn
 from services.outbound.model.copies import DeliveryEvent
 from services.outbound.store import desired_store
-from services.outbound.store.go_live.outdated_store import mark_outdated
 from services.outbound.store.outcomes import news
+from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import SCHEMA
 from services.outbound.store.to_esr import confirmation_store, esr_record_store
 from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS

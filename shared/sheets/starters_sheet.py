@@ -74,7 +74,8 @@ def list_figures(report: StartersReport) -> list[tuple[str, str]]:
     """Return the headline figures. Their labels are the keys of ``DEFINITIONS``."""
     figures = report.figures
     share = "" if figures.percent is None else f" ({figures.percent:g}%)"
-    is_waiting = report.requirements.is_lms_unread
+    are_all_unassigned = report.requirements.uses_lms and figures.starters and not figures.with_requirements
+    is_waiting = report.requirements.is_lms_unread or are_all_unassigned
     no_share = "Not known yet" if is_waiting else "Nobody to count"
     values = (
         f"{figures.starters:,}",

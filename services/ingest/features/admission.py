@@ -69,7 +69,7 @@ async def _list_absent(request: StatusRequest) -> Json:
 
 
 def _explain_hold(code: str) -> dict[str, str]:
-    return {"meaning": FileCode(code).meaning, "advice": FileCode(code).advice}
+    return {"meaning": FileCode[code].meaning, "advice": FileCode[code].advice}
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:

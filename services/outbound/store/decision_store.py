@@ -7,7 +7,7 @@ from typing import Any, Final, Literal, get_args
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.go_live.outdated_store import mark_outdated
+from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import DECISIONS
 
 MatchVerdict = Literal["link", "new", "undo"]

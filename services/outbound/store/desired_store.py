@@ -23,7 +23,7 @@ from services.outbound.rules.desired_state import suspension_date
 from services.outbound.rules.groups import AccountUse, Member, Role, assign_roles, list_related
 from services.outbound.rules.ownership import list_lms_owned
 from services.outbound.store.accounts import match_store, people_store
-from services.outbound.store.go_live.outdated_store import mark_outdated
+from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINING_HISTORY
 from shared import events
 from shared.config import TrustConfig

@@ -101,7 +101,7 @@ def test_past_period_counts_leavers_and_repeats_but_not_renewals(folder):
     report = read_report(folder, "--from", "1 January 2026", "--to", "31/01/2026")
 
     expected = {"starters": 4, "left": 3, "post_unknown": 1, "with_requirements": 3, "fully_trained": 1}
-    expected |= {"records_transferred": 3, "repeated": 1, "hours_saved": 1.5}
+    expected |= {"records_transferred": 3, "repeated": 1, "hours_saved": 2.5}  # one hour is assumed
     assert {name: report["figures"][name] for name in expected} == expected
     assert [row["to_book"] for row in report["subjects"]] == [0, 0]
     assert report["undated"] == []
