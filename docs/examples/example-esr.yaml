@@ -1,4 +1,4 @@
-# The profile for the invented specification in docs/connecting/your-esr.md. It is NOT ESR's own.
+# The profile for the invented specification in docs/reference/profiles.md. It is NOT ESR's own.
 profile: example-esr
 
 control:

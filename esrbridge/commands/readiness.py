@@ -18,7 +18,7 @@ def _column_option(option: str) -> Any:  # noqa: ANN401 - as in typer.Option
     return typer.Option(metavar="FACT=HEADING", help=f"The column of --{option} that has a fact. Repeatable.")
 
 
-@returns(note="[the summary](../connecting/readiness.md#the-figures)")
+@returns(note="[the summary](readiness-report.md#the-figures)")
 def readiness(
     folder: Annotated[Path, typer.Argument(help="A new or empty folder, or an earlier report's.", file_okay=False)],
     staff: Annotated[Path, _file_option("ESR's staff list, as CSV or a workbook.")],

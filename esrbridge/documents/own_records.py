@@ -9,7 +9,7 @@ from shared.esr.translation.vocabulary import COMPLETION, FROM_ESR, PERSON_DETAI
 
 _INTRODUCTION: Final = """## The bridge's records
 
-A profile's [meaning](../connecting/your-esr.md#3-say-what-each-layout-means) names these records and facts. A record
+A profile's [meaning](profiles.md#what-each-layout-means) names these records and facts. A record
 from the feed also has a deletion, such as `person.delete`, which needs only its first fact. `person.detail` has a
 person's facts, except `last_name` and the effective dates. Receipts have the facts of `confirmation` and
 `confirmation_file`.

@@ -1,6 +1,6 @@
 """Profiles: the details of one ESR file specification, loaded from YAML.
 
-A profile states the syntax of the files, the meaning of their lines and ESR's abilities (docs/connecting/your-esr.md).
+A profile states the syntax of the files, the meaning of their lines and ESR's abilities (docs/reference/profiles.md).
 The built-in profiles are this project's reconstruction from public material, not the official interface specification.
 """
 

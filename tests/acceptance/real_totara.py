@@ -1,4 +1,4 @@
-"""A real Totara site on this machine, with PostgreSQL or MariaDB, set up as ``docs/reference/lms-totara.md`` describes.
+"""A real Totara site on this machine, with PostgreSQL or MariaDB, set up as ``docs/connecting/totara.md`` describes.
 
 Use a site that exists only for tests, and one test process: its database is dropped and restored after each test.
 Actions go through Totara's own PHP functions (``totara_admin.php``).

@@ -1,9 +1,9 @@
-"""What ``docs/reference/lms-totara.md`` tells an administrator to do, so that tests follow the manual itself."""
+"""What ``docs/connecting/totara.md`` tells an administrator to do, so that tests follow the manual itself."""
 
 import re
 from pathlib import Path
 
-MANUAL = Path(__file__).parents[2] / "docs/reference/lms-totara.md"
+MANUAL = Path(__file__).parents[2] / "docs/connecting/totara.md"
 
 
 def read_capabilities() -> set[str]:

@@ -1,4 +1,4 @@
-"""The two dialects with a profile: the built-in ``esr-cstf`` and the example of docs/connecting/your-esr.md."""
+"""The two dialects with a profile: the built-in ``esr-cstf`` and the example of docs/reference/profiles.md."""
 
 from tests.dialects.dialect import DELETE, UPSERT, Dialect, Envelope, FileKind, Layout, LoadRules, parse_columns
 

@@ -1,4 +1,4 @@
-"""Writes the profile for a dialect, as a reader of docs/connecting/your-esr.md would from its specification."""
+"""Writes the profile for a dialect, as a reader of docs/reference/profiles.md would from its specification."""
 
 from datetime import date
 

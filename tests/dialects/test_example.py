@@ -1,4 +1,4 @@
-"""The example of docs/connecting/your-esr.md runs the story's first three nights with its published profile alone."""
+"""The example of docs/reference/profiles.md runs the story's first three nights with its published profile alone."""
 
 import json
 from functools import partial

@@ -23,7 +23,7 @@ from tests.support.cli import run_cli
 from tests.support.example_files import EXAMPLE, FULL_FILE, iter_swaps, swap_columns, write_hospital
 from tests.support.sweeps import choose_part
 
-GUIDE = Path(__file__).parents[2] / "docs/connecting/your-esr.md"
+GUIDE = Path(__file__).parents[2] / "docs/reference/profiles.md"
 SEEDS = range(int(os.environ.get("ESRBRIDGE_TEST_SENSE_SEEDS", "2")))
 
 

@@ -1,4 +1,4 @@
-"""The sandbox's hospital in the files of docs/connecting/your-esr.md, and that profile with two things swapped."""
+"""The sandbox's hospital in the files of docs/reference/profiles.md, and that profile with two things swapped."""
 
 import re
 from datetime import date

@@ -70,9 +70,9 @@ FILE_HELD: Final = Declaration(
       there never was an earlier one, because the missing changes are lost.
     * **F016:** changes came before the first full file. Wait for one, or request it.
     * **F017:** more full files came than agreed. Release the newest and discard the others.
-    * **F023:** a [staff list](connecting/staff-list.md#what-needs-attention) seems cut off or filtered. Send a whole
+    * **F023:** a [staff list](reference/staff-lists.md#what-needs-attention) seems cut off or filtered. Send a whole
       one, or release it.
-    * **F024:** the profile has changed, and this is [a correction](connecting/your-esr.md#7-correct-a-profile) of what
+    * **F024:** the profile has changed, and this is [a correction](connecting/your-esr.md#correct-a-profile) of what
       the earlier one misread. No file waits behind it. Check what it changes, and release it if the profile is right
       now.
     * **F018:** a full file leaves out too many people. Ask ESR or HR whether it is complete. If so, release it:
@@ -216,7 +216,7 @@ RECORD_TYPE_UNKNOWN: Final = Declaration(
     topic=Topic.FILES,
     runbook="""
     The code is the record type. Ask ESR's team what it means, and then describe it in the
-    [profile](connecting/your-esr.md#7-correct-a-profile) or list it under `kinds_records.ignore_silently`. The bridge
+    [profile](connecting/your-esr.md#correct-a-profile) or list it under `kinds_records.ignore_silently`. The bridge
     then reads the archived files again, so the lines that it skipped are not lost.
     """,
 )
@@ -238,7 +238,7 @@ FULL_FILE_NEEDED: Final = Declaration(
     [whose details were not stored](reference/data-protection.md#people-out-of-scope) now need accounts. With
     `returned-after-erasure`, an [erased person is back](reference/data-protection.md#someone-comes-back) without their
     training. With `profile-changed`, the archive has no full file to
-    [read again](connecting/your-esr.md#7-correct-a-profile). Run `esrbridge files request TARGET --why REASON`. For a
+    [read again](connecting/your-esr.md#correct-a-profile). Run `esrbridge files request TARGET --why REASON`. For a
     discarded file or a profile, the issue returns if the full file is two days late; for people, it stays until the
     file has come.
     """,

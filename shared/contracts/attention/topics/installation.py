@@ -15,7 +15,7 @@ TRUST_REMOVED: Final = Declaration(
     topic=Topic.INSTALLATION,
     runbook="""
     A trust has disappeared from the settings and is not being served. Put it back. If it
-    [has left](connecting/go-live.md#when-a-trust-leaves), acknowledge the issue or delete its data.
+    [has left](reference/plans.md#when-a-trust-leaves), acknowledge the issue or delete its data.
     """,
 )
 

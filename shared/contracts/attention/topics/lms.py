@@ -97,7 +97,7 @@ MATCHES: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     Someone may already have an account, or theirs was deleted. They get nothing until you decide.
-    [Answer the questions](reference/matching.md#answer-the-questions).
+    [Answer the questions](connecting/existing-accounts.md#answer-the-questions).
     """,
 )
 

@@ -23,7 +23,7 @@ NEXT_STEPS: Final[dict[Remedy, str]] = {
 _THEN_RESEND: Final = "Then resend the file's records (`esrbridge completions resend`)."
 _CORRECT_VALUE: Final = "Correct the value in the LMS or the mapping, or in ESR if it is about the person."
 _CLASSIFY: Final = (
-    "Read ESR's text, and classify it under `messages` in the profile (docs/connecting/your-esr.md), so that the "
+    "Read ESR's text, and classify it under `messages` in the profile (docs/reference/profiles.md), so that the "
     "bridge knows "
     "what to do next time. Fix the cause and resend these records (`esrbridge completions resend`), or abandon those "
     "that ESR should not have (`esrbridge completions settle`)."

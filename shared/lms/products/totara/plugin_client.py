@@ -293,7 +293,7 @@ def _require_complete(operation: str, response: object) -> PluginResponse:
 
 def _plugin_missing_error() -> LmsMisconfiguredError:
     return LmsMisconfiguredError(
-        "The ESR Bridge plugin is not installed in Totara. Install it (see docs/reference/lms-totara.md).",
+        "The ESR Bridge plugin is not installed in Totara. Install it (see docs/connecting/totara.md).",
         "plugin-missing",
     )
 

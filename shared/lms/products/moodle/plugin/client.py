@@ -65,7 +65,7 @@ class PluginClient:
         if reply.finding is not None and reply.finding.code == "function-unknown":
             raise LmsMisconfiguredError(
                 "The ESR Bridge plugin is not installed in Moodle, or is older than 2.0. Install the plugin from this "
-                "release and run its set-up (see docs/reference/lms-moodle.md).",
+                "release and run its set-up (see docs/connecting/moodle.md).",
                 "plugin-missing",
             )
         if reply.finding is not None and (reply.verdict == "barred" or function == "get_site"):
