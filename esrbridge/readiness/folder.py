@@ -12,11 +12,12 @@ from pydantic import BaseModel, ConfigDict, Field
 from esrbridge.folder import CONFIG, STATE
 from esrbridge.folder_lock import lock_folder
 from shared.common.atomic_files import write_atomically
-from shared.config.compliance import ASSUMED_MINUTES, ComplianceSettings
+from shared.config.compliance import ComplianceSettings
 from shared.config.documents import Model, parse_yaml, write_yaml
 from shared.config.frameworks import load_framework
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
 from shared.config.mappings import MappingSet, mappings_to_yaml
+from shared.contracts.reporting.starters import ASSUMED_MINUTES
 from shared.errors import ConfigurationError, DecisionError
 from shared.formats.parsing.text import NotTextError, read_text
 

@@ -27,9 +27,6 @@ EsrRequirements = Literal["first", "added", "only", "ignored"]
 ``only``: only ESR's apply, for everyone. ``ignored``: only the rules apply.
 """
 
-ASSUMED_MINUTES: Final = 60
-"""How long training without a duration is taken to last, in every estimate of the hours saved."""
-
 RequirementSource = Literal["lms", "rules", "all"]
 """``lms``: only the LMS's assignments. ``rules``: the trust's rules and ESR's requirements. ``all``: all three."""
 

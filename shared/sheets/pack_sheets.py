@@ -6,9 +6,9 @@ from typing import Final
 from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.common.percentages import count_shortfall
-from shared.config.compliance import ASSUMED_MINUTES
 from shared.contracts.reporting.board import Assurance, BoardPack, ChartPoint, ChartSeries, Variation
 from shared.contracts.reporting.compliance import ComplianceMatrix, ComplianceRow
+from shared.contracts.reporting.starters import ASSUMED_MINUTES
 from shared.contracts.staff.post_gaps import describe_missing
 from shared.formats.cstf import format_competence_name
 from shared.formats.spreadsheets import Sheet

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from datetime import date
 from typing import Any, Final
 
-from shared.config.compliance import ASSUMED_MINUTES
 from shared.contracts.reporting.starters import (
+    ASSUMED_MINUTES,
     INDUCTION_DAYS,
     RENEWAL_DAYS,
     AccountStatus,

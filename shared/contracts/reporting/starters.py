@@ -21,6 +21,9 @@ LATEST_DAY: Final = date(2199, 12, 31)
 DEFAULT_WEEKS: Final = 8
 RENEWAL_DAYS: Final = 90
 """Training that has at most this many days left is renewed, not repeated."""
+ASSUMED_MINUTES: Final = 60
+"""How long training without a duration is taken to last, in every estimate of the hours saved."""
+
 INDUCTION_DAYS: Final = 90
 """Training within this many days of the first day, before or after it, can count as repeated."""
 

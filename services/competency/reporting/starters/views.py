@@ -10,8 +10,8 @@ from services.competency.reporting.requirements.status import to_shown_expiry
 from services.competency.reporting.starters.assessment import Assessment, Need
 from services.competency.reporting.starters.brought import Brought
 from services.competency.reporting.statistics.figures import StarterCounts, StarterGroup, compute_share
-from shared.config.compliance import ASSUMED_MINUTES
 from shared.contracts.reporting.starters import (
+    ASSUMED_MINUTES,
     BLOCKED_ACCOUNTS,
     AccountStatus,
     BroughtTraining,
