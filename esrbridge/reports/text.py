@@ -158,8 +158,8 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     outcomes = trust.get("outcomes", ())  # older consoles omit this key
     for outcome in outcomes:
-        screen.print(f"  {outcome['text']}", style="yellow" if outcome["missed"] else "")
-    if any(outcome["missed"] for outcome in outcomes):
+        screen.print(f"  {outcome['text']}", style="yellow" if outcome.get("missed") else "")
+    if any(outcome.get("missed") for outcome in outcomes):
         _print_next_step(f"esrbridge reports outcomes {shlex.quote(target)} --trust {vpd}", screen)
     if outcomes:
         screen.print()

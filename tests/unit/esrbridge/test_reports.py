@@ -6,6 +6,7 @@ import shlex
 from typing import Any
 
 import pytest
+from rich.console import Console
 from typer.main import get_command
 
 from esrbridge.cli import app
@@ -115,3 +116,11 @@ def test_finished_polls_of_the_lms_share_a_line() -> None:
     text = printed(t951={"files": polls})
     assert "LMS completions (2 batches) complete 6 6 applied" in " ".join(text.split())
     assert [poll["name"] in text for poll in polls] == [False, False, True]
+
+
+def test_status_of_the_services_shows_an_outcome_that_has_no_figures_yet() -> None:
+    outcome = {"outcome": "starters-ready", "verified": False, "text": "Starters: not verified"}
+    trust = {"name": "New", "outcomes": [outcome], "needs_somebody": [], "unread": []}
+    screen = Console(record=True)
+    print_service_report({"trusts": {"999": trust}}, screen, "https://bridge.example")
+    assert "Starters: not verified" in screen.export_text()
