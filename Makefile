@@ -16,7 +16,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years year surges month nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs site screenshots openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years year surges month nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -90,7 +90,7 @@ lint: .venv/.ready ## check style and the import contracts
 types: .venv/.ready ## run the type checker
 	@$(RUN)/mypy
 
-check: lint types test test-system test-rabbitmq-installed ## run all CI checks
+check: lint types site test test-system test-rabbitmq-installed ## run all CI checks
 
 format: .venv/.ready ## format the code
 	@$(RUN)/ruff format .
@@ -100,6 +100,13 @@ docs: .venv/.ready ## regenerate the reference in docs/ after changing a command
 	@$(RUN)/python -m esrbridge.documents
 
 openapi: docs
+
+site: .venv/.ready ## build the manual as a searchable site, and check its links (folder dist/site/)
+	@NO_MKDOCS_2_WARNING=1 $(RUN)/mkdocs build --strict
+
+screenshots: .venv/.ready ## take the manual's screenshots again, from invented trusts
+	@deploy/local/need-browser
+	@$(RUN)/python -m tests.screenshots
 
 sbom: .venv/.ready ## write a CycloneDX list of the runtime dependencies and browser assets (folder dist/)
 	@$(RUN)/python deploy/build_sbom.py $(UV)

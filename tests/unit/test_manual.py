@@ -12,7 +12,7 @@ import pytest
 import typer
 import yaml
 
-from esrbridge.cli import app
+from esrbridge.cli import ALIASES, app
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import MappingSet
 
@@ -116,10 +116,22 @@ def test_every_page_that_the_source_mentions_exists() -> None:
     assert not broken, "\n".join(sorted(broken))
 
 
-def test_the_index_links_to_every_page() -> None:
-    index = (ROOT / "docs" / "README.md").read_text("utf-8")
-    pages = sorted(page.name for page in (ROOT / "docs").glob("*.md") if page.name != "README.md")
+@pytest.mark.parametrize("folder", ["", "adr", "connecting", "hosting", "learning", "reference"])
+def test_a_folders_index_links_to_every_page(folder) -> None:
+    index = (DOCS / folder / "README.md").read_text("utf-8")
+    pages = sorted(page.name for page in (DOCS / folder).glob("*.md") if page.name != "README.md")
     assert [name for name in pages if f"]({name})" not in index] == []
+
+
+def test_commands_are_taught_as_the_help_lists_them() -> None:
+    short_names = [
+        f"{page.name}: {arguments[0]}"
+        for page in [ROOT / "README.md", *list_manual_pages()]
+        if page.name != "cli.md"  # it lists the short names
+        for arguments in find_commands(page.read_text("utf-8"))
+        if arguments and arguments[0] in ALIASES
+    ]
+    assert short_names == []
 
 
 def test_every_command_and_option_in_the_manual_exists() -> None:
