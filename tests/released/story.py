@@ -1,4 +1,4 @@
-"""The story whose folder a release records: three trusts on one Totara, which use as many features as possible.
+"""The story whose folder a release records: four trusts on one Totara, which use as many features as possible.
 
 It ends with one of everything on hold and nothing else left to do, so the next night must write nothing.
 """
@@ -11,6 +11,7 @@ import yaml
 from tests.acceptance.established import add_old_account
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, Trust
+from tests.released import listed_trust
 
 WHY = ("--why", "agreed with the trust")
 FIRST_DAY = date(2026, 2, 26)
@@ -21,19 +22,24 @@ STAFF = (
 )  # fmt: skip
 
 
-def run_story(trust: Trust, planning: Trust, merging: Trust) -> dict[str, str]:
+def run_story(trust: Trust, planning: Trust, merging: Trust, listed: Trust) -> dict[str, str]:
     """Run the story, and return the IDs that ``list_read_commands`` needs.
 
     ``trust`` goes live. ``planning`` shares its site and stays in plan mode. ``merging`` merges into it.
+    ``listed`` has a staff list.
     """
     trust.clock.set(trust.clock.now() - (trust.first_day - FIRST_DAY))
-    trust.first_day = planning.first_day = merging.first_day = FIRST_DAY
+    trust.first_day = planning.first_day = merging.first_day = listed.first_day = FIRST_DAY
+    trust.agree(listed, "shared-site")
+    listed_people = listed_trust.set_up(listed)
     people = _set_up(trust, planning, merging)
+    listed_trust.send_staff_list(listed, listed_people)
     _go_live(trust, planning, merging, people)
     _change_people_and_training(trust, planning, merging, people)
     _correct_and_erase(trust, people)
     _hold_changes(trust, planning, merging, people)
     names = _leave_work_open(trust, planning, people)
+    listed_trust.leave_work_open(listed)
     return names | {"person": people.corrected, "linked": people.linked, "leaver": people.leaver}
 
 
@@ -238,5 +244,10 @@ def list_read_commands(names: dict[str, str]) -> list[str]:
         "requirements exemptions list FOLDER --json", "completions worklist FOLDER --json",
         "completions recall list FOLDER --json", "completions recall show FOLDER 1 --json",
         "approvals show FOLDER esr-completions --json", "reports differences FOLDER --json",
+        "tasks list FOLDER --json", "reports outcomes FOLDER --json",
     )  # fmt: skip
-    return ["check FOLDER --json", *(f"{command.format(**names)} --trust 901" for command in of_live_trust)]
+    return [
+        "check FOLDER --json",
+        *(f"{command.format(**names)} --trust 901" for command in of_live_trust),
+        *(f"{command} --trust 904" for command in listed_trust.READ_COMMANDS),
+    ]
