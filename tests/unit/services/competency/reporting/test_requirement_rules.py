@@ -219,9 +219,7 @@ def test_preview_counts_who_gains_loses_and_changes_status():
     after = build({"competence_id": "adult2"}, {"subject": "fire_safety"}, higher_levels=True)
     holdings = {"1": [Holding("adult3", DAY, LATER), Holding("fire", DAY, None)]}
     preview = compare_requirements(before, after, [NURSE, PORTER], holdings, DAY)
-    assert (preview.people, preview.before.to_json(), preview.after.to_json()) == (
-        2, {"required": 3, "valid": 0}, {"required": 4, "valid": 2},
-    )  # fmt: skip
+    assert (preview.people, preview.before.describe(), preview.after.describe()) == (2, "0 of 3", "2 of 4")
     assert [{name: value for name, value in change if value} for change in preview.changes] == [
         {"requirement": NAMES["day"], "removed": 1},
         {"requirement": "Fire safety", "added": 2, "added_lacking": 1},
