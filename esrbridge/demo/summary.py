@@ -14,7 +14,7 @@ def print_summary(trust: dict[str, Any], screen: Console) -> None:
     """Print the four outcomes, and then the counts behind them."""
     screen.print(f"\nTrust {VPD}, {trust['name']}, after 3 nights", style="bold")
     for outcome in trust["outcomes"]:
-        screen.print(f"  {outcome['text']}", style="yellow" if outcome["missed"] else "green")
+        screen.print(f"  {outcome['text']}", style="yellow" if outcome.get("missed") else "green")
     screen.print()
     table = Table(show_header=False)
     table.add_column("what", style="bold")
