@@ -159,7 +159,7 @@ class GoLive:
         if self.as_json:
             print_json({"vpd": session.vpd, **status.to_json()})
         else:
-            self._print_status(session, status)
+            self._print_status(session, status, is_rollback=report.get_stage(status, stage).state != "approved")
         return status
 
     async def _show_progress(self, session: Session, stage: PlanStage) -> bool:
@@ -217,9 +217,9 @@ class GoLive:
         ]
         typer.echo("\n".join(report.describe_plan(plan, examples)))
 
-    def _print_status(self, session: Session, status: PlanStatus) -> None:
+    def _print_status(self, session: Session, status: PlanStatus, *, is_rollback: bool = False) -> None:
         location = f"{shlex.quote(self.address)} --trust {session.vpd}"
-        typer.echo("\n".join(report.describe_status(status, location, self.organisation)))
+        typer.echo("\n".join(report.describe_status(status, location, self.organisation, is_rollback=is_rollback)))
 
 
 async def _fetch_doubts(session: Session) -> FeedDoubts:

@@ -60,6 +60,8 @@ class FindingCollector:
             if item.kind == "unmatched-account":
                 self._add_unmatched(item.subject.removeprefix("account "))
             elif item.stage == "accounts":
+                if item.kind == "duplicate":  # these have a sheet of their own
+                    continue
                 self._unplanned_duplicates.discard(item.person_id)
                 self._add_account_item(item)
             elif item.person_id not in self._not_compared:

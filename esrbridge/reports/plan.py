@@ -69,7 +69,9 @@ def describe_rollback(stage: StageStatus) -> str:
     return f"Rolled back the {stage.stage} stage. Nothing more is written for it until it is approved again.{kept}"
 
 
-def describe_status(status: PlanStatus, location: str, organisation: str) -> Iterator[str]:
+def describe_status(
+    status: PlanStatus, location: str, organisation: str, *, is_rollback: bool = False
+) -> Iterator[str]:
     """Yield the lines that say how far each stage is, and what to do next."""
     yield from (f"{STAGE_LABELS[stage.stage]}: {_describe_stage(stage)}" for stage in status.stages)
     if status.lms_error:
@@ -83,9 +85,10 @@ def describe_status(status: PlanStatus, location: str, organisation: str) -> Ite
     for stage in filter(lambda stage: stage.refused, status.stages):
         refused, command = _REFUSALS[stage.stage]
         yield f"{refused} {format_count(stage.refused, 'record')}.\n  next: esrbridge {command} {location}"
+    is_incomplete = status.plan and status.plan.state == "incomplete" and status.plan.number == status.newest_plan
     if status.is_fully_approved:
         yield f"Every stage is approved.\n  next: esrbridge go-live start {location} --why REASON"
-    elif status.plan and status.plan.state == "incomplete" and status.plan.number == status.newest_plan:
+    elif is_rollback or is_incomplete:
         yield f"next: esrbridge go-live plan {location}"
     elif all(stage.state != "rolling-back" for stage in status.stages):
         ward = status.organisation or organisation  # the ID, if a name was given

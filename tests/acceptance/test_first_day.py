@@ -29,11 +29,15 @@ def count_required(trust):
 def test_early_choices_wait_and_answers_renew_the_figures_and_the_plan(trust, tmp_path):
     certain, doubtful = trust.employ(), trust.employ()
     trust.esr.add(certain, FIRE, trust.ago(100))
-    user_ids = [add_old_account(trust, certain), add_old_account(trust, doubtful, first_name="Zed", last_name="Zzyzx")]
+    trust.esr.add_employee(trust.ago(5), same_person_as=certain)
+    user_ids = [
+        add_old_account(trust, certain, email="at.home@home.example"),
+        add_old_account(trust, doubtful, first_name="Zed", last_name="Zzyzx"),
+    ]
     for user_id in user_ids:
         trust.lms.assign(user_id, "FIRE")
     mappings = trust.settings["mappings"]
-    trust.settings |= {"mode": "plan", "mappings": [], "accounts": {"link": {"by": "auto"}}}
+    trust.settings |= {"defaults": "0.5", "mode": "plan", "mappings": [], "accounts": {"link": {"by": "auto"}}}
     trust.settings["compliance"] = {"esr_requirements": "added"}
     trust.write_settings()
 
@@ -47,6 +51,9 @@ def test_early_choices_wait_and_answers_renew_the_figures_and_the_plan(trust, tm
     trust.run_nights()
     first = trust.run("plan", "--json")["plan"]
     assert (first["is_outdated"], count_required(trust)) == (False, (1, 1))
+    # The linked account gets ESR's address, but no invitation that would replace its password.
+    counts = first["counts"]["accounts"]
+    assert ("value" in counts, counts.get("email"), counts.get("duplicate")) == (True, None, 1)
 
     trust.run("accounts link", doubtful, user_ids[1], "--confirm", *WHY)
     asyncio.run(refresh_as_the_console_does(trust))

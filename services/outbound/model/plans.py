@@ -86,5 +86,12 @@ class StoredStage:
         return self.state == "approved" and (self.scope is None or (scope is not None and scope <= self.scope))
 
 
-ADVISORY_KINDS: Final = ("question", "unmatched-account", "unmatched-idnumber", "esr-withheld", "over-limit")
+ADVISORY_KINDS: Final = (
+    "question",
+    "duplicate",
+    "unmatched-account",
+    "unmatched-idnumber",
+    "esr-withheld",
+    "over-limit",
+)
 """Kinds of item for which nothing is written, so that a change to them does not make a plan stale."""

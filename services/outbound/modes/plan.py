@@ -106,6 +106,7 @@ class Planner(SyncWorker):
         position = 1
         for source in (
             preview_matches(work, trust),
+            preview_duplicates(work, self._vpd),
             preview.list_changes(),
             preview_completions(work, trust),
             preview_impossible_dates(work, self._vpd),
@@ -160,6 +161,16 @@ async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncG
             for item, _ in accounts
         ]
         after = accounts[-1][0].lms_id
+
+
+async def preview_duplicates(work: UnitOfWorkFactory, vpd: str) -> AsyncGenerator[list[PlannedChange], None]:
+    """Yield the people for whom nothing is planned, because their record may be a duplicate."""
+    async with work.reading() as connection:
+        rows = await stage_store.list_suspected_duplicates(connection, vpd)
+    yield [
+        PlannedChange("accounts", row.person_id, row.organisation_id, "duplicate", f"may be person {row.same_as}")
+        for row in rows
+    ]
 
 
 def _describe_match(vpd: str, match: StoredMatch, organisation_id: str, name: str) -> PlannedChange:

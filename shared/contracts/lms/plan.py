@@ -42,6 +42,7 @@ STAGE_LABELS: Final[Mapping[PlanStage, str]] = {
 KIND_LABELS: Final[Mapping[str, str]] = {
     "link": "Links to existing accounts",
     "question": "Questions to answer",
+    "duplicate": "Possible duplicates, who get no account until someone decides",
     "unmatched-account": "Accounts that match nobody",
     "new-account": "New accounts",
     "value": "Changed values",

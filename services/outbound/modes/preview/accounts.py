@@ -88,7 +88,8 @@ class AccountPreview(SyncWorker):
         decisions = await AccountReader(self._context).decide([row for row in rows if row.person_id not in untouched])
         page = AccountPage(decisions, handovers, defaultdict(list))
         for person_id, row in untouched.items():
-            taken_over = replace(row, seen=self._take_over(row, matches.get(person_id), page.items[person_id]))
+            account = self._take_over(row, matches.get(person_id), page.items[person_id])
+            taken_over = replace(row, seen=account, reviewed_until=self._work.clock.today())
             if person_id in handovers:
                 taken_over = replace(taken_over, closed_on=handovers[person_id].closed_on)
             decisions[person_id] = decide_account(self._trust, taken_over, self._abilities, self._work.clock.today())

@@ -142,6 +142,11 @@ async def list_matched_people(
     return (await connection.execute(_PEOPLE, {"vpd": vpd, "after": after, "rows": limit})).all()
 
 
+async def list_suspected_duplicates(connection: AsyncConnection, vpd: str) -> Sequence[Row[str, str, str]]:
+    """Return the ID, organisation and other record of each person whose account waits for that question."""
+    return (await connection.execute(_SUSPECTED_DUPLICATES, {"vpd": vpd})).all()
+
+
 _LMS_STAGES: Final[tuple[ReplacedBy, ...]] = ("training", "accounts")
 
 _IS_KNOWN: Final = text("""
@@ -218,6 +223,14 @@ SELECT count(*) FILTER (WHERE NOT {ACCOUNT_BARRIER} OR a.person_id IN (
 FROM outbound.accounts a WHERE a.vpd = :vpd
 """)
 """``linked`` counts the accounts that a site without links cannot find by their key yet."""
+
+_SUSPECTED_DUPLICATES: Final = text("""
+SELECT person_id, COALESCE(person->>'organisation_id', '') AS organisation_id, person->>'same_as' AS same_as
+FROM outbound.accounts
+WHERE vpd = :vpd AND seen IS NULL AND person->>'same_as' <> '' AND holder IN ('', vpd || '-' || person_id)
+    AND person->>'state' IN ('applicant', 'employee', 'non_staff')
+ORDER BY person_id
+""")
 
 _PEOPLE: Final = text("""
 SELECT a.person_id, COALESCE(a.person->>'organisation_id', '') AS organisation_id,
