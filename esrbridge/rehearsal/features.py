@@ -41,7 +41,11 @@ _FEATURES: Final = (
         "There are no wards, so no pilot wards and no figures by ward. A staff list can supply them.",
     ),
     _Feature((ASSIGNMENT,), ("supervisor_person_id",), "There are no managers."),
-    _Feature((ELEMENT,), ("competency_type",), "ESR sends no requirements, so compliance needs the trust's own rules."),
+    _Feature(
+        (ELEMENT,),
+        ("competency_type",),
+        "ESR sends no requirements, so compliance needs the LMS's assignments or the trust's own rules.",
+    ),
     _Feature(
         ("competency_element.delete",), ("competency_element_id",), "Training that is deleted in ESR still counts."
     ),

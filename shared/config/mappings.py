@@ -289,7 +289,7 @@ class MappingCode(Code):
     MW03 = (
         "MW03",
         "the competence is not in the CSTF or on the trust's own list, so completions are not sent to ESR",
-        "Add it to the 'for_esr' list, or set the mapping to 'to-lms'.",
+        "Add it to the local competences that ESR is sent ('for_esr'), or set the mapping to 'to-lms'.",
     )
     MW04 = (
         "MW04",

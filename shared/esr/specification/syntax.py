@@ -152,6 +152,6 @@ def _read_time_format(section: Section, key: str, *, has_time: bool) -> TimeForm
     if time_format.has_time != has_time:
         raise ConfigurationError(
             f"{section.place}: {key} has the wrong format. Date formats must not include a time of day, and timestamp "
-            "formats must include one."
+            "formats must include one, in capitals, such as HHMMSS."
         )
     return time_format

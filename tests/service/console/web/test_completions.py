@@ -110,6 +110,8 @@ async def test_completion_history_is_shown_in_order(site: ConsoleRig) -> None:
     positions = [body.index(step) for step in steps]
     assert positions == sorted(positions)
     assert "1 March 2026" in body
+    assert "Next step: resent in the next file" in body
+    assert '<a href="/trusts/991/people/' in body
     site.responses["confirmations/completions/ledger"] = {"completions": [], "next": ""}
     assert "Nothing has been sent with this reference." in await get_page(
         site, f"{COMPLETIONS_PAGE}/references/none", 404

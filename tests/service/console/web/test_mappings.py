@@ -167,6 +167,13 @@ async def test_downloaded_yaml_can_be_read_back(site: ConsoleRig) -> None:
 # --- editing ----------------------------------------------------------------------------------------------------
 
 
+async def test_local_competence_is_sent_to_esr_without_editing_yaml(site):
+    form = FORM | {"for_esr": "yes", "why": "agreed", "seen": await seen_hash(site, LINE)}
+    assert (await site.form(LINE, LINE, **form | {"direction": "to-lms"})).status_code == 422
+    await site.form(LINE, LINE, **form)
+    assert posted_draft(site)["for_esr"] == [*CONTENT.get("for_esr", ()), "3100003"]
+
+
 async def test_adding_editing_or_removing_a_mapping_keeps_the_others(site: ConsoleRig) -> None:
     seen = await seen_hash(site, f"{DRAFT}/lines/new")
     response = await site.form(LINE, f"{DRAFT}/lines/new", **FORM, why="agreed", seen=seen)

@@ -56,5 +56,14 @@ def available_decisions(completion: CompletionHistory, decisions: list[StoredDec
     return [(name, DECISION_LABELS[name]) for name in possible]
 
 
+def describe_next_step(completion: CompletionHistory, decisions: list[StoredDecision] | None) -> str:
+    """Say what happens next. ``confirmations`` learns of a resend only when it has been sent."""
+    if decisions and decisions[0].decision == "resend":
+        requested_at = decisions[0].at
+        if all(item.sent.sent_at < requested_at for item in completion.items):
+            return "resent in the next file, as an operator has asked"
+    return completion.now.next
+
+
 def _latest_decision(decisions: list[StoredDecision] | None, among: tuple[str, str]) -> str:
     return next((decision.decision for decision in decisions or () if decision.decision in among), "")

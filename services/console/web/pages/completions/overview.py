@@ -18,7 +18,7 @@ from services.console.web.page_helpers import (
     load_person_hasher,
 )
 from services.console.web.pages.completions import lists, texts
-from services.console.web.pages.completions.decisions import available_decisions, fetch_decisions
+from services.console.web.pages.completions.decisions import available_decisions, describe_next_step, fetch_decisions
 from shared.contracts.completions import confirmations, outbound
 from shared.contracts.rights import Right
 from shared.contracts.staff.people import SEARCH_PEOPLE
@@ -146,10 +146,12 @@ async def _render_completions(
         "completions/completion.html",
         status,
         trust=context.trust,
+        hash_person=await load_person_hasher(context),
         histories=[
             {
                 "completion": completion,
                 "decisions": past_decisions,
+                "next_step": describe_next_step(completion, past_decisions),
                 "offers": available_decisions(completion, past_decisions),
                 "fault_column": columns.get((completion.person_id, completion.key)),
             }

@@ -19,6 +19,7 @@ from services.console.web.pages.mappings.lines import (
     FIELDS,
     form_values,
     read_form,
+    with_for_esr,
     with_row,
 )
 from services.console.web.pages.mappings.naming import DisplayNames, fetch_names
@@ -79,6 +80,11 @@ async def save(context: PageRequest) -> Response:
     seen = form_field(context, "seen")
     if problem is not None or row is None:
         return await _render_form(context, number, values, seen, 422, problem)
+    if form_field(context, "for_esr"):
+        if row.direction == "to-lms":
+            problem = ("direction", "To send this competence to ESR, select 'Both ways' or 'To ESR'")
+            return await _render_form(context, number, values, seen, 422, problem)
+        content = with_for_esr(content, row)
     try:
         await save_draft(context, with_row(content, number, row), why, seen)
     except RefusedError as error:

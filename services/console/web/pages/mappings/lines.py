@@ -106,6 +106,13 @@ def with_row(content: Json, number: int, row: MappingRow | None) -> Json:
     return mappings_to_json(mapping_set.model_copy(update={"mappings": tuple(rows)}))
 
 
+def with_for_esr(content: Json, row: MappingRow) -> Json:
+    """Return the content with a mapping's competence among those that ESR is sent."""
+    mapping_set = mappings_from_json(content)
+    for_esr = dict.fromkeys((*mapping_set.for_esr, row.competence_reference))
+    return mappings_to_json(mapping_set.model_copy(update={"for_esr": tuple(for_esr)}))
+
+
 def without_mappings(content: Json) -> MappingSet:
     """Return everything in the content except the mappings."""
     return mappings_from_json({name: value for name, value in content.items() if name != "mappings"})

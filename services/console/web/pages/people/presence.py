@@ -107,7 +107,9 @@ def _follow_to_esr(decision: RecordDecision, deliveries: Deliveries) -> Presence
     if status is None or (status.state in ("waiting", "written") and not status.code):
         if "completions" in deliveries.closed_stages:
             return Presence("Not yet", explain_wait("It", "completions", deliveries))
-        return Presence("Not yet", Note("esr_waiting", "It will be sent to ESR in the next file."))
+        return Presence(
+            "Not yet", Note("esr_waiting", "It will be sent to ESR in the next file, unless it needs approval.")
+        )
     if status.state in ("confirmed", "held_by_esr"):
         return YES
     return _explain_unconfirmed(status)
