@@ -39,16 +39,23 @@ async def _run_and_check(bridge, on_progress=None, *, at_once=True):
     ]
     tasks = choose_part(tasks, PARTS, f"{bridge.clock.today()} {bridge._count_handled()}")
     async with autocommit(bridge.database) as connection:
-        holds = await check_conditions(connection, [condition for *_, condition in tasks], bridge.clock.now())
+        holds = await check_conditions(connection, [_widen(condition) for *_, condition in tasks], bridge.clock.now())
     token = _WRITES.set(writes := [])
     try:
         for name, task, condition in tasks:
-            is_skipped = not holds[condition] and task.get_condition() == condition  # a timer may have run out since
+            is_unchanged = task.get_condition() == condition  # a timer may have run out since
+            is_skipped = is_unchanged and not holds[_widen(condition)]
             if is_skipped and (await task.run() or writes):
                 # Not an assertion, whose text a command would hide as it does for any internal error.
                 pytest.fail(f"{name} has work that its `when` does not cover. It wrote: {writes}")
     finally:
         _WRITES.reset(token)
+
+
+def _widen(condition):
+    """Also hold if a timer in the database is about to run out, as it may before the task's turn."""
+    soon = condition.replace("now()", "(now() + interval '30 seconds')")
+    return condition if soon == condition else f"(({condition}) OR ({soon}))"
 
 
 def _record_write(_connection, cursor, statement, *_):
