@@ -1,12 +1,7 @@
 """A trust on an established LMS goes from its first file to live in the browser."""
 
 import json
-import os
 import re
-import subprocess
-import sys
-import time
-from contextlib import contextmanager
 
 import yaml
 from playwright.sync_api import expect
@@ -15,24 +10,11 @@ from esrbridge.local.processes import free_ports
 from esrbridge.setup.sample import COMPLETED, TOTARA_STATE
 from sandbox.products import create_totara_site
 from tests.browser.page_checks import open_page
+from tests.browser.servers import poll, run_server
 from tests.support.cli import run_cli, run_cli_process
-from tests.support.waiting import MAX_POLL_SECONDS, TIMEOUT_SECONDS, eventually_sync, wait_for_port
+from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 TASKS = "/trusts/999/go-live"
-
-
-@contextmanager
-def run_server(log, port, *arguments):
-    clean_env = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
-    with log.open("w", encoding="utf-8") as out:
-        command = [sys.executable, "-m", *map(str, arguments), "--port", str(port)]
-        process = subprocess.Popen(command, stdout=out, stderr=out, env=clean_env | {"PYTHONUNBUFFERED": "1"})
-    try:
-        wait_for_port(port)
-        yield
-    finally:
-        process.terminate()
-        process.wait(60)
 
 
 def create_trust(tmp_path, lms_port):
@@ -44,14 +26,6 @@ def create_trust(tmp_path, lms_port):
     (folder / "bridge.yaml").write_text(yaml.safe_dump(settings), "utf-8")
     [full_file] = (folder / "999/from-esr").iterdir()
     return folder, full_file.rename(tmp_path / full_file.name)
-
-
-def poll(page, probe, accept=bool):
-    """Like ``eventually_sync``, but in this thread, which is the only one that may use the page."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not accept(result := probe()):
-        assert time.monotonic() < deadline, result
-        page.wait_for_timeout(1000 * MAX_POLL_SECONDS)
 
 
 def wait_for_task(page, title, state):

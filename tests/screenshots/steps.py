@@ -4,7 +4,7 @@ from pathlib import Path
 
 from esrbridge.demo.scenario import FIRST_DAY, LMS_STATE, VPD
 from sandbox.lms.site import SandboxLms
-from tests.browser.test_go_live import poll
+from tests.browser.servers import poll
 from tests.screenshots.trusts import OpenTrust
 
 

@@ -12,7 +12,7 @@ from esrbridge.demo.scenario import VPD
 from esrbridge.local.processes import free_ports
 from esrbridge.setup.sample import TOTARA_STATE
 from tests.browser.demonstration import running_demo, sign_in_to_demo
-from tests.browser.test_go_live import run_server
+from tests.browser.servers import run_server
 from tests.support.cli import run_cli_process
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
