@@ -238,6 +238,7 @@ WITHOUT_A_PAGE = {
     *("console.TEST_NOTIFICATIONS", "console.RUN_STEP_EVERYWHERE", "mergers.IMPORT_NUMBERS"),
     *("outbound.SET_LAST_FILE", "people.APPLY_RESTRICTION", "reconciliation.UNDO_REPAIRS"),
     "ingest.REREAD_FILES",  # a changed profile starts it
+    "plan.REFRESH_PLAN",  # opening an outdated plan sends it, and web/test_plan.py checks the right
 }
 
 
