@@ -53,4 +53,4 @@ def test_a_month_is_left_out_and_then_restated(browser, axe, served):
             expect(page.get_by_text("The <b>LMS</b> was moved.")).to_be_visible()
             checker.check("month")
             page.reload()
-        expect(page.get_by_text("Being counted")).to_be_visible()
+        expect(page.get_by_text("Being counted.", exact=True)).to_be_visible()
