@@ -213,6 +213,7 @@ async def test_skipped_lines_are_loaded_although_another_layout_has_changed_sinc
     assert describe_lms(site.folder, VPD) == RIGHT_LMS
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("right", [[], [join_training_id]], ids=["ESR's ID", "joined ID"])
 async def test_a_short_archive_needs_a_full_file(site, right):
     await misread(site, *right, swap_day_and_month)
@@ -232,6 +233,7 @@ async def test_a_short_archive_needs_a_full_file(site, right):
     assert [line for line in describe_lms(site.folder, VPD) if not line.endswith("history")] == RIGHT_LMS
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("erased_as", ["9003", "2993"])
 async def test_erased_people_stay_erased(site, erased_as):
     mistake = swap_columns("PRA", "person_id", "employee_number")
@@ -271,7 +273,7 @@ async def test_a_misread_period_is_corrected_although_a_full_file_has_replaced_i
     assert "9004 FIRE 2025-01-20 2027-01-20 current" in describe_lms(site.folder, VPD)
 
 
-@pytest.mark.sweep(3)
+@pytest.mark.sweep(6)
 @pytest.mark.parametrize("shown", ["before the edit", "after the edit", "before and after"])
 @pytest.mark.parametrize(("day", "in_esr"), [("2025-06-12", "06/12/2025"), ("2025-12-06", "12/06/2025")])
 async def test_a_completion_that_was_sent_with_a_wrong_date_is_reported_and_counts_once(site, day, in_esr, shown):
