@@ -51,7 +51,10 @@ async def test_a_refused_file_is_checked_again_with_a_reason(site: ConsoleRig) -
     assert (await site.form(url, url, decision="recheck")).status_code == 422
     assert (await site.form(url, url, why="x")).status_code == 422
     response = await site.form(url, url, decision="recheck", why="profile mended", sha256="cd" * 32)
-    assert "The file is being checked again." in (await site.browser.get(response.headers["location"])).text
+    assert (
+        "The file has been sent to be checked again. This page shows the result."
+        in (await site.browser.get(response.headers["location"])).text
+    )
     site.responses[f"POST ingest/files/{FILE}/recheck"] = "FILE_ACTION: file is complete; recheck is not possible"
     repeated = await site.form(url, url, decision="recheck", why="once more")
     assert (repeated.status_code, "File is complete; recheck is not possible" in repeated.text) == (409, True)
