@@ -45,7 +45,10 @@ class FileCode(Code):
     F005 = (
         "F005",
         "Trailer missing, not last, or its count differs from the records",
-        "The file is probably incomplete. Get it again, and contact the sender if the problem continues.",
+        (
+            "The file is probably incomplete. Get it again, and contact the sender if the problem continues. "
+            "If every file has this error, check trailer_count in the profile."
+        ),
     )
     F006 = (
         "F006",
@@ -70,7 +73,10 @@ class FileCode(Code):
     F010 = (
         "F010",
         "Line with the wrong number of columns, or without a record type",
-        "Ask the sender for a corrected file. The usual cause is a delimiter inside a value or an incomplete line.",
+        (
+            "Ask the sender for a corrected file. The usual cause is a delimiter inside a value or an incomplete line. "
+            "With a new profile, first check its columns and quoting."
+        ),
     )
     F011 = (
         "F011",
@@ -248,7 +254,7 @@ class RecordCode(Code):
     B202 = (
         "B202",
         "Last name does not match the name held for this person",
-        "Compare the two systems. Correct the name or the person ID, then send again.",
+        "Compare the two systems, and correct the name or the person ID.",
     )
     B203 = (
         "B203",

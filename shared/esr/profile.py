@@ -112,11 +112,14 @@ class Profile:
         """Return the profile with the name and syntax of one kind of file."""
         return self._by_kind.get(code, self)
 
-    def count_lines(self, kind: Kind, records: int) -> int:
-        """Return the count that the trailer or header of a file with this many records should have."""
+    def count_lines(self, kind: Kind, records: int, counted: TrailerCount | None = None) -> int:
+        """Return the count that the trailer or header of a file with this many records should have.
+
+        ``counted`` replaces the profile's own way of counting.
+        """
         header, trailer = int(bool(kind.header)), int(bool(kind.trailer))
         extra = {"all_lines": header + trailer, "all_but_trailer": header}
-        return records + extra.get(self.for_kind(kind.code).trailer_count, 0)
+        return records + extra.get(counted or self.for_kind(kind.code).trailer_count, 0)
 
     @property
     def encoding(self) -> str:

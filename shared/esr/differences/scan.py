@@ -1,5 +1,6 @@
 """Reads a file once, in bounded memory, and lists its differences from a profile."""
 
+import csv
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -14,7 +15,7 @@ from shared.esr.differences.values import VALUE_CODES, InvalidValues
 from shared.esr.differences.widths import ColumnCounts
 from shared.esr.faults import FaultList, FileCode, RecordCode, is_warning
 from shared.esr.framing import DATA, Form, Frame, read_rows
-from shared.esr.header import read_header
+from shared.esr.header import read_header, read_trailer
 from shared.esr.lines import open_content
 from shared.esr.profile import Profile, list_profiles, load_profile
 from shared.esr.specification.layout import Kind
@@ -25,6 +26,7 @@ _LAYOUT_CODES: Final = VALUE_CODES | {
 }  # fmt: skip
 _DELIMITERS: Final = "~|,;^\t"
 _START_BYTES: Final = 16
+_TRAILER_COUNTS: Final = ("data_records", "all_lines", "all_but_trailer")
 
 
 def find_differences(path: Path, profile: Profile, structure: Structure, codes: Collection[str]) -> list[Difference]:
@@ -94,6 +96,14 @@ def _compare_separators(path: Path, profile: Profile, kind: Kind) -> Iterator[Di
             yield Difference("delimiter", 1, repr(profile.delimiter), repr(sign), changes=(change,))
 
 
+def _count_quoted_columns(row: str, delimiter: str) -> int:
+    """Return the number of columns if quotes protect delimiters, or 0 if the row cannot be read in that way."""
+    try:
+        return len(next(csv.reader([row], delimiter=delimiter, strict=True)))
+    except csv.Error:
+        return 0
+
+
 class _Samples:
     """The first rows of each record type that have the right number of columns."""
 
@@ -127,6 +137,7 @@ class _Scan:
         self._totals: Counter[str] = Counter()
         self._checked_rows = 0
         self._data_rows = 0
+        self._quoted_rows = 0
         self._controls: dict[Form, bytes] = {}
 
     def read(self, path: Path) -> None:
@@ -142,7 +153,7 @@ class _Scan:
                     name, row = frame.layout_names[code], body.decode(profile.encoding, "replace")
                     self._totals[name] += 1
                     if form is Form.MISCOUNTED:
-                        self._widths[name].add(row)
+                        self._add_miscounted(name, row)
                         continue
                     self._checked_rows += 1
                     self._samples.add(name, body)
@@ -150,25 +161,35 @@ class _Scan:
                     if faults:
                         self._values.add(name, fields, faults)
 
+    def _add_miscounted(self, name: str, row: str) -> None:
+        profile = self._profile
+        width = len(profile.records[name].columns)
+        if profile.syntax.quoting == "none" and _count_quoted_columns(row, profile.delimiter) == width:
+            self._quoted_rows += 1
+        else:
+            self._widths[name].add(row)
+
     def compare_control_lines(self, structure: Structure) -> Iterator[Difference]:
         if self._kind.header:
             yield from self._compare_header(structure)
-        separator = self._profile.syntax.separator.encode("ascii")
         if self._kind.trailer and Form.TRAILER in self._controls:
-            expected = len(self._profile.records[self._kind.trailer].columns)
-            found = self._controls[Form.TRAILER].count(separator) + 1
-            if found != expected:
-                yield Difference("column_count", 1, f"{expected} columns", str(found), self._kind.trailer)
-        _, _, count = self._controls.get(Form.TRAILER, b"").partition(separator)
-        counted = self._profile.trailer_count
-        for other, number in (("data_records", self._data_rows), ("all_lines", self._data_rows + 2)):
-            if (
-                counted not in (other, "ignore")
-                and count.isdigit()
-                and count.lstrip(b"0") == (b"%d" % number).lstrip(b"0")
-            ):
-                change = ProfileChange(("control", "trailer_count"), other)
-                yield Difference("trailer_count", 1, f"a count of {counted}", f"a count of {other}", changes=(change,))
+            yield from self._compare_trailer(self._kind.trailer, self._controls[Form.TRAILER])
+
+    def _compare_trailer(self, name: str, body: bytes) -> Iterator[Difference]:
+        profile, layout = self._profile, self._profile.records[name]
+        columns = body.count(profile.syntax.separator.encode("ascii")) + 1
+        if columns != len(layout.columns):
+            yield Difference("column_count", 1, f"{len(layout.columns)} columns", str(columns), name)
+        values = read_trailer(profile.syntax, layout, body) or {}
+        if "record_count" not in values or profile.trailer_count == "ignore":
+            return
+        stated = int(values["record_count"])
+        fitting = [way for way in _TRAILER_COUNTS if profile.count_lines(self._kind, self._data_rows, way) == stated]
+        if fitting and profile.trailer_count not in fitting:
+            expected, found = f"a count of {profile.trailer_count}", f"a count of {fitting[0]}"
+            advice = "Compare another file first, because this one may have lost or gained a line."
+            change = ProfileChange(("control", "trailer_count"), fitting[0])
+            yield Difference("trailer_count", 1, expected, found, advice=advice, changes=(change,))
 
     def _compare_header(self, structure: Structure) -> Iterator[Difference]:
         profile, name = self._profile, self._kind.header
@@ -194,6 +215,9 @@ class _Scan:
                     yield Difference("date_form", 1, pattern, "another form", name, fault.column or "", 1, advice)
 
     def compare_records(self) -> Iterator[Difference]:
+        if self._quoted_rows:
+            change = ProfileChange(("physical", "quoting"), "when_needed")
+            yield Difference("quoting", self._quoted_rows, "plain values", "delimiters in quotes", changes=(change,))
         for name in self._profile.records:
             if total := self._totals[name]:
                 yield from self._widths[name].list_differences(total)

@@ -138,7 +138,12 @@ def test_another_date_format_keeps_open_end_dates_empty(write):
 
 @pytest.mark.parametrize(
     ("options", "kind"),
-    [({"delimiter": "^"}, "delimiter"), ({"delimiter": "\t"}, "delimiter"), ({"count": 21}, "trailer_count")],
+    [
+        ({"delimiter": "^"}, "delimiter"),
+        ({"delimiter": "\t"}, "delimiter"),
+        ({"count": 20}, "trailer_count"),
+        ({"count": 21}, "trailer_count"),
+    ],
 )
 def test_a_difference_of_the_whole_file(write, options, kind):
     path = write(read_sample(), **options)
@@ -147,6 +152,24 @@ def test_a_difference_of_the_whole_file(write, options, kind):
 
     assert list_differences(summary) == [(kind, "", "", 1)]
     follow_suggestion(path, summary)
+
+
+def test_a_count_is_found_in_any_column_of_the_trailer(write, tmp_path):
+    profile = tmp_path / "own.yaml"
+    profile.write_text("extends: esr-cstf\nrecords:\n  TRL:\n    add: [end X(3) I after record_type]\n")
+
+    summary = summarise(write(read_sample(), count="END~21"), "--profile", profile)
+
+    assert list_differences(summary) == [("trailer_count", "", "", 1)]
+
+
+def test_a_quoted_delimiter_suggests_quoting(write):
+    path = write(set_values(read_sample(), "PRA", "title", '"M~s"'))
+
+    summary = summarise(path)
+
+    assert list_differences(summary) == [("quoting", "", "", 1)]
+    assert follow_suggestion(path, summary).syntax.quoting == "when_needed"
 
 
 def test_a_known_type_in_another_kind_of_file_is_allowed_there(write):
