@@ -236,10 +236,11 @@ def summarise_completions(
         for rejection in refused
         if rejection.standing
     ]
+    page = _choose_page(issues) or "completions"
     if not nights:
         message = "Nothing has been sent in the last 7 days."
         state: State = "act" if issues else "good"
-        return SummarySection("sent", title, state, describe_issues(issues) or message, page="completions", notes=notes)
+        return SummarySection("sent", title, state, describe_issues(issues) or message, page=page, notes=notes)
     newest = nights[0]
     facts: list[tuple[str, int | str]] = [
         ("Sent", newest.sent),
@@ -251,9 +252,7 @@ def summarise_completions(
     last = newest.day
     last_sent = f"The last file was sent on {last.day} {last:%B %Y}."
     if issues:
-        return SummarySection(
-            "sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, "completions", notes=notes
-        )
+        return SummarySection("sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, page, notes=notes)
     if newest.open or notes:
         sentence = "Some are awaiting confirmation." if newest.open else "ESR rejected some completions."
         return SummarySection("sent", title, "wait", f"{sentence} {last_sent}", facts, "completions", notes=notes)
@@ -290,8 +289,8 @@ def summarise_dead_letters(
 
 
 def summarise_accounts(data: NightData, today: date) -> SummarySection:
-    """Summarise LMS account issues that need a decision."""
-    title = "LMS accounts"
+    """Summarise the issues with people, their accounts and their training in the LMS."""
+    title = "Accounts and training"
     if data.guards is None or data.matches is None:
         return _unavailable_section("accounts", title, "outbound")
     held = sum(guard.waiting for guard in data.guards if guard.day == today)
@@ -299,12 +298,7 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
     findings = [formatting.capitalise_first(finding.sentence) for finding in site.findings] if site else []
     facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
     if issues := data.of("accounts"):
-        is_coming = any(issue.what is IssueKind.UPCOMING_SUSPENSIONS for issue in issues)
-        page = ""
-        if held or is_coming:
-            page = "guards"
-        elif data.matches:
-            page = "matches"
+        page = _choose_page(issues)
         return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
     if site and site.waits:
         note = f"Updates to the LMS are paused ({site.code}). They will be retried automatically."
@@ -325,6 +319,13 @@ def describe_issues(issues: Sequence[Issue]) -> str:
     return " ".join(
         f"{formatting.capitalise_first(what.meaning)}." for what in dict.fromkeys(issue.what for issue in issues)
     )
+
+
+def _choose_page(issues: Sequence[Issue]) -> str:
+    """Return the page of the first issue that has one. Incidents come first."""
+    ordered = sorted(issues, key=lambda issue: not issue.is_incident)
+    pages = (issue.what.page for issue in ordered)
+    return next(filter(None, pages), "")
 
 
 def _list_progress(files: Sequence[FileSummary]) -> list[FileProgress]:

@@ -136,6 +136,20 @@ def test_resent_completions_count_as_overdue_at_most_once() -> None:
     assert dict(sections(nights=nights)["sent"].facts)["Overdue"] == 0
 
 
+@pytest.mark.parametrize(
+    ("kind", "key", "page"),
+    [
+        (IssueKind.ESR_COMPLETIONS, "sent", "guards"),
+        (IssueKind.ESR_WITHDRAWALS, "sent", "guards"),
+        (IssueKind.LMS_COMPLETIONS, "accounts", "guards"),
+        (IssueKind.DUPLICATES, "accounts", "duplicates"),
+    ],
+)
+def test_issue_is_in_its_own_section_which_leads_to_its_page(kind, key, page):
+    section = sections(issues=[Issue("999", kind, 1)])[key]
+    assert (section.state, section.page) == ("act", page)
+
+
 def test_running_file_shows_its_progress() -> None:
     (progress,) = sections(files=[file(status="splitting", accounted={"applied": 3, "pending": 7})])["files"].running
     assert (progress.done, progress.of) == (3, 10)
