@@ -5,7 +5,6 @@ No specification says how; we assume ``add_months`` because ESR runs on Oracle. 
 a month lacks (``MonthRule``), and whether expiry is the anniversary or the day before (``DayRule``).
 """
 
-import functools
 from datetime import date, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
@@ -38,8 +37,7 @@ class Expiry(msgspec.Struct, frozen=True, gc=False):
     known: bool = True
 
 
-@functools.lru_cache(maxsize=16_384)  # batches repeat the same dates, and all arguments are immutable
-@lru_cache(maxsize=8192)  # a trust has few definitions, and many people train on each day
+@lru_cache(maxsize=16_384)  # batches repeat the same dates, and all arguments are immutable
 def expiry_from_esr(
     achieved: date, frequency: int | str | None, units: str, competence_id: str, rules: ExpiryRules | None = None
 ) -> Expiry:
