@@ -142,3 +142,4 @@ def test_a_managers_pack_is_their_own_and_a_learning_manager_imports_months(brow
             page.get_by_role("button", name="Import").click()
             expect(page.get_by_text("row 2: 'Overall' must" if "870" in content else "25 months").first).to_be_visible()
             checker.check("import-months")
+        expect(page.get_by_text("The months are imported.")).to_be_visible()

@@ -83,9 +83,8 @@ async def upload(context: PageRequest) -> Response:
     if form_field(context, "keep_zeros") == "yes":
         fields["keep_zeros"] = True
     field = "file" if form_field(context, "why") else "why"
-    return await submit_action(
-        context, board.IMPORT_FIGURES, field, show_imports, context.path("compliance", "imports"), **fields
-    )
+    done_url = context.path("compliance", "imports", done="import")
+    return await submit_action(context, board.IMPORT_FIGURES, field, show_imports, done_url, **fields)
 
 
 def _parse_query(context: PageRequest) -> tuple[ComplianceQuery, tuple[str, str] | None]:
