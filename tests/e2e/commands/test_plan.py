@@ -98,7 +98,7 @@ def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_an
 
     assert "roll back the completions stage first" in run("rollback", folder, "--stage", "accounts", *WHY, code=2)
     for stage in ("completions", "training", "accounts"):
-        run("rollback", folder, "--stage", stage, *WHY)
+        assert "next: esrbridge go-live plan" in run("rollback", folder, "--stage", stage, *WHY)
     assert list_accounts(folder) == dict.fromkeys("123", "suspended")
     assert "3  Reactivations" in apply("accounts", code=1)
     apply("accounts")

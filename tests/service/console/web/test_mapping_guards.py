@@ -146,6 +146,14 @@ async def test_the_page_asks_for_confirmation_to_apply_or_restore_different_subj
     assert (await get(api, "mappings"))["in_force"] == {"mappings": [FIRE_AS_GOVERNANCE]}
 
 
+async def test_a_drafter_sees_that_subjects_differ_but_cannot_confirm_it(site, api):
+    await save_mappings(api, FIRE_AS_GOVERNANCE)
+    await site.sign_in("learning manager")
+    page = (await site.browser.get(f"{MAPPINGS_PAGE}/preview")).text
+    assert "The subjects, levels or topics differ" in page
+    assert 'id="confirm"' not in page
+
+
 async def test_a_mismatch_in_the_settings_needs_attention_but_does_not_block_an_unrelated_edit(api, rig):
     async def list_kinds():
         async with rig.work.reading() as connection:
