@@ -25,7 +25,7 @@ _KINDS: Final[tuple[tuple[str, type[Code]], ...]] = (
 )
 
 _TREATMENTS: Final = {
-    "pending": "The sync writes it when it can.",
+    "pending": "It is left to the ordinary sync, and is not repaired.",
     "repair": "It is repaired.",
     "repair-later": "It is repaired if a later check still finds it.",
     "ask": "It needs attention.",
