@@ -67,8 +67,9 @@ class RemoteSession(Session):
             return refusal
         if error.status == HTTPStatus.NOT_FOUND and error.detail in (None, "Not Found"):
             return BridgeError(
-                "the service returned HTTP 404: it does not offer this request. Use the console's address and, if "
-                "that is public, your own token. During an upgrade, try again when the console has been replaced"
+                "the service returned HTTP 404: it does not know your token, or does not offer this request. Use the "
+                "console's address and, if that is public, a token of your own that has not been removed or replaced. "
+                "During an upgrade, try again when the console has been replaced"
             )
         if error.status:
             return BridgeError(f"the service returned HTTP {error.status}: {error.detail or 'no reason given'}")

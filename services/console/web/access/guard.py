@@ -32,6 +32,11 @@ from shared.settings.service_faults import ServiceFault
 _FALSE: Final = ("false", "0", "no", "off", "n", "f")
 _SAME_FOR_ALL_ORGANISATIONS: Final = (LIST_MONTH_ENDS,)
 """Operations that a manager may call although they have no ``within``."""
+_NO_ROLE: Final = (
+    "this token has no role at this trust, or the bridge does not serve the trust. A new trust is not served while "
+    "its settings are invalid, which `esrbridge check` shows"
+)
+"""One text for both cases, so that a token cannot find out which trusts exist."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,6 +118,10 @@ def _check_caller(
     caller: Caller, vpd: str, right: Right, operation: AnyOperation, fields: Mapping[str, object]
 ) -> dict[str, str]:
     """Raise 403 unless the caller may make the request. Return the fields that limit it to what they may see."""
+    if not vpd:
+        raise HTTPException(403, "a console token works on one trust at a time. Name it, for example with --trust")
+    if vpd not in caller.roles:
+        raise HTTPException(403, _NO_ROLE)
     if not caller.may(vpd, right):
         raise _create_forbidden_error(right)
     if operation.method != "GET" and fields.get("who", caller.who) != caller.who:
