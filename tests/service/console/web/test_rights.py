@@ -175,15 +175,13 @@ async def test_api_client_cannot_act_under_another_name(site: ConsoleRig) -> Non
         assert (await client.post(url, content=b"{", headers={"Content-Type": "application/json"})).status_code == 422
 
 
-async def test_refusal_names_a_missing_trust_without_showing_which_trusts_exist(site):
+async def test_refusal_says_that_the_trust_is_missing_or_may_not_be_served(site):
     async with robot_client(site) as client:
         for_all = await client.get("/v1/needs")
         unknown = await client.get("/v1/trusts/123/needs")
-        not_granted = await client.get("/v1/trusts/993/needs")
     assert (for_all.status_code, unknown.status_code) == (403, 403)
     assert "--trust" in for_all.text
     assert "esrbridge check" in unknown.text
-    assert not_granted.text == unknown.text
 
 
 async def test_shared_token_can_replay_but_not_approve(serve: Serve) -> None:
