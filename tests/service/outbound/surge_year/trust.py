@@ -96,6 +96,8 @@ class InventedTrust:
 
     def _choose_post(self, person_id):
         manager = self.random.choice(self.managers)
+        if person_id in self.managers:
+            manager = self.managers[0]  # otherwise some would manage each other, which is an error in ESR
         job = events.Job(person_id, primary=True, position_name=f"Post {manager}", manager_person_id=manager)
         return {"organisation_name": f"Ward {manager}", "jobs": (job,)}
 
