@@ -239,6 +239,8 @@ def make_stable_state_probe(stack: Stack, vpds: Iterable[str]) -> Callable[[], d
             for kind in ("certification", "evidence"):
                 for state in ("wanted", "delivered", "withdrawn"):
                     summary.get(kind, {}).pop(state, None)
+            if vpd == CHANGED:  # older training that became evidence before it was mapped stays, because it is true
+                summary.get("evidence", {}).pop("superseded", None)
         if summaries != last:
             since, last = time.monotonic(), summaries
         all_complete = all(
