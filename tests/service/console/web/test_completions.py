@@ -72,6 +72,23 @@ async def test_issues_are_counted_and_an_unavailable_service_shows_unknown(site:
     assert "The confirmations service did not respond." in await get_page(site, COMPLETIONS_PAGE, 503)
 
 
+async def test_changes_for_esr_that_wait_for_approval_need_attention(site):
+    async def read_row():
+        return text_around(await get_page(site, COMPLETIONS_PAGE), 'guards">On hold</a>').partition("</dd>")[0]
+
+    assert ">None<" in await read_row()
+    site.responses["outbound/approvals"] = {
+        "holds": [
+            {"kind": "esr-completions", "count": 40, "rejected": 10},
+            {"kind": "esr-withdrawals", "count": 4, "rejected": 0},
+            {"kind": "lms-completions", "count": 100, "rejected": 0},
+        ]
+    }
+    assert ">34<" in await read_row()
+    site.responses["outbound/approvals"] = 503
+    assert ">Unknown<" in await read_row()
+
+
 async def test_pages_have_an_empty_state(site: ConsoleRig) -> None:
     site.responses |= {
         "confirmations/completions": [], "confirmations/completions/nights": [],

@@ -20,6 +20,7 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.completions import lists, texts
 from services.console.web.pages.completions.decisions import available_decisions, describe_next_step, fetch_decisions
 from shared.contracts.completions import confirmations, outbound
+from shared.contracts.lms import approvals
 from shared.contracts.rights import Right
 from shared.contracts.staff.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
@@ -29,6 +30,7 @@ MAX_COMPLETIONS: Final = 50
 MAX_PEOPLE: Final = 5
 """The limit on people per staff number; more than one is rare."""
 MAX_COUNTED: Final = 1000
+ESR_HOLD_KINDS: Final = ("esr-completions", "esr-withdrawals")
 
 Problem = tuple[str, str]
 
@@ -52,17 +54,19 @@ async def overview(context: PageRequest) -> Response:
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     since = context.site.clock.today() - HISTORY_PERIOD
     nights = await fetch(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since)
-    refused, unmatched, late, cases = await asyncio.gather(
+    refused, unmatched, late, cases, holds = await asyncio.gather(
         fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
         fetch_optional(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
         fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), overdue=True, limit=MAX_COUNTED),
         fetch_optional(context, outbound.LIST_CASES.at(context.vpd), limit=MAX_COUNTED),
+        fetch_optional(context, approvals.LIST_HOLDS.at(context.vpd)),
     )
     needs = {
         "refused": None if refused is None else sum(rejection.standing for rejection in refused),
         "unmatched": None if unmatched is None else len(unmatched.unmatched),
         "overdue": None if late is None else len(late),
         "cases": None if cases is None else len(cases),
+        "held": None if holds is None else _count_held_for_esr(holds),
     }
     variables = {"problem": None, "done": ""} | extra
     return context.page(
@@ -75,6 +79,10 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         form=context.form,
         **variables,
     )
+
+
+def _count_held_for_esr(listed: approvals.Holds) -> int:
+    return sum(hold.count - hold.rejected for hold in listed.holds if hold.kind in ESR_HOLD_KINDS)
 
 
 async def find_person(context: PageRequest) -> Response:
