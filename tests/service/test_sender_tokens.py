@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from contextlib import asynccontextmanager
 
 import httpx2
 import pytest
@@ -14,6 +15,7 @@ from shared.db.releases import SERVICES
 from shared.platform.features.declaration import load_service
 from shared.platform.service.ports import bind_ports
 from tests.service.harness import TOKEN, bearer, running
+from tests.support.cli import run_cli
 from tests.support.ingest.completions import item
 from tests.support.service_apis import api_routes
 from tests.support.settings_files import write_settings
@@ -36,6 +38,25 @@ def start(module_database, passwords, rabbitmq_url, tmp_path):
         return running(service, **login, files=tmp_path, config=config, **options)
 
     return start_service
+
+
+@asynccontextmanager
+async def serve_ports(started, port, public_port):
+    """Serve both ports, and yield a client of the public one."""
+    server = uvicorn.Server(uvicorn.Config(started.app, lifespan="off", log_config=None))
+
+    async def serve():
+        with bind_ports("127.0.0.1", [port, public_port]) as sockets:
+            await server.serve(sockets)
+
+    serving = asyncio.create_task(serve())
+    try:
+        async with httpx2.AsyncClient(base_url=f"http://127.0.0.1:{public_port}", trust_env=False) as client:
+            await eventually(lambda: client.get("/health/serving"), bool, ignoring=httpx2.ConnectError)
+            yield client
+    finally:
+        server.should_exit = True
+        await serving
 
 
 def trust(vpd, *files):
@@ -99,27 +120,14 @@ async def test_tokens_are_rotated_without_a_restart_and_a_broken_one_stops_no_ot
 @pytest.mark.parametrize("service", ["ingest", "console"])
 async def test_the_public_port_serves_only_sender_routes_and_pages(start, service):
     port, public_port = free_ports(2)
-    async with start(service, public_port=public_port) as started:
-        server = uvicorn.Server(uvicorn.Config(started.app, lifespan="off", log_config=None))
-
-        async def serve():
-            with bind_ports("127.0.0.1", [port, public_port]) as sockets:
-                await server.serve(sockets)
-
-        serving = asyncio.create_task(serve())
-        try:
-            async with httpx2.AsyncClient(base_url=f"http://127.0.0.1:{public_port}", trust_env=False) as client:
-                await eventually(lambda: client.get("/health/serving"), bool, ignoring=httpx2.ConnectError)
-                served = set()
-                more = ("/docs", "/openapi.json", "/metrics/", "//metrics", "/%6detrics", "/accessibility")
-                for method, path in (*list_routes(started.app), *(("GET", path) for path in more)):
-                    url = f"http://127.0.0.1:{public_port}{fill(path, '991')}"
-                    if (await client.request(method, url, headers={"Host": f"127.0.0.1:{port}"})).status_code != 404:
-                        served.add((method, path))
-                assert (await client.get(f"http://127.0.0.1:{port}/metrics")).status_code == 200
-        finally:
-            server.should_exit = True
-            await serving
+    async with start(service, public_port=public_port) as started, serve_ports(started, port, public_port) as client:
+        served = set()
+        more = ("/docs", "/openapi.json", "/metrics/", "//metrics", "/%6detrics", "/accessibility")
+        for method, path in (*list_routes(started.app), *(("GET", path) for path in more)):
+            url = f"http://127.0.0.1:{public_port}{fill(path, '991')}"
+            if (await client.request(method, url, headers={"Host": f"127.0.0.1:{port}"})).status_code != 404:
+                served.add((method, path))
+        assert (await client.get(f"http://127.0.0.1:{port}/metrics")).status_code == 200
     expected = SENDER_ROUTES if service == "ingest" else {("GET", "/accessibility")}
     assert served == {*expected, ("GET", "/health/serving")}
 
@@ -137,6 +145,14 @@ async def test_the_public_port_takes_a_console_token_for_the_api_alone(start, tm
                 (OLD, "/v1/trusts/991/dead-letters", 404),
             ):
                 assert (await client.get(path, headers=bearer(sent))).status_code == status, (sent, path)
+
+
+async def test_a_command_with_an_unknown_token_is_told_so_at_the_public_port(start):
+    port, public_port = free_ports(2)
+    arguments = ("files", "list", f"http://127.0.0.1:{public_port}", "--trust", "991")
+    async with start("console", public_port=public_port) as started, serve_ports(started, port, public_port):
+        result = await asyncio.to_thread(run_cli, *arguments, code=2, env={"ESRBRIDGE_API_TOKEN": "a-removed-token"})
+    assert "does not know your token" in result.stderr
 
 
 async def test_service_without_the_shared_token_is_not_treated_as_embedded(start, monkeypatch):
