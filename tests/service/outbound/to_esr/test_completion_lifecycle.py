@@ -368,7 +368,13 @@ async def test_rows_per_person_and_competence_in_a_file_are_limited(open_bench: 
 
 @pytest.mark.system
 async def test_thousands_of_completions_are_read_in_pages_into_one_file(bench: CompletionBench) -> None:
-    completions = [bench.completed(key=f"k{number:04}", competence_id=str(number)) for number in range(2500)]
+    people = [str(9000101 + number) for number in range(40)]  # some have completions on two pages
+    for person in people:
+        await bench.send_person(person)
+    completions = [
+        bench.completed(people[number % len(people)], f"k{number:04}", competence_id=str(number))
+        for number in range(2500)
+    ]
     await bench.handle_events(*completions, events.FileCompleted(vpd=VPD, cause=LMS, status="complete", records=1))
     (name,) = await bench.run_night()
     records = bench.records(name)
