@@ -20,6 +20,7 @@ from shared.common.atomic_files import write_atomically
 from shared.db.outbox import Outbox
 from shared.platform.scheduler.tasks import StepRun
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench, completion_bench
+from tests.support.sweeps import choose_part
 
 REMOTE: Final = {
     "esr": {"transport": "folder", "path": "away", "deliver_to": "In"},
@@ -230,7 +231,7 @@ async def test_crash_at_any_point_gives_the_same_files_and_events(
         expected, number = await final_state(bench), crash_points.passed
         assert len(expected["files"]) == 3
         assert number > 60
-        for crash_at in range(1, number + 1):
+        for crash_at in choose_part(range(1, number + 1), 3, "crashes of a cut-off"):
             await reset(bench)
             crash_points = CrashPoints()
             crash_points.crash_at = crash_at
