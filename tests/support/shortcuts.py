@@ -1,25 +1,32 @@
 """Saves work that a real process does once, and that tests would repeat for each of a thousand services and engines.
 
-Both shortcuts use private parts of a library. If one stops working, delete it: tests only get slower.
+The shortcuts use private parts of libraries. If one stops working, delete it: tests only get slower.
 """
 
-from functools import cached_property, partial
+from functools import cached_property, lru_cache, partial
 
+import jinja2
 import pytest
+import yaml
 from fastapi._compat.v2 import ModelField
 from sqlalchemy.dialects.postgresql.asyncpg import PGDialect_asyncpg
 from sqlalchemy.util import LRUCache
 
 from shared.db import engine
+from shared.formats.parsing import yaml_reader
+from tests.support.lazy_routes import analyse_routes_on_first_use
 
-MAX_COMPILED_STATEMENTS = 3000
+MAX_COMPILED_STATEMENTS = 10_000
 
 
 @pytest.fixture(autouse=True, scope="session")
 def _shortcuts():
     with pytest.MonkeyPatch.context() as patch:
         _build_validators_on_first_use(patch)
+        analyse_routes_on_first_use(patch)
         _share_compiled_statements(patch)
+        _share_compiled_templates(patch)
+        _share_parsed_settings(patch)
         yield
 
 
@@ -43,3 +50,34 @@ def _share_compiled_statements(patch):
     patch.setattr(engine, "create_async_engine", partial(engine.create_async_engine, execution_options=options))
     patch.setattr(PGDialect_asyncpg, "__eq__", lambda one, other: type(one) is type(other), raising=False)
     patch.setattr(PGDialect_asyncpg, "__hash__", lambda dialect: hash(type(dialect)), raising=False)
+
+
+def _share_compiled_templates(patch):
+    """Each console has its own environment, which would compile the same pages again."""
+    compile_template = jinja2.Environment.compile
+    compiled = {}
+
+    def compile_once(environment, source, name=None, filename=None, **options):
+        if filename is None or options:
+            return compile_template(environment, source, name, filename, **options)
+        if (filename, source) not in compiled:
+            compiled[filename, source] = compile_template(environment, source, name, filename)
+        return compiled[filename, source]
+
+    patch.setattr(jinja2.Environment, "compile", compile_once)
+
+
+def _share_parsed_settings(patch):
+    """Every command reads ``bridge.yaml`` again. Its values are still built again from the shared nodes."""
+    loader = yaml_reader._StringLoader
+
+    @lru_cache
+    def parse(text):
+        return yaml.SafeLoader.get_single_node(loader(text))
+
+    def get_single_node(instance):
+        text = instance.buffer.removesuffix("\0")
+        has_merge_key = "<<" in text  # building the values would change the nodes
+        return parse.__wrapped__(text) if has_merge_key else parse(text)
+
+    patch.setattr(loader, "get_single_node", get_single_node)
