@@ -14,7 +14,7 @@ from greenlet import getcurrent, greenlet
 from esrbridge.reports.report import needs_attention
 from shared.config import load_config
 from tests.acceptance.trust import CURRENT_VPD, VPD, Trust, run_command
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 
 class SharingTrust(Trust):
@@ -55,7 +55,7 @@ def run_stories(folder, open_site, stories):
         except BaseException as error:  # noqa: BLE001 - pytest's skips and failures are not Exceptions
             errors[index] = error
 
-    with keep_database_running(bridge_folder), ExitStack() as stack:
+    with reuse_database(bridge_folder), ExitStack() as stack:
         waiting = {}
         for index, number in zip(range(len(stories)), count(int(VPD))):
             story = greenlet(run_story)
@@ -72,4 +72,4 @@ def run_stories(folder, open_site, stories):
 
 def _write_settings(folder, trusts):
     sections = [section for trust in trusts for section in trust.sections]
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}), encoding="utf-8")
+    (folder / "bridge.yaml").write_text(yaml.dump({"trusts": sections}, Dumper=yaml.CSafeDumper), encoding="utf-8")

@@ -16,7 +16,7 @@ def list_issues(trust):
     return [issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
 
 
-@pytest.mark.own_bridge
+@pytest.mark.usefixtures("own_database")
 def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(trust):
     trust.settings["accounts"] = {"jobs": True}
     person, colleague = trust.employ(), trust.employ()

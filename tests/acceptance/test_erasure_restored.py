@@ -9,7 +9,7 @@ from tests.support.acceptance.erasure import ERASE, copy_database, list_causes, 
 from tests.support.personal_data import search_files
 
 
-@pytest.mark.own_bridge
+@pytest.mark.usefixtures("own_database")
 def test_erasures_since_the_backup_are_applied_again_unless_the_person_is_back(trust):
     leaver, rehire, _ = trust.employ(), trust.employ(), trust.employ()
     trust.esr.edit_person(leaver, last_name="Quillfeather")

@@ -55,7 +55,7 @@ def test_invitation_waits_for_an_address_of_their_own(trust):
     assert trust.people_needing_attention() == set()
 
 
-@pytest.mark.own_bridge
+@pytest.mark.usefixtures("own_database")
 def test_restored_database_repeats_no_login_email(trust):
     trust.settings["accounts"] = {"username": "email"}
     invited, renamed = trust.employ(), trust.employ()

@@ -18,7 +18,7 @@ from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.sites import Site, open_simulated_site, open_site, wants_real_site
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 from tests.support.serving import UNTHROTTLED
 
 VPD = "901"
@@ -198,7 +198,7 @@ class Trust:
 
     def _save_settings(self, sections: list[dict[str, object]]) -> None:
         settings = {"trusts": sections} | ({"console": self.console_settings} if self.console_settings else {})
-        (self.folder / "bridge.yaml").write_text(yaml.safe_dump(settings), encoding="utf-8")
+        (self.folder / "bridge.yaml").write_text(yaml.dump(settings, Dumper=yaml.CSafeDumper), encoding="utf-8")
 
     def _run_bridge(self):
         return self.run("once", "--json", code=None)
@@ -239,6 +239,6 @@ def open_trust(folder: Path, site_opener=None, *, simulated: bool = False) -> It
     """Yield a trust with a bridge of its own, on Totara unless ``site_opener`` says otherwise."""
     with (
         site_opener(folder) if site_opener else open_totara(folder, simulated=simulated) as (site, clock),
-        keep_database_running(folder / "bridge"),
+        reuse_database(folder / "bridge"),
     ):
         yield Trust(folder, site, clock)

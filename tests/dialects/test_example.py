@@ -14,7 +14,7 @@ from tests.e2e import story as sample
 from tests.e2e.stack import running_stack
 from tests.e2e.trusts import open_lms, write_settings
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 VPD = "901"
 SETTINGS = {"profile": str(Path(__file__).parents[2] / "docs/examples/example-esr.yaml")}
@@ -54,7 +54,7 @@ def test_three_nights_in_a_folder(tmp_path):
     trust = Trust(EXAMPLE, tmp_path, VPD)
 
     run_cli("check", tmp_path)
-    with keep_database_running(tmp_path):
+    with reuse_database(tmp_path):
         for day, exit_code in zip(NIGHTS, (0, 0, 1), strict=True):  # the worklist needs attention
             story.play_day(trust, day)
             run_cli("once", tmp_path, "--now", f"{day}T18:30", code=exit_code)

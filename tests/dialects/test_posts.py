@@ -12,7 +12,8 @@ from shared.contracts.staff.posts import GET_POST_COVERAGE
 from tests.dialects.posts import FIRST_DAY, REASON, WITH_GO, WITH_LIST, PostTrust
 from tests.e2e import feed
 from tests.e2e.trusts import open_folder, perform_file_action, write_settings
-from tests.support.personal_data import connect_to_folder, search_tables
+from tests.support.embedded import reuse_database
+from tests.support.personal_data import search_tables
 
 VPD = "901"
 STAFF = range(1, 21)
@@ -42,10 +43,10 @@ def list_jobs(trust, person):
 @pytest.fixture
 async def trust(tmp_path, request):
     write_settings(tmp_path, {VPD: getattr(request, "param", WITH_LIST)})
-    with connect_to_folder(tmp_path) as url:
+    with reuse_database(tmp_path) as server:
         async with open_folder(tmp_path, now=f"{FIRST_DAY}T19:00") as bridge:
             trust = PostTrust(bridge, VPD)
-            trust.url, trust.folder = url, tmp_path
+            trust.url, trust.folder = server.url, tmp_path
             trust.put_feed(map(employee, STAFF))
             yield trust
 

@@ -31,8 +31,8 @@ from tests.e2e import story as sample
 from tests.e2e.stack import running_stack
 from tests.e2e.trusts import open_folder, write_settings
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
-from tests.support.personal_data import connect_to_folder, search_tables
+from tests.support.embedded import reuse_database
+from tests.support.personal_data import search_tables
 
 VPD = "901"
 REASON = {"who": "an operator", "why": "the profile was wrong"}
@@ -96,9 +96,9 @@ class Site:
 
 @pytest.fixture
 def site(tmp_path):
-    with connect_to_folder(tmp_path) as url:
+    with reuse_database(tmp_path) as server:
         site = Site(tmp_path, [VPD])
-        site.url = url
+        site.url = server.url
         yield site
 
 
@@ -115,7 +115,7 @@ async def test_each_mistake_is_corrected_once_released(tmp_path):
     def describe_all():
         return {name: describe_lms(tmp_path, vpd) for vpd, name in mistakes.items()}
 
-    with keep_database_running(tmp_path):
+    with reuse_database(tmp_path):
         for vpd, name in mistakes.items():
             site.write_profile(*MISTAKES[name][0], MISTAKES[name][1], vpd=vpd)
         async with site.open():
@@ -143,7 +143,7 @@ async def test_each_mistake_is_corrected_once_released(tmp_path):
 
 async def test_misread_training_leaves_the_lms_although_what_esr_deletes_stays(tmp_path):
     site = Site(tmp_path, [VPD], defaults="0.4")
-    with keep_database_running(tmp_path):
+    with reuse_database(tmp_path):
         await misread(site, join_training_id, swap_day_and_month)
         site.write_profile(join_training_id)
         async with site.open():
@@ -335,7 +335,7 @@ def test_the_command_shows_a_preview_and_what_to_do_next(tmp_path):
     site.write_profile(swap_day_and_month)
     full_file = write_file(tmp_path, VPD, 0, misreading.FULL)
     options = ("--why", "corrected", "--now", "2026-03-02T07:00")
-    with keep_database_running(tmp_path):
+    with reuse_database(tmp_path):
         run_cli("once", tmp_path, "--now", "2026-03-02T06:00", code=None)
         site.write_profile()
         shown = run_cli("files", "reread", tmp_path, *options).stdout

@@ -9,7 +9,7 @@ import pytest
 from esrbridge.once import log_file
 from tests.e2e import story
 from tests.e2e.trusts import DAY, STAFF, Trust, open_trust, put
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 LOADED_VPD = "100"
 
@@ -18,7 +18,7 @@ LOADED_VPD = "100"
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """A one-shot folder with a log file, whose PostgreSQL keeps running between tests."""
     folder = tmp_path_factory.mktemp("bridge")
-    with log_file(folder), keep_database_running(folder):
+    with log_file(folder), reuse_database(folder):
         yield folder
 
 

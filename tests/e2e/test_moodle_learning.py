@@ -21,6 +21,8 @@ from tests.e2e.trusts import write_settings
 from tests.support.e2e.moodle_learning import FERN, VPD, competences_sent
 from tests.support.serving import serve_app
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 COMPLETED_AT = datetime(2026, 3, 4, 9, 30, 17, tzinfo=UTC)
 
 

@@ -29,7 +29,7 @@ from shared.network.service_client import ServiceError
 from shared.platform.service.in_process import connect_in_process
 from tests.service.console.web.rig import NOON
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 from tests.support.responses import OPERATIONS
 
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
@@ -167,7 +167,7 @@ def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_
     def list_actions(*options):
         return [entry["action"] for entry in json.loads(run("--json", *options).stdout)["entries"]]
 
-    with keep_database_running(tmp_path):
+    with reuse_database(tmp_path):
         run_cli("people", "same", tmp_path, "1000001", "1000002", "--trust", "991", "--why", "one\ntwo", code=2)
         run_cli("files", "request", tmp_path, "--trust", "992", "--why", "another trust's reason")
         run_cli("files", "request", tmp_path, "--trust", "991", "--why", "ticket 7")

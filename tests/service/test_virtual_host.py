@@ -17,7 +17,7 @@ from tests.service.harness import running
 from tests.support.databases import copied_database, execute_sql
 from tests.support.waiting import eventually, retry_while
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.fresh_sessions]
 
 
 @pytest.fixture

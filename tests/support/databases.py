@@ -1,4 +1,4 @@
-"""PostgreSQL for tests: one server per worker, and databases that are copies of a migrated template.
+"""PostgreSQL for tests. A migrated database is a reused server's, or a template's copy if sessions are not kept.
 
 The fixtures give an administrator's URL; a service's is ``as_role(database, "people", passwords["people"])``. Roles
 belong to the whole server, so they are created once and keep their passwords for the session.
@@ -15,18 +15,11 @@ from sqlalchemy.engine import make_url
 from esrbridge.local import postgres
 from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
+from tests.support import kept_sessions
+from tests.support.reused_servers import DELETE_ALL_ROWS, POOL
 from tests.support.waiting import run_in_thread
 
-DELETE_ALL_ROWS = """
-SET session_replication_role = replica;  -- turns off foreign keys and the triggers that protect audit tables
-DO $$ DECLARE name regclass; BEGIN
-    FOR name IN SELECT oid FROM pg_class WHERE relkind = 'r' AND relname <> 'alembic_version'
-        AND relnamespace NOT IN ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)
-    LOOP
-        IF pg_relation_size(name) > 0 THEN EXECUTE format('DELETE FROM %s', name); END IF;
-    END LOOP;
-END $$
-"""
+URL_VARIABLE = "ESRBRIDGE_TEST_DATABASE_URL"
 
 
 def tune_for_tests(url):
@@ -47,7 +40,7 @@ def tune_for_tests(url):
 
 @pytest.fixture(scope="session")
 def postgres_url(tmp_path_factory):
-    given = os.environ.get("ESRBRIDGE_TEST_DATABASE_URL")
+    given = os.environ.get(URL_VARIABLE)
     with postgres(tmp_path_factory.mktemp("postgres"), external_url=given, prefer_wheel=True) as server:
         if server.origin == "wheel":
             tune_for_tests(server.url)
@@ -68,9 +61,9 @@ def migrated_template(postgres_url, passwords):
 
 
 @pytest.fixture
-def database(postgres_url, migrated_template):
+def database(request, passwords):
     """A migrated, empty database for this test alone."""
-    with copied_database(postgres_url, migrated_template) as url:
+    with _open_migrated_database(request, passwords) as url:
         yield url
 
 
@@ -82,9 +75,9 @@ def empty_database(postgres_url):
 
 
 @pytest.fixture(scope="module")
-def shared_database(postgres_url, migrated_template):
+def shared_database(request, passwords):
     """Not emptied between tests: for module-scoped fixtures, and property tests that empty it for each example."""
-    with copied_database(postgres_url, migrated_template) as url:
+    with _open_migrated_database(request, passwords) as url:
         yield url
 
 
@@ -93,6 +86,18 @@ def module_database(shared_database):
     """The module's database with all rows deleted: cheaper than ``database``, for tests that change only rows."""
     execute_sql(shared_database, DELETE_ALL_ROWS)
     return shared_database
+
+
+@contextmanager
+def _open_migrated_database(request, passwords):
+    if kept_sessions.are_kept() and not os.environ.get(URL_VARIABLE):
+        with POOL.lend() as server:
+            server.set_passwords(passwords)
+            yield server.url
+    else:
+        server_url = request.getfixturevalue("postgres_url")
+        with copied_database(server_url, request.getfixturevalue("migrated_template")) as url:
+            yield url
 
 
 @contextmanager

@@ -5,8 +5,9 @@ created as it is for a user.
 """
 
 import json
+import shutil
 import subprocess
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import asyncpg
 import pytest
@@ -18,15 +19,15 @@ from esrbridge.local import postgres
 from esrbridge.local.cluster import Cluster
 from esrbridge.local.processes import locked
 from shared.db.engine import make_engine
-from tests.support.databases import DELETE_ALL_ROWS, execute_sql, tune_for_tests
+from tests.support import kept_sessions
+from tests.support.databases import tune_for_tests
+from tests.support.reused_servers import FILLED_BY_MIGRATIONS, POOL
 from tests.support.waiting import run_in_thread
 
-_RESTART_SEQUENCES = """
-SELECT setval(format('%I.%I', schemaname, sequencename), start_value, false) FROM pg_sequences WHERE last_value > 0
-"""
 _LIST_SEQUENCES = "SELECT format('%I.%I', schemaname, sequencename), last_value FROM pg_sequences WHERE last_value > 0"
-_LIST_USED_TABLES = """
-SELECT schemaname, relname FROM pg_stat_user_tables WHERE relname <> 'alembic_version' AND pg_relation_size(relid) > 0
+_LIST_USED_TABLES = f"""
+SELECT schemaname, relname FROM pg_stat_user_tables
+WHERE relname NOT IN {FILLED_BY_MIGRATIONS} AND pg_relation_size(relid) > 0
 """
 
 start_postgres = postgres
@@ -73,29 +74,33 @@ def _embedded_template(_build_once):
 
 
 @pytest.fixture
-def without_template(monkeypatch):
+def own_database(monkeypatch):
+    """Give a story's folder its own server, because the test copies the database or looks into its files."""
+    monkeypatch.setattr(POOL, "is_wanted", False)
+
+
+@pytest.fixture
+def without_template(own_database, monkeypatch):
     monkeypatch.setattr(Cluster, "_init_data_folder", _create_cluster)
 
 
 @pytest.fixture(scope="module")
-def _module_cluster(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("cluster")
-    with keep_database_running(folder) as server:
-        yield folder / STATE / "postgres", server.url
+def _module_server():
+    with POOL.lend() as server:
+        yield server
 
 
 @pytest.fixture
-def reused_database(_module_cluster, tmp_path, monkeypatch):
+def reused_database(_module_server, tmp_path, monkeypatch):
     """Give the test's first bridge the module's running PostgreSQL, emptied, so that its sessions can be kept too.
 
     The bridge's folder has a link to it, so the test must not copy that folder or look into the database's files.
     """
-    cluster, url = _module_cluster
     links = []
 
     def link_and_start(folder, **options):
         if not links and folder.is_relative_to(tmp_path) and not folder.exists():
-            _link_emptied_cluster(folder, cluster, url)
+            _link_emptied_server(folder, _module_server)
             links.append(folder)
         return start_postgres(folder, **options)
 
@@ -104,26 +109,25 @@ def reused_database(_module_cluster, tmp_path, monkeypatch):
 
 
 @pytest.fixture(scope="module")
-def copy_loaded_trust(_module_cluster, _build_once):
+def copy_loaded_trust(_module_server, _build_once):
     """A function that fills a folder with the files and rows that ``await load(folder)`` leaves, and returns it.
 
     ``load`` is a module-level function, and is called once a run. The rows go into the module's running PostgreSQL, so
     that its sessions are kept. The limits of ``reused_database`` apply, and each copy replaces the last one's rows.
     """
-    cluster, url = _module_cluster
 
     def copy(load, folder):
         def build_template(template):
             link = template / "files" / STATE / "postgres"
-            _link_emptied_cluster(link, cluster, url)
+            _link_emptied_server(link, _module_server)
             run_in_thread(load(template / "files"))
             link.unlink()
-            run_in_thread(_save_rows(url, template))
+            run_in_thread(_save_rows(_module_server.url, template))
 
         template = _build_once(f"{load.__module__}.{load.__name__}", build_template)
         _copy(f"{template}/files/.", folder)
-        _link_emptied_cluster(folder / STATE / "postgres", cluster, url)
-        run_in_thread(_restore_rows(url, template))
+        _link_emptied_server(folder / STATE / "postgres", _module_server)
+        run_in_thread(_restore_rows(_module_server.url, template))
         return folder
 
     return copy
@@ -135,17 +139,46 @@ def keep_database_running(folder):
 
 
 @contextmanager
+def reuse_database(folder):
+    """Like ``keep_database_running``, but a new folder gets a link to a reused server, whose sessions are kept.
+
+    The folder loses its database when the block ends. It must not be copied, or have the database's files replaced.
+    """
+    link = folder / STATE / "postgres"
+    if link.exists() or not (POOL.is_wanted and kept_sessions.are_kept()):
+        with keep_database_running(folder) as server:
+            yield server
+        return
+    with POOL.lend() as server:
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(server.folder)
+        try:
+            yield server
+        finally:
+            # A broken link fails a later command, which would otherwise see another test's rows or none.
+            link.unlink(missing_ok=True)
+            with suppress(FileNotFoundError):  # the test has removed the folder
+                link.symlink_to("database-was-returned")
+
+
+@contextmanager
 def copied_bridge(source, target):
-    """Copy the folder of a stopped bridge, so that a test can change it."""
-    _copy(f"{source}/.", target)
-    with keep_database_running(target):
+    """Copy a stopped bridge's files and rows, so that a test can change them. See ``reuse_database`` for the limits."""
+    rows = source.with_name(f"{source.name}.rows")
+    if not rows.exists():
+        rows.mkdir()
+        with keep_database_running(source) as server:
+            run_in_thread(_save_rows(server.url, rows))
+    shutil.copytree(source, target, ignore=shutil.ignore_patterns("postgres"), dirs_exist_ok=True)
+    with reuse_database(target) as server:
+        run_in_thread(_restore_rows(server.url, rows))
         yield target
 
 
-def _link_emptied_cluster(link, cluster, url):
-    execute_sql(url, DELETE_ALL_ROWS, _RESTART_SEQUENCES)
+def _link_emptied_server(link, server):
+    server.empty()
     link.parent.mkdir(parents=True, exist_ok=True)
-    link.symlink_to(cluster)
+    link.symlink_to(server.folder)
 
 
 async def _save_rows(url, template):

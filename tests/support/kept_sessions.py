@@ -1,4 +1,4 @@
-"""Keeps database sessions, with their prepared statements and plans, from one command or test to the next.
+"""Keeps database sessions, with their prepared statements and plans, from one command, test or file to the next.
 
 A new session costs more than the work of a small night: PostgreSQL reads its catalogue and plans every statement. So
 when an engine is disposed of, its sessions are parked, and the next engine for the same login takes them over, on
@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 import asyncpg
 import pytest
+from sqlalchemy.engine import make_url
 
 from shared.db import engine
 
@@ -26,7 +27,7 @@ AS_IN_PRODUCTION = (
 )
 """The tests of locks, plans, start-up and large tables. A file elsewhere can be marked ``fresh_sessions``."""
 
-MAX_PARKED = 40
+MAX_PARKED = 70
 
 _connect_as_in_production = engine._connect
 _parked = []
@@ -43,14 +44,33 @@ def _kept_sessions(request):
         if not (request.node.nodeid.startswith(AS_IN_PRODUCTION) or request.node.get_closest_marker("fresh_sessions")):
             patch.setattr(engine, "_connect", _connect)
         yield
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _sessions_closed():
+    yield
     close_parked_sessions()
 
 
-def close_parked_sessions():
-    """End the parked sessions, which would keep their database from being copied."""
+def are_kept():
+    return engine._connect is _connect
+
+
+def close_parked_sessions(url=None):
+    """End the parked sessions of one server or of all. They would keep their database from being copied."""
     with _parked_lock:
-        while _parked:
-            _parked.pop().discard()
+        for parked in _list_parked(url):
+            _parked.remove(parked)
+            parked.discard()
+
+
+def list_parked_pids(url):
+    with _parked_lock:
+        return [parked.session.get_server_pid() for parked in _list_parked(url)]
+
+
+def _list_parked(url):
+    return [parked for parked in _parked if url is None or parked.session.port == make_url(url).port]
 
 
 async def _connect(sessions, set_up, **arguments):
@@ -71,6 +91,7 @@ async def _open_session(login, set_up, arguments):
     options = arguments | {"ssl": False, "loop": _RunningLoop(wire), "connection_class": _KeptSession}
     session = await asyncpg.connect(**options)
     session.login, session.wire, session.statements, session.codecs = login, wire, {}, set()
+    session.port = arguments.get("port")
     await session.execute(f"{set_up}; SET plan_cache_mode = force_generic_plan")
     return session
 

@@ -13,7 +13,7 @@ from tests.e2e import feed, story
 from tests.support.board_pack import find_missing_numbers, list_cells, read_text
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 VPD, FIRST_DAY, NOW = "999", date(2026, 3, 2), ("--now", "12/05/2026 06:00")
 STAYER, MOVER, LEAVER, BACKDATED, ON_LEAVE, SHORT_STAY, APRIL_HIRE = range(1, 8)
@@ -66,8 +66,8 @@ def folder(tmp_path_factory):
     run_cli("once", path, "--now", "20/02/2026 06:00", code=None)  # before any file
     story.put(path, VPD, feed.name(VPD, FIRST_DAY, 1, full=True), feed.feed(VPD, FIRST_DAY, 1, RECORDS, full=True))
     march = ("--now", "02/03/2026 06:00")
-    run_cli("once", path, *march, code=None)
-    with keep_database_running(path):
+    with reuse_database(path):
+        run_cli("once", path, *march, code=None)
         run_cli("requirements", "import", path, path / "rules.yaml", "--why", "a test", *march)
         run_cli("requirements", "apply", path, "--from", "1/4/2026", "--why", "a test", *march)
         run_cli("reports", "import", path, path / "earlier.csv", "--why", "a test", "--source", "=Old <papers>", *march)

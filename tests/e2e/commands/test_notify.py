@@ -8,7 +8,7 @@ from standardwebhooks.webhooks import Webhook
 from tests.e2e import story
 from tests.e2e.trusts import FILES_LMS, write_settings
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 from tests.support.notifications import run_mail_server, run_receiver
 
 VPD = "999"
@@ -38,7 +38,7 @@ def test_once_alerts_although_it_ends_with_a_disks_error(tmp_path):
 
 
 def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
-    with run_mail_server() as mailbox, run_receiver() as receiver, keep_database_running(tmp_path):
+    with run_mail_server() as mailbox, run_receiver() as receiver, reuse_database(tmp_path):
         notify = [{"mail": [TEAM]}, {"webhook": f"http://{receiver.host}/", "secret_file": "hook"}]
         configure(tmp_path, notify, {"mail": mailbox.settings}, hook=WHSEC)
         story.put(tmp_path, VPD, story.FULL, story.sample(VPD, story.FULL))
@@ -58,7 +58,7 @@ def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
 
 
 def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, monkeypatch):
-    with run_receiver() as receiver, keep_database_running(tmp_path):
+    with run_receiver() as receiver, reuse_database(tmp_path):
         configure(tmp_path, [{"address_file": "chat"}], chat=f"json://{receiver.host}/")
         monkeypatch.chdir(tmp_path)
         for folder in (tmp_path, "."):
@@ -67,7 +67,7 @@ def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, mon
 
 
 def test_notify_test_works_on_a_folder(tmp_path):
-    with run_mail_server() as mailbox, keep_database_running(tmp_path):
+    with run_mail_server() as mailbox, reuse_database(tmp_path):
         configure(tmp_path, [{"mail": [TEAM]}], {"mail": mailbox.settings, "notify": [{"mail": [HOST]}]})
         results = json.loads(run_cli("notify", "test", tmp_path).stdout)
         assert results == [{"place": "notify.0 (mail)", "sent": True, "reason": ""}]

@@ -8,7 +8,7 @@ import yaml
 from tests.e2e import feed, story
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, organisation, training
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 VPD, NOW = "999", ("--now", "2026-03-03T06:00")
 REQUIRED = ("CMA", training(1, IG, "2026-01-10")[1] | {"competency_type": "REQUIREMENT", "person_id": ""})
@@ -28,8 +28,8 @@ def test_nothing_is_lost_and_the_empty_file_needs_attention_until_it_is_accepted
     trust = {"vpd": VPD, "lms": {"driver": "files"}, "compliance": compliance}
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
     put_full_file(tmp_path, 1, "Elm Ward", REQUIRED)
-    run_cli("once", tmp_path, "--now", "2026-03-02T06:00")
-    with keep_database_running(tmp_path):
+    with reuse_database(tmp_path):
+        run_cli("once", tmp_path, "--now", "2026-03-02T06:00")
         put_full_file(tmp_path, 2, "Elm Frailty Unit")
         assert "requirements-empty" in run_cli("once", tmp_path, "--json", *NOW, code=1).stdout
         assert json.loads(run_cli("compliance", tmp_path, "--json", *NOW).stdout)["total"]["required"] == 2

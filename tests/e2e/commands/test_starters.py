@@ -11,7 +11,7 @@ from esrbridge.lms import IN_PROCESS
 from tests.e2e import feed, story
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 VPD, TODAY, NOW = "999", date(2026, 3, 2), ("--now", "02/03/2026 18:00")
 MANAGER, APPLICANT, FUTURE_HIRE, UNDATED, OVERDUE, REPEATER, LEAVER, VANISHED, POSTPONED, REHIRED = range(1, 11)
@@ -67,8 +67,8 @@ def folder(tmp_path_factory):
     story.put(path, VPD, feed.name(VPD, TODAY, 1, full=True), feed.feed(VPD, TODAY, 1, RECORDS, full=True))
     (path / VPD / "from-trust").mkdir()
     (path / VPD / "from-trust" / "people.csv").write_text(NON_STAFF)
-    run_cli("once", path, *NOW, code=None)
-    with keep_database_running(path):
+    with reuse_database(path):
+        run_cli("once", path, *NOW, code=None)
         yield path
 
 

@@ -12,7 +12,7 @@ from esrbridge.tables import with_tables
 from services.console.schema import AUDIT_EVENTS
 from shared.common.clock import SystemClock
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 PEOPLE = (
     "reference,kind,first_name,last_name,birth_date,start\n"
@@ -27,8 +27,8 @@ def folder(tmp_path_factory):
     (folder / "bridge.yaml").write_text(yaml.safe_dump(SETTINGS))
     (folder / "999" / "from-trust").mkdir(parents=True)
     (folder / "999" / "from-trust" / "list.csv").write_text(PEOPLE)
-    run_cli("once", folder, "--now", "2026-03-03T06:00", code=None)
-    with keep_database_running(folder):
+    with reuse_database(folder):
+        run_cli("once", folder, "--now", "2026-03-03T06:00", code=None)
         yield folder
 
 

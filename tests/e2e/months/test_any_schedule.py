@@ -21,7 +21,7 @@ from tests.e2e.months.trust import (
     organisation,
     training,
 )
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 pytestmark = pytest.mark.sweep(3)
 
@@ -109,7 +109,7 @@ async def close_month(folder, history, runs, *, lms_back_on=0, chaos=None):
     trust = MonthTrust(folder, reconciliation=LOW_LIMITS["reconciliation"])
     removed = history.lms[FIRST] if chaos else []
     esr, lms = dict(history.esr), dict(history.lms)
-    with keep_database_running(folder):
+    with reuse_database(folder):
         for at in runs:
             arrived = [offset for offset in history.esr if morning(offset) - timedelta(hours=2) <= at]
             for offset in arrived:

@@ -18,6 +18,8 @@ from tests.e2e.trusts import (
 from tests.service.console.web.rig import NOON, open_console_rig
 from tests.support.cli import run_cli
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 PAGE = "/trusts/991/acknowledge/answers-odd"
 
 

@@ -15,6 +15,8 @@ from tests.service.console.guarded_bridge import get_token, open_guarded_bridge
 from tests.service.harness import listening
 from tests.support.cli import run_cli
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 PROFILE = str(Path(__file__).parents[3] / "docs/examples/example-esr.yaml")
 PAGE = "/trusts/991/staff-list"
 LIST = "Employee Number,Department,Position Title,Salary\n29900001,<b>Ash</b>,Porter,£31234\n29900002,Elm,Cook,£31234\n"

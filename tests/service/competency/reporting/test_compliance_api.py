@@ -20,7 +20,7 @@ from tests.e2e import feed, story
 from tests.service.conftest import Serve
 from tests.service.harness import listening
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import reuse_database
 
 BASE = "/v1/trusts/991/compliance"
 NAME = '=HYPERLINK("http://x.example")'
@@ -138,7 +138,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     trust["compliance"] = {"esr_requirements": "ignored", "rules": rules}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
     story.put(folder, "999", story.FULL, story.sample("999", story.FULL))
-    with keep_database_running(folder):
+    with reuse_database(folder):
         run_cli("once", folder, "--now", "2026-03-02T06:00")
         yield folder
 
@@ -209,7 +209,7 @@ def test_once_stores_a_month_end_that_has_passed_after_applying_waiting_files(fo
     fresh = tmp_path / "bridge"
     fresh.mkdir()
     (fresh / "bridge.yaml").write_text((folder / "bridge.yaml").read_text())
-    with keep_database_running(fresh):
+    with reuse_database(fresh):
         run_cli("once", fresh, "--now", "2026-03-31T06:00", code=None)
         story.put(fresh, "999", story.FULL, story.sample("999", story.FULL))
         april = date(2026, 4, 1)

@@ -264,7 +264,9 @@ async def clear_audit_tables(database: str) -> None:
     """Empty the tables that are append-only for the service."""
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
-        await connection.execute(text("TRUNCATE console.actions, console.edits"))
+        await connection.execute(text("SET LOCAL session_replication_role = replica"))  # turns off their triggers
+        await connection.execute(text("DELETE FROM console.actions"))
+        await connection.execute(text("DELETE FROM console.edits"))
     await engine.dispose()
 
 

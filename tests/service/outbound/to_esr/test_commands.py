@@ -18,6 +18,8 @@ from tests.service.conftest import Serve
 from tests.service.outbound.to_esr.bench import FERN, LMS, ROWAN, VPD, CompletionBench, completion_bench
 from tests.support.cli import run_cli
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 FIRST = "L999-0000000001"
 
 
