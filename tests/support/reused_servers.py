@@ -18,7 +18,8 @@ from tests.support import kept_sessions
 from tests.support.waiting import run_in_thread
 
 MAX_GROWTH_BYTES = 24 * 2**20
-"""Nothing vacuums a reused server, because that would discard the plans. So its dead rows add up."""
+AUTOVACUUM_ROWS = 10_000
+"""Autovacuum discards the plans, so it is kept for large and long tests. The dead rows of the others add up."""
 
 FILLED_BY_MIGRATIONS = "('alembic_version', 'relay_key')"
 """The tables that are not empty in a new database. Their rows count as part of the schema."""
@@ -90,7 +91,8 @@ class ReusedServer:
 
     async def _prepare(self):
         async with self._connect() as connection:
-            await connection.execute("ALTER SYSTEM SET autovacuum = off")
+            for trigger in ("analyze", "vacuum", "vacuum_insert"):
+                await connection.execute(f"ALTER SYSTEM SET autovacuum_{trigger}_threshold = {AUTOVACUUM_ROWS}")
             await connection.execute("SELECT pg_reload_conf()")
             self._schema = await _describe_schema(connection)
             self._size = await _measure_size(connection)
