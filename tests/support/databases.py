@@ -1,7 +1,7 @@
 """PostgreSQL for tests. A migrated database is a reused server's, or a template's copy if sessions are not kept.
 
 The fixtures give an administrator's URL; a service's is ``as_role(database, "people", passwords["people"])``. Roles
-belong to the whole server, so they are created once and keep their passwords for the session.
+belong to the whole server, so every server gives them the same passwords for the session.
 """
 
 import os
@@ -83,7 +83,7 @@ def shared_database(request, passwords):
 
 @pytest.fixture
 def module_database(shared_database):
-    """The module's database with all rows deleted: cheaper than ``database``, for tests that change only rows."""
+    """The module's database with all rows deleted, for tests that change only rows. It saves ``database``'s checks."""
     execute_sql(shared_database, DELETE_ALL_ROWS)
     return shared_database
 
