@@ -60,13 +60,15 @@ def test_status_follows_the_applied_mappings_rather_than_bridge_yaml(trust):
     assert list_issues(trust)["certification-missing", ""] == 1
 
 
-@pytest.mark.parametrize(("address", "code"), [("", "A105"), ("fern@localhost", "A104")])
-def test_account_whose_owner_cannot_sign_in_needs_attention_until_it_has_an_address(trust, address, code):
-    person = trust.employ()
-    edit_person(trust, person, office_email=address, contact_email="")
+def test_account_whose_owner_cannot_sign_in_needs_attention_until_it_has_an_address(trust):
+    people = without_address, with_unusable_address = trust.employ(), trust.employ()
+    edit_person(trust, without_address, office_email="", contact_email="")
+    edit_person(trust, with_unusable_address, office_email="fern@localhost", contact_email="")
     trust.run_nights()
-    assert (trust.report["exit"], list_issues(trust)) == (1, {("cannot-sign-in", code): 1})
+    assert trust.report["exit"] == 1
+    assert list_issues(trust) == {("cannot-sign-in", "A105"): 1, ("cannot-sign-in", "A104"): 1}
 
-    edit_person(trust, person, office_email="at.last@trust.example")
+    for person in people:
+        edit_person(trust, person, office_email=f"at.last.{person}@trust.example")
     trust.run_nights()
     assert (trust.report["exit"], list_issues(trust)) == (0, {})

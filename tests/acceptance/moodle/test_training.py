@@ -62,6 +62,9 @@ def test_expiry_follows_esr_when_it_is_brought_forward_or_put_back(trust):
 
     trust.esr.edit(element, date_to=trust.ago(-3))
     trust.run_nights()
+    assert trust.lms.record(account(person), "FIRE").expires_on == trust.ago(-3)
+    trust.run_nights()
+    assert trust.people_needing_attention() == set()
     skip_to(trust, trust.ago(-4))
     assert show(trust, person) == (None, False)
 
@@ -96,17 +99,6 @@ def test_training_that_is_due_for_renewal_is_still_valid_beside_an_older_complet
     assert day in trust.lms.completions(account(person), "FIRE")
 
 
-def test_correcting_a_mistyped_period_completes_the_course_again(trust):
-    learner, starter = complete_and_confirm(trust, trust.ago(300)), trust.employ()
-    trust.esr.add(starter, FIRE, trust.ago(200))
-    trust.run_nights()
-
-    for months, expected in ((2, [None, None]), (24, [trust.ago(300), trust.ago(200)])):
-        trust.lms.set_period("FIRE", months)
-        trust.lms.run_cron()
-        assert [trust.lms.certified_on(account(person), "FIRE") for person in (learner, starter)] == expected
-
-
 def test_expired_and_unmapped_training_is_evidence_and_enrols_nobody(trust):
     person = trust.employ()
     trust.esr.add(person, RESUSCITATION, trust.ago(400))
@@ -139,10 +131,15 @@ def test_reset_is_no_withdrawal_and_the_retake_is_one_new_record(trust):
     assert trust.people_needing_attention() == set()
 
 
-def test_unlocking_a_course_withdraws_nothing_and_transferred_training_comes_back(trust):
+def test_mistyped_period_and_unlocking_withdraw_nothing_and_transferred_training_comes_back(trust):
     learner, starter = complete_and_confirm(trust, trust.ago(300)), trust.employ()
     trust.esr.add(starter, FIRE, trust.ago(200))
     trust.run_nights()
+
+    for months, expected in ((2, [None, None]), (24, [trust.ago(300), trust.ago(200)])):
+        trust.lms.set_period("FIRE", months)
+        trust.lms.run_cron()
+        assert [trust.lms.certified_on(account(person), "FIRE") for person in (learner, starter)] == expected
 
     trust.lms.unlock("FIRE")
     trust.run_nights(2)
@@ -153,25 +150,23 @@ def test_unlocking_a_course_withdraws_nothing_and_transferred_training_comes_bac
     assert trust.people_needing_attention() == set()
 
 
-def test_completion_that_is_deleted_by_itself_is_withdrawn(trust):
-    person = complete_and_confirm(trust, trust.ago(40))
-
-    trust.lms.delete_row(account(person), "FIRE")
-    trust.run_nights(2)
-
-    assert trust.received_by_esr() == [("NEW", trust.ago(40)), ("WITHDRAWAL", None)]
-
-
-def test_corrected_date_of_an_expired_completion_makes_the_course_complete_again(trust):
+def test_deleted_completion_is_withdrawn_and_a_corrected_one_that_had_expired_counts_again(trust):
+    deleted, corrected = trust.employ(), trust.employ()
     wrong, right = trust.ago(770), trust.ago(40)
-    person = complete_and_confirm(trust, wrong)
+    trust.run_nights()
+    trust.lms.complete(account(deleted), "FIRE", trust.ago(50))
+    trust.lms.complete(account(corrected), "FIRE", wrong)
+    trust.run_nights(2)
     trust.lms.run_cron()
-    assert trust.lms.certified_on(account(person), "FIRE") is None
+    assert trust.lms.certified_on(account(corrected), "FIRE") is None
 
-    trust.lms.redate(account(person), "FIRE", wrong, right)
+    trust.lms.delete_row(account(deleted), "FIRE")
+    trust.lms.redate(account(corrected), "FIRE", wrong, right)
     trust.run_nights(2)
 
-    assert (trust.esr.days(person, FIRE), trust.lms.certified_on(account(person), "FIRE")) == ([right], right)
+    assert [trust.esr.days(person, FIRE) for person in (deleted, corrected)] == [[], [right]]
+    assert trust.received_by_esr().count(("WITHDRAWAL", None)) == 1
+    assert trust.lms.certified_on(account(corrected), "FIRE") == right
     assert trust.people_needing_attention() == set()
 
 
@@ -207,16 +202,3 @@ def test_confidential_values_wait_until_their_field_is_hidden(trust, driver):
     trust.run_nights()
 
     assert sorted(trust.lms.fields(account(person))) == ["dob", "ninumber"]
-
-
-def test_expiry_that_esr_shortens_is_moodles_too_so_nothing_is_left_to_report(trust):
-    person, end = trust.employ(), trust.ago(-2)
-    element = trust.esr.add(person, FIRE, trust.ago(400))
-    trust.run_nights()
-
-    trust.esr.edit(element, date_to=end)
-    trust.run_nights()
-    assert trust.lms.record(account(person), "FIRE").expires_on == end
-
-    trust.run_nights()
-    assert trust.people_needing_attention() == set()
