@@ -8,7 +8,7 @@ from playwright.sync_api import Browser, expect
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import check_page, open_console_page, sign_in
 from tests.support.console.mappings import CONTENT, DRAFT, LINE, MAPPINGS, MAPPINGS_PAGE, OVERVIEW
-from tests.support.keyboard import press, type_in
+from tests.support.keyboard import press, tab_to, type_in
 
 EMPTY = {
     "competency/mappings": {"version": 0, "in_force": {}, "later": None, "draft": None},
@@ -123,6 +123,26 @@ def test_missing_mapping_is_added_and_applied_by_keyboard(browser: Browser, axe:
         page.keyboard.press("Enter")
         expect(page.get_by_text("The draft has been applied")).to_be_visible()
         assert [path for path, _ in mapped.site.posted] == ["competency/mappings/draft", "competency/mappings/apply"]
+
+
+def test_proposal_is_adjusted_and_saved_by_keyboard(browser: Browser, axe: str, mapped: RunningConsole) -> None:
+    with open_console_page(browser, axe, mapped) as checker:
+        sign_in(mapped, checker.page.context, "learning manager")
+        page = checker.page
+        page.goto(MAPPINGS_PAGE)
+        press(page, f"main a[href='{MAPPINGS_PAGE}/proposal']")
+        page.wait_for_url("**/proposal")
+        expect(page.locator("input[type=checkbox]:checked")).to_have_count(1)
+        checker.check("mapping-proposal-ticked")
+        tab_to(page, "#as-1")
+        page.keyboard.type("Con")  # typing selects the matching option
+        expect(page.locator("#take-1")).to_be_checked()
+        page.keyboard.press("Shift+Tab")
+        page.keyboard.press("Space")
+        expect(page.locator("#as-1")).to_have_value("")
+        press(page, "#why")
+        page.wait_for_url("**/preview")
+    assert [path for path, _ in mapped.site.posted] == ["competency/mappings/draft"]
 
 
 def test_mappings_are_downloaded_and_uploaded_without_javascript(
