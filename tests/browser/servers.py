@@ -6,7 +6,10 @@ import sys
 import time
 from contextlib import contextmanager
 
-from tests.support.waiting import MAX_POLL_SECONDS, TIMEOUT_SECONDS, wait_for_port
+from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
+
+RELOAD_PAUSE_SECONDS = 1
+"""Loading a page takes processor time from the work that it waits for."""
 
 
 @contextmanager
@@ -28,4 +31,4 @@ def poll(page, probe, accept=bool):
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while not accept(result := probe()):
         assert time.monotonic() < deadline, result
-        page.wait_for_timeout(1000 * MAX_POLL_SECONDS)
+        page.wait_for_timeout(1000 * RELOAD_PAUSE_SECONDS)

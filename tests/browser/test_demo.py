@@ -11,6 +11,7 @@ from playwright.sync_api import Browser, expect
 from tests.browser.demonstration import running_demo, sign_in_to_demo
 from tests.browser.page_checks import open_page
 from tests.support.board_pack import find_missing_numbers
+from tests.support.embedded import reuse_database
 from tests.support.sweeps import is_in_part
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
@@ -24,7 +25,8 @@ MAX_LOADS_PER_KIND = 2
 
 @pytest.fixture(scope="module")
 def demonstration(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, str]]:
-    with running_demo(tmp_path_factory.mktemp("demo")) as served:
+    folder = tmp_path_factory.mktemp("demo")
+    with reuse_database(folder), running_demo(folder) as served:
         yield served
 
 

@@ -3,6 +3,7 @@
 import json
 import re
 
+import pytest
 import yaml
 from playwright.sync_api import expect
 
@@ -12,20 +13,23 @@ from sandbox.products import create_totara_site
 from tests.browser.page_checks import open_page
 from tests.browser.servers import poll, run_server
 from tests.support.cli import run_cli, run_cli_process
+from tests.support.embedded import keep_database_running
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 TASKS = "/trusts/999/go-live"
 
 
-def create_trust(tmp_path, lms_port):
-    """Return the folder of the sample trust without mappings, and the full file that it has not received yet."""
-    folder = tmp_path / "trust"
+@pytest.fixture
+def sample_trust(tmp_path):
+    """The folder of the sample trust without mappings, the full file that it has not received, and its LMS's port."""
+    folder, [lms_port] = tmp_path / "trust", free_ports(1)
     run_cli("init", folder, "--sample", "--sample-port", lms_port)
     settings = yaml.safe_load((folder / "bridge.yaml").read_text("utf-8"))
     del settings["trusts"][0]["mappings"]
     (folder / "bridge.yaml").write_text(yaml.safe_dump(settings), "utf-8")
     [full_file] = (folder / "999/from-esr").iterdir()
-    return folder, full_file.rename(tmp_path / full_file.name)
+    with keep_database_running(folder):
+        yield folder, full_file.rename(tmp_path / full_file.name), lms_port
 
 
 def wait_for_task(page, title, state):
@@ -117,9 +121,9 @@ def wait_until_settled(page):
     expect(page.locator("[data-progress]")).to_have_count(0, timeout=1000 * TIMEOUT_SECONDS)
 
 
-def test_a_trust_goes_from_its_first_file_to_live_without_a_terminal(browser, axe, tmp_path):
-    lms_port, port = free_ports(2)
-    folder, full_file = create_trust(tmp_path, lms_port)
+def test_a_trust_goes_from_its_first_file_to_live_without_a_terminal(browser, axe, sample_trust, tmp_path):
+    folder, full_file, lms_port = sample_trust
+    [port] = free_ports(1)
     log, totara = tmp_path / "console.txt", create_totara_site(folder / TOTARA_STATE)
     existing = len(totara.users())
     with (
