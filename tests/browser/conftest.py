@@ -7,6 +7,7 @@ npm, pinned by the lock file in this folder.
 import asyncio
 import os
 import shutil
+import socket
 import subprocess
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Mapping
@@ -56,16 +57,27 @@ def axe(node_modules: Path) -> str:
     return (node_modules / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
 
-@pytest.fixture(scope="module")
-def browser(chromium: str) -> Iterator[Browser]:
-    """A browser scoped to one module, because Playwright's event loop conflicts with asynchronous tests."""
+@pytest.fixture(scope="session")
+def _running_browser(chromium: str) -> Iterator[tuple[Browser, asyncio.AbstractEventLoop]]:
+    """This worker's browser, and the event loop that Playwright leaves running in this thread."""
     sandbox = [] if os.geteuid() else ["--no-sandbox"]  # Chromium's sandbox does not run as root
     with sync_playwright() as playwright:
         instance = playwright.chromium.launch(
             executable_path=chromium, args=[*sandbox, "--disable-dev-shm-usage", "--disable-gpu"]
         )
-        yield instance
+        loop = asyncio.get_running_loop()
+        yield instance, loop
+        asyncio._set_running_loop(loop)
         instance.close()
+
+
+@pytest.fixture(scope="module")
+def browser(_running_browser: tuple[Browser, asyncio.AbstractEventLoop]) -> Iterator[Browser]:
+    """The browser. Its event loop is set aside after each file, because asynchronous tests need their own."""
+    instance, loop = _running_browser
+    asyncio._set_running_loop(loop)
+    yield instance
+    asyncio._set_running_loop(None)
 
 
 @dataclass(slots=True)
@@ -81,29 +93,42 @@ class RunningConsole:
         return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(TIMEOUT_SECONDS)
 
 
-Serve = Callable[[Callable[[str], ConsoleSettings] | None], RunningConsole]
+@pytest.fixture(scope="session")
+def _ports() -> Iterator[dict[str, int]]:
+    """Consoles keep their addresses from test to test, so that their tabs can be reused.
+
+    A socket that is bound but not listening reserves its port, and still lets a server with ``SO_REUSEADDR`` have it.
+    """
+    with socket.socket() as console, socket.socket() as demo:
+        for reserved in (console, demo):
+            reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            reserved.bind(("127.0.0.1", 0))
+        yield {"console": console.getsockname()[1], "demo": demo.getsockname()[1]}
 
 
 @pytest.fixture
-def console(module_database: str, passwords: Mapping[str, str]) -> Iterator[RunningConsole]:
+def console(module_database: str, passwords: Mapping[str, str], _ports: dict[str, int]) -> Iterator[RunningConsole]:
     """A console configured as in production."""
-    with serve_console(module_database, passwords["console"], lambda url: ConsoleSettings(address=url)) as served:
+    with serve_console(
+        module_database, passwords["console"], lambda url: ConsoleSettings(address=url), _ports["console"]
+    ) as served:
         yield served
 
 
 @pytest.fixture
-def demo(module_database: str, passwords: Mapping[str, str]) -> Iterator[RunningConsole]:
+def demo(module_database: str, passwords: Mapping[str, str], _ports: dict[str, int]) -> Iterator[RunningConsole]:
     """A console with the demo's local accounts."""
-    with serve_console(module_database, passwords["console"], lambda _: ConsoleSettings(), demo=True) as served:
+    with serve_console(
+        module_database, passwords["console"], lambda _: ConsoleSettings(), _ports["demo"], demo=True
+    ) as served:
         yield served
 
 
 @contextmanager
 def serve_console(
-    database: str, password: str, settings: Callable[[str], ConsoleSettings], *, demo: bool = False, port: int = 0
+    database: str, password: str, settings: Callable[[str], ConsoleSettings], port: int, *, demo: bool = False
 ) -> Iterator[RunningConsole]:
     """Serve a console until the block ends. ``settings`` builds its settings from its URL."""
-    port = port or free_port()
     url = f"http://127.0.0.1:{port}"
     ready = threading.Event()
     consoles: list[RunningConsole] = []

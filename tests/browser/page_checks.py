@@ -3,7 +3,7 @@
 import os
 import re
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -34,6 +34,7 @@ _FIND_VIOLATIONS: Final = """async tags => {
     const results = await axe.run(document, {runOnly: {type: "tag", values: tags}, resultTypes: ["violations"]});
     return results.violations;
 }"""
+_IDLE_TABS: Final[dict[tuple[Browser, str, bool], Page]] = {}
 
 
 class PageChecker:
@@ -44,9 +45,13 @@ class PageChecker:
         self._axe = axe
         self._url = url
         self.errors: list[str] = []
-        page.on("console", self._on_console_message)
-        page.on("pageerror", lambda error: self.errors.append(str(error)))
-        page.on("request", self._on_request)
+        self.listeners = {
+            "console": self._on_console_message,
+            "pageerror": lambda error: self.errors.append(str(error)),
+            "request": self._on_request,
+        }
+        for event, listener in self.listeners.items():
+            page.on(event, listener)
 
     def _on_console_message(self, message: ConsoleMessage) -> None:
         if message.type in ("error", "warning") and not _EXPECTED_HTTP_ERROR.search(message.text):
@@ -88,29 +93,65 @@ class PageChecker:
         return [(violation["id"], [node["html"][:200] for node in violation["nodes"]]) for violation in violations]
 
 
+@contextmanager
 def open_console_page(
-    browser: Browser, axe: str, served: RunningConsole, **options: Any
-) -> AbstractContextManager[PageChecker]:
-    return open_page(browser, axe, served.url, **options)
+    browser: Browser, axe: str, served: RunningConsole, *, java_script_enabled: bool = True
+) -> Iterator[PageChecker]:
+    """Open a tab without cookies. A test that changes its clock, or needs other options, uses ``open_page``.
+
+    The tab is kept for the next test, because a new one starts a process and compiles the styles and axe again.
+    """
+    key = (browser, served.url, java_script_enabled)
+    page = _IDLE_TABS.pop(key, None) or _open_tab(browser, served.url, java_script_enabled=java_script_enabled)
+    with ExitStack() as unless_kept:
+        unless_kept.callback(page.context.close)
+        with _checking(page, axe, served.url) as checker:
+            yield checker
+        if key not in _IDLE_TABS and page.context.pages == [page]:
+            _clear_tab(page)
+            _IDLE_TABS[key] = page
+            unless_kept.pop_all()
 
 
 @contextmanager
 def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[PageChecker]:
-    """Open a page in an empty browser context. If the test fails, save a screenshot of each open tab."""
-    context = browser.new_context(base_url=url, **options)
+    """Open a page in a new browser context."""
+    page = _open_tab(browser, url, **options)
+    with closing(page.context), _checking(page, axe, url) as checker:
+        yield checker
+
+
+def _open_tab(browser: Browser, url: str, **options: Any) -> Page:
+    context = browser.new_context(base_url=url, **({"viewport": DESKTOP} | options))
     context.set_default_timeout(1000 * TIMEOUT_SECONDS)
+    return context.new_page()
+
+
+def _clear_tab(page: Page) -> None:
+    page.goto("/static/console.js")  # shown as text. Going to about:blank would end the tab's process
+    page.evaluate("sessionStorage.clear(), localStorage.clear()")
+    page.context.clear_cookies()
+    page.emulate_media(media="null")
+    if page.viewport_size != DESKTOP:
+        page.set_viewport_size(DESKTOP)
+
+
+@contextmanager
+def _checking(page: Page, axe: str, url: str) -> Iterator[PageChecker]:
+    """If the test fails, save a screenshot of each open tab."""
+    checker = PageChecker(page, axe, url)
     try:
-        yield PageChecker(context.new_page(), axe, url)
+        yield checker
     except Exception as error:
         test_name = re.sub(r"\W+", "-", os.environ["PYTEST_CURRENT_TEST"])[:200]
-        for number, page in enumerate(context.pages, 1):
+        for number, tab in enumerate(page.context.pages, 1):
             path = OUTPUT / f"{test_name}{number}.png"
             with suppress(PlaywrightError):  # a crashed page must not hide the failure itself
-                page.screenshot(path=path, full_page=True)
+                tab.screenshot(path=path, full_page=True)
                 error.add_note(f"screenshot: {path}")
         raise
-    finally:
-        context.close()
+    for event, listener in checker.listeners.items():
+        page.remove_listener(event, listener)
 
 
 def sign_in(

@@ -6,7 +6,7 @@ from playwright.sync_api import Browser, expect
 
 from services.console.peers import SERVICES
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import DESKTOP, open_console_page, open_page, sign_in
+from tests.browser.page_checks import open_console_page, open_page, sign_in
 from tests.e2e.help_desk_trust import PASSWORD, load_help_desk_trust, serve_help_desk_trust
 from tests.support.personal_data import search_tables
 
@@ -18,7 +18,7 @@ def test_leaver_is_erased_from_every_service_and_readmitted(
     browser: Browser, axe: str, copy_loaded_trust, tmp_path: Path
 ) -> None:
     copy_loaded_trust(load_help_desk_trust, tmp_path)
-    with serve_help_desk_trust(tmp_path) as trust, open_page(browser, axe, trust.url, viewport=DESKTOP) as checker:
+    with serve_help_desk_trust(tmp_path) as trust, open_page(browser, axe, trust.url) as checker:
         database = trust.bridge.database.url.set(drivername="postgresql").render_as_string(hide_password=False)
         page, urls = checker.page, list[str]()
         page.on("request", lambda request: urls.append(request.url))

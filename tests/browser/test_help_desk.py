@@ -4,7 +4,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, expect
 
-from tests.browser.page_checks import DESKTOP, open_page
+from tests.browser.page_checks import open_page
 from tests.e2e.help_desk_trust import PASSWORD, load_help_desk_trust, serve_help_desk_trust
 
 
@@ -12,7 +12,7 @@ def test_a_surname_leads_to_the_reason_in_three_clicks(
     browser: Browser, axe: str, copy_loaded_trust, tmp_path: Path
 ) -> None:
     copy_loaded_trust(load_help_desk_trust, tmp_path)
-    with serve_help_desk_trust(tmp_path) as trust, open_page(browser, axe, trust.url, viewport=DESKTOP) as checker:
+    with serve_help_desk_trust(tmp_path) as trust, open_page(browser, axe, trust.url) as checker:
         page = checker.page
         page.goto("/")
         page.fill("#account", "operator")

@@ -5,7 +5,7 @@ from playwright.sync_api import Browser, expect
 
 from shared.contracts.attention.issues import IssueKind
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import open_console_page, sign_in
+from tests.browser.page_checks import open_page, sign_in
 
 LAPTOP = {"width": 1280, "height": 720}
 KINDS = (
@@ -19,7 +19,7 @@ def test_issues_fit_one_screen(browser: Browser, axe: str, console: RunningConso
     console.site.responses["ingest/attention"] = [
         {"vpd": "991", "what": kind, "number": 12, "since": "2026-01-01T06:00:00+00:00"} for kind in KINDS[:count]
     ]
-    with open_console_page(browser, axe, console, viewport=LAPTOP) as checker:
+    with open_page(browser, axe, console.url, viewport=LAPTOP) as checker:
         sign_in(console, checker.page.context, "operator", both_trusts=True)
         checker.page.goto("/trusts/991/tonight")
         issues = checker.page.get_by_role("region", name=f"{count} issues need attention")

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import PageChecker, check_page, open_console_page, sign_in
+from tests.browser.page_checks import PageChecker, check_page, open_console_page, open_page, sign_in
 from tests.service.console.web.rig import FILE, HEALTHY_RESPONSES
 
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]
@@ -132,9 +132,10 @@ def test_pages_of_a_trust(browser: Browser, axe: str, busy: RunningConsole, name
     check_page(browser, axe, busy, path, name, "operator")
 
 
-def test_viewer_sees_a_dead_letter_without_forms(browser: Browser, axe: str, busy: RunningConsole) -> None:
-    with open_console_page(browser, axe, busy) as checker:
-        sign_in(busy, checker.page.context, "viewer")
+def test_viewer_sees_a_dead_letter_without_forms(browser: Browser, axe: str, console: RunningConsole) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
         checker.page.goto("/trusts/991/dead-letters/letter-1")
         checker.check("letter-viewer")
         expect(checker.page.locator("main form")).to_have_count(0)
@@ -195,14 +196,15 @@ def check_dead_letter_forms(checker: PageChecker) -> None:
     checker.check("letter-discarded")
 
 
-def test_dead_letter_forms_in_each_state(browser: Browser, axe: str, busy: RunningConsole) -> None:
-    with open_console_page(browser, axe, busy) as checker:
-        sign_in(busy, checker.page.context, "operator")
+def test_dead_letter_forms_in_each_state(browser: Browser, axe: str, console: RunningConsole) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "operator")
         check_dead_letter_forms(checker)
 
 
 def test_tonight_page_refreshes_in_place_until_stopped(browser: Browser, axe: str, console: RunningConsole) -> None:
-    with open_console_page(browser, axe, console) as checker:
+    with open_page(browser, axe, console.url) as checker:
         sign_in(console, checker.page.context, "viewer")
         page = checker.page
         page.clock.install()
@@ -223,7 +225,7 @@ def test_tonight_page_refreshes_in_place_until_stopped(browser: Browser, axe: st
 def test_session_expiry_during_auto_refresh_redirects_to_sign_in(
     browser: Browser, axe: str, console: RunningConsole
 ) -> None:
-    with open_console_page(browser, axe, console) as checker:
+    with open_page(browser, axe, console.url) as checker:
         sign_in(console, checker.page.context, "viewer")
         checker.page.clock.install()
         checker.page.goto("/trusts/991/tonight")

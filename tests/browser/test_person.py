@@ -79,28 +79,11 @@ def test_personal_data_is_found_viewed_and_downloaded_by_keyboard(
         with page.expect_download() as download:
             press(page, "button[name=as][value=html]")
         download.value.save_as(tmp_path / "file.html")
+        checker.page = page.context.new_page()
+        checker.page.set_content((tmp_path / "file.html").read_text(encoding="utf-8"))
+        checker.check("person-download")
     assert json.loads((tmp_path / "file.json").read_text(encoding="utf-8"))["person_id"] == ID
     assert "Placeholder" in (tmp_path / "file.html").read_text(encoding="utf-8")
-
-
-def test_downloaded_html_export_is_accessible(
-    browser: Browser, axe: str, console: RunningConsole, tmp_path: Path
-) -> None:
-    stub_personal_data(console)
-    with open_console_page(browser, axe, console) as checker:
-        sign_in(console, checker.page.context, "operator")
-        page = checker.page
-        page.goto(PERSON)
-        page.fill("#number", "E77")
-        page.get_by_role("button", name="Find").click()
-        page.fill("#why", "request 12")
-        with page.expect_download() as download:
-            page.get_by_role("button", name="Download as a web page (HTML)").click()
-        download.value.save_as(tmp_path / "file.html")
-        other = page.context.new_page()
-        other.set_content((tmp_path / "file.html").read_text(encoding="utf-8"))
-        checker.page = other
-        checker.check("person-download")
 
 
 def test_user_chooses_between_matches_and_unavailable_service_is_named(

@@ -9,14 +9,14 @@ from playwright.sync_api import Browser, Page, expect
 
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from tests.browser.conftest import HERE, RunningConsole, free_port, serve_console
-from tests.browser.page_checks import open_console_page
+from tests.browser.page_checks import open_page
 from tests.support.prerequisites import require_program
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 SECRET = "a secret of the tests"
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
     """The provider's URL, and the port on which it expects the console."""
     del node_modules
@@ -52,7 +52,7 @@ def signed(
             ),
         )
 
-    with serve_console(module_database, passwords["console"], settings, port=port) as served:
+    with serve_console(module_database, passwords["console"], settings, port) as served:
         yield served
 
 
@@ -68,7 +68,7 @@ def sign_in(page: Page, name: str) -> None:
 def test_user_with_a_role_signs_in_and_out_of_console_and_provider(
     browser: Browser, axe: str, signed: RunningConsole
 ) -> None:
-    with open_console_page(browser, axe, signed) as checker:
+    with open_page(browser, axe, signed.url) as checker:
         page = checker.page
         page.goto("/trusts/991/files")
         checker.check("sign-in-provider")
@@ -92,7 +92,7 @@ def test_user_with_a_role_signs_in_and_out_of_console_and_provider(
 
 
 def test_user_without_a_role_is_refused_with_an_explanation(browser: Browser, axe: str, signed: RunningConsole) -> None:
-    with open_console_page(browser, axe, signed) as checker:
+    with open_page(browser, axe, signed.url) as checker:
         page = checker.page
         page.goto("/")
         sign_in(page, "bob")
@@ -107,7 +107,7 @@ def test_user_without_a_role_is_refused_with_an_explanation(browser: Browser, ax
 
 
 def test_wildcard_grant_gives_a_role_at_each_trust(browser: Browser, axe: str, signed: RunningConsole) -> None:
-    with open_console_page(browser, axe, signed) as checker:
+    with open_page(browser, axe, signed.url) as checker:
         page = checker.page
         page.goto("/")
         sign_in(page, "eve")
@@ -118,7 +118,7 @@ def test_wildcard_grant_gives_a_role_at_each_trust(browser: Browser, axe: str, s
 def test_callback_works_once_and_only_in_the_original_browser(
     browser: Browser, axe: str, signed: RunningConsole
 ) -> None:
-    with open_console_page(browser, axe, signed) as checker, open_console_page(browser, axe, signed) as other:
+    with open_page(browser, axe, signed.url) as checker, open_page(browser, axe, signed.url) as other:
         callbacks: list[str] = []
         checker.page.on(
             "request", lambda request: callbacks.append(request.url) if "/sign-in/callback" in request.url else None
