@@ -1,21 +1,40 @@
 """``serve``: starts one of the six services on a database of the module and on the real RabbitMQ."""
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
 import pytest
+import structlog
 
 from tests.service.harness import TOKEN, RunningService, running
+from tests.support.brokers import _purge_queues
+from tests.support.waiting import run_in_thread
 
 Serve = Callable[..., AbstractAsyncContextManager[RunningService]]
 
 
-@pytest.fixture(autouse=True)
-def without_settings_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in [name for name in os.environ if name.startswith("ESRBRIDGE_") and "TEST" not in name]:
-        monkeypatch.delenv(name)
+@pytest.fixture(autouse=True, scope="module")
+def without_settings_of_this_machine() -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        for name in [name for name in os.environ if name.startswith("ESRBRIDGE_") and "TEST" not in name]:
+            patch.delenv(name)
+        yield
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _plain_tracebacks(_logs_as_at_first: None) -> None:
+    """By default, structlog draws each logged exception with its source and variables, which can take a second."""
+    renderer = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback)
+    structlog.configure(processors=[*structlog.get_config()["processors"][:-1], renderer])
+
+
+@pytest.fixture(scope="module")
+def purged_vhost(module_vhost: str) -> str:
+    """Like ``rabbitmq_url``, for services that a whole file shares."""
+    run_in_thread(_purge_queues(module_vhost))
+    return module_vhost
 
 
 @pytest.fixture

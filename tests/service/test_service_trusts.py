@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import UTC, datetime
+from itertools import product
 from typing import Any
 
 import msgspec
@@ -142,20 +143,20 @@ async def test_ingest_offers_actions_on_a_held_file_and_records_the_operator(
     assert (recorded.who, recorded.action, recorded.why) == ("a.nother", "discard", "agreed with ESR")
 
 
-@pytest.mark.parametrize("action", ["release", "discard", "recheck"])
 async def test_ingest_does_nothing_with_a_file_of_another_trust_or_without_a_reason(
-    serve: Serve, rows: OpenTransaction, action: str
+    serve: Serve, rows: OpenTransaction
 ) -> None:
-    name = f"CS_991_CST_CSC_20260307_0000000{len(action)}_{action}.DAT"
+    name = "CS_991_CST_CSC_20260307_00000007.DAT"
     async with rows("ingest") as connection:
         await insert_rows(connection, ingest.FILES, held_file_rows(name))
     async with serve("ingest") as running:
-        other = await running.client.post(f"{OTHER_TRUST}/files/{name}/{action}", json=DECISION)
-        without_reason = await running.client.post(
-            f"{OWN_TRUST}/files/{name}/{action}", json={"who": "a.nother", "why": ""}
-        )
-        [after] = await get_json(running, f"{OWN_TRUST}/files/{name}")
-    assert (other.status_code, without_reason.status_code, after["status"]) == (409, 422, "held")
+        for action in ("release", "discard", "recheck"):
+            other = await running.client.post(f"{OTHER_TRUST}/files/{name}/{action}", json=DECISION)
+            without_reason = await running.client.post(
+                f"{OWN_TRUST}/files/{name}/{action}", json=DECISION | {"why": ""}
+            )
+            [after] = await get_json(running, f"{OWN_TRUST}/files/{name}")
+            assert (other.status_code, without_reason.status_code, after["status"]) == (409, 422, "held"), action
 
 
 async def test_ingest_full_file_request_is_idempotent(serve: Serve) -> None:
@@ -432,9 +433,8 @@ async def test_console_acts_on_no_letter_of_another_trust(serve: Serve, rows: Op
         assert (response.status_code, response.json()) == (200, {"id": "theirs", "state": "discarded"})
 
 
-@pytest.mark.parametrize(
-    "body",
-    [
+async def test_console_actions_require_who_and_why(serve: Serve, rows: OpenTransaction) -> None:
+    bodies: list[dict[str, Any]] = [
         {},
         {"who": "an operator"},
         {"why": "a test"},
@@ -442,14 +442,11 @@ async def test_console_acts_on_no_letter_of_another_trust(serve: Serve, rows: Op
         {"who": "an operator", "why": ""},
         {"who": "x" * 101, "why": "a test"},
         {"who": ["a"], "why": "a test"},
-    ],
-)
-async def test_console_actions_require_who_and_why(serve: Serve, rows: OpenTransaction, body: dict[str, Any]) -> None:
+    ]
     await store_dead_letters(rows, dead_letter("991", "nobody"))
+    path = f"{OWN_TRUST}/dead-letters/nobody"
     async with serve("console") as running:
-        for action in ("replay", "discard", "edit"):
-            response = await running.client.post(
-                f"{OWN_TRUST}/dead-letters/nobody/{action}", json=body | {"columns": {}}
-            )
-            assert response.status_code == 422
-        assert (await get_json(running, f"{OWN_TRUST}/dead-letters/nobody"))["state"] == "open"
+        for body, action in product(bodies, ("replay", "discard", "edit")):
+            response = await running.client.post(f"{path}/{action}", json=body | {"columns": {}})
+            assert response.status_code == 422, (body, action)
+        assert (await get_json(running, path))["state"] == "open"
