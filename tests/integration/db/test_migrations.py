@@ -13,21 +13,18 @@ from sqlalchemy import (
     Connection,
     Table,
     insert,
-    select,
     text,
     update,
 )
 from sqlalchemy import delete as delete_rows
-from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.exc import DBAPIError, ProgrammingError
-from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.embedded import as_role
 from shared.db.engine import TrustReader
 from shared.db.migrate import build_alembic_config, migrate
 from shared.db.releases import SERVICES
 from tests.support.tables import (
-    APPEND_ONLY_TABLES,
     METADATA,
     TABLES,
     catalogue,
@@ -36,11 +33,7 @@ from tests.support.tables import (
     sample_row,
 )
 
-"""Tables in which the database forbids updates and deletes."""
 each_service = pytest.mark.parametrize("service", SERVICES)
-each_table = pytest.mark.parametrize(
-    ("service", "table"), TABLES, ids=[f"{service}.{table.name}" for service, table in TABLES]
-)
 
 
 @pytest.fixture
@@ -276,14 +269,13 @@ async def test_every_table_of_every_service_has_a_trust_and_row_security(admin: 
     assert secured == {f"{service}.{table.name}" for service, table in TABLES}
 
 
-@each_table
+@each_service
 async def test_a_reader_sees_the_rows_of_its_trust_only_and_can_change_none(
-    module_database: str, passwords: Mapping[str, str], service: str, table: Table
+    module_database: str, passwords: Mapping[str, str], service: str
 ) -> None:
+    tables = METADATA[service].sorted_tables
     async with engine_of(as_role(module_database, service, passwords[service]), pool=2) as engine:
-        async with engine.begin() as connection:
-            await connection.execute(delete_rows(table))
-            await connection.execute(insert(table), [sample_row(table, "991"), sample_row(table, "992")])
+        await fill_tables(engine, tables, "991", "992")
         reader = TrustReader(engine, service)
         for vpd, visible in (
             ("991", ["991"]),
@@ -294,19 +286,34 @@ async def test_a_reader_sees_the_rows_of_its_trust_only_and_can_change_none(
             ("991' OR 'a'='a", []),
         ):
             async with reader.trust(vpd) as connection:
-                assert list(await connection.scalars(select(table.c.vpd))) == visible
-                assert list(await connection.scalars(select(table.c.vpd).where(table.c.vpd == "992"))) == [
-                    visible_vpd for visible_vpd in visible if visible_vpd == "992"
-                ]
-        for change in (
-            insert(table).values(sample_row(table, "991")),
-            update(table).values(vpd="991"),
-            delete_rows(table),
-        ):
-            with pytest.raises(ProgrammingError, match="permission denied"):
-                await change_as_reader(reader, change)
+                await assert_trusts(connection, tables, visible)
+                await assert_trusts(connection, tables, ["992"] if vpd == "992" else [], only="992")
+        for table in tables:
+            for change in (
+                insert(table).values(sample_row(table, "991")),
+                update(table).values(vpd="991"),
+                delete_rows(table),
+            ):
+                with pytest.raises(ProgrammingError, match=f"permission denied for table {table.name}"):
+                    await change_as_reader(reader, change)
         async with engine.connect() as connection:
-            assert sorted(await connection.scalars(select(table.c.vpd))) == ["991", "992"]
+            await assert_trusts(connection, tables, ["991", "992"])
+
+
+async def fill_tables(engine: AsyncEngine, tables: list[Table], *vpds: str) -> None:
+    async with engine.begin() as connection:
+        for table in tables:
+            await connection.execute(insert(table), [sample_row(table, vpd) for vpd in vpds])
+
+
+async def assert_trusts(connection: AsyncConnection, tables: list[Table], expected: list[str], only: str = "") -> None:
+    """Assert that each table shows one row for each expected trust. ``only`` asks for one trust's rows."""
+    condition = f"WHERE vpd = '{only}'" if only else ""
+    queries = (
+        f"SELECT '{table.name}', ARRAY(SELECT vpd FROM {table.fullname} {condition} ORDER BY 1)" for table in tables
+    )
+    visible = await connection.execute(text(" UNION ALL ".join(queries)))
+    assert dict(visible.all()) == {table.name: expected for table in tables}
 
 
 async def change_as_reader(reader: TrustReader, change: Any) -> None:
@@ -314,21 +321,19 @@ async def change_as_reader(reader: TrustReader, change: Any) -> None:
         await connection.execute(change)
 
 
-@each_table
+@each_service
 async def test_a_reader_for_whom_no_trust_is_set_sees_nothing(
-    module_database: str, passwords: Mapping[str, str], service: str, table: Table
+    module_database: str, passwords: Mapping[str, str], service: str
 ) -> None:
+    tables = METADATA[service].sorted_tables
     async with engine_of(as_role(module_database, service, passwords[service]), pool=2) as engine:
-        async with engine.begin() as connection:
-            if table.fullname not in APPEND_ONLY_TABLES:
-                await connection.execute(delete_rows(table))
-            await connection.execute(upsert(table).values(sample_row(table, "991")).on_conflict_do_nothing())
+        await fill_tables(engine, tables, "991")
         for _ in range(2):  # never set in this session, then left over from a transaction that has ended
             async with engine.begin() as connection:
                 await connection.execute(text(f"SET LOCAL ROLE esrbridge_{service}_reader"))
-                assert list(await connection.scalars(select(table.c.vpd))) == []
+                await assert_trusts(connection, tables, [])
             async with TrustReader(engine, service).trust("991") as connection:
-                assert set(await connection.scalars(select(table.c.vpd))) == {"991"}
+                await assert_trusts(connection, tables, ["991"])
 
 
 @each_service
