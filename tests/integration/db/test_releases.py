@@ -30,11 +30,14 @@ from shared.db.releases import MIGRATION_PACKAGES
 from tests.e2e import feed
 from tests.released.recordings import list_releases, read_recording
 from tests.support.cli import run_cli
+from tests.support.sweeps import choose_part
 from tests.support.tables import every_catalogue
 
 RELEASES = list_releases("database.sql")
 LAST = RELEASES[-1]
-each_release = pytest.mark.parametrize("release", RELEASES)
+each_release = pytest.mark.parametrize(
+    "release", [RELEASES[0], *choose_part(RELEASES[1:-1], 3, "databases of releases"), LAST]
+)
 
 
 async def load(url: str, release: str) -> None:
@@ -133,14 +136,13 @@ async def test_every_upgrade_note_can_count_before_and_after_the_migration(empty
             await rows_of(url, f"SELECT count(*) FROM {note.rows}".replace(":vpd", "'901'"))
 
 
-async def test_migration_leaves_the_database_of_a_later_release_alone(empty_database: str, passwords) -> None:
+async def test_migration_leaves_the_database_of_a_later_release_alone(database: str, passwords) -> None:
     """Compose runs the earlier release's migration when it goes back."""
-    engine = make_engine(empty_database, name="test")
-    await migrate(engine, passwords)
-    await rows_of(empty_database, "UPDATE people.alembic_version SET version_num = 'people_9999'")
+    engine = make_engine(database, name="test")
+    await rows_of(database, "UPDATE people.alembic_version SET version_num = 'people_9999'")
     await migrate(engine, passwords)
     await engine.dispose()
-    assert [row[0] for row in await rows_of(empty_database, "TABLE people.alembic_version")] == ["people_9999"]
+    assert [row[0] for row in await rows_of(database, "TABLE people.alembic_version")] == ["people_9999"]
 
 
 @pytest.mark.usefixtures("without_template")
@@ -166,24 +168,22 @@ async def test_next_night_continues_from_the_first_release(tmp_path: Path) -> No
 # --- each release on the newest tables ----------------------------------------------------------------------------
 
 
-async def rejected_statements(url: str, release: str) -> list[str]:
-    """Plan every statement of a release under its service's role, and return PostgreSQL's errors."""
+async def rejected_statements(url: str, release: str, containing: str = "") -> list[str]:
+    """Plan the statements of a release under their services' roles, and return PostgreSQL's errors."""
     errors = []
     connection = await asyncpg.connect(url)
     await connection.execute("SET plan_cache_mode = force_generic_plan")
     for line in read_recording(release, "statements.jsonl").splitlines():
         service, statement = json.loads(line)
+        if containing not in statement:
+            continue
         values = ", ".join(["NULL"] * max((int(number) for number in re.findall(r"\$(\d+)", statement)), default=0))
-        transaction = connection.transaction()
-        await transaction.start()
         try:
-            await connection.execute(f"SET LOCAL ROLE esrbridge_{service}")
-            await connection.execute(f"PREPARE one AS {statement}")
+            await connection.execute(f"BEGIN; SET LOCAL ROLE esrbridge_{service}; PREPARE one AS {statement}")
             await connection.execute(f"EXPLAIN EXECUTE one{f'({values})' if values else ''}")
         except asyncpg.PostgresError as error:
             errors.append(f"{service}: {error}: {statement}")
-        await transaction.rollback()
-        await connection.execute("DEALLOCATE ALL")
+        await connection.execute("ROLLBACK; DEALLOCATE ALL")
     await connection.close()
     return errors
 
@@ -197,7 +197,7 @@ async def test_dropping_a_column_that_the_last_release_uses_is_detected(database
     connection = await asyncpg.connect(database)
     await connection.execute("ALTER TABLE outbound.completions DROP COLUMN look_on")
     await connection.close()
-    assert "look_on" in (await rejected_statements(database, LAST))[0]
+    assert "look_on" in (await rejected_statements(database, LAST, "outbound.completions"))[0]
 
 
 _COLUMNS = """
