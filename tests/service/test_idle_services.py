@@ -8,6 +8,7 @@ from tests.support.waiting import eventually
 
 
 @pytest.mark.system
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("service", SERVICES)
 async def test_idle_service_repeats_only_the_check_of_its_conditions(serve, service, monkeypatch):
     statements = []

@@ -49,6 +49,7 @@ async def read_outcomes(rig) -> list[str]:
     return [" ".join(filter(None, row)) for row in rows] + [code for _, code in await rig.anomalies()]
 
 
+@pytest.mark.sweep(3)  # each part has every identity and every place
 @pytest.mark.parametrize(
     ("identity", "place"),
     [(key, place) for key in IDENTITIES for place in FILES if (key, place) != ("position", "nowhere")],

@@ -66,6 +66,7 @@ async def snapshot(connection: AsyncConnection) -> dict[str, Sequence[Any]]:
     return contents
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("seed", range(3))
 async def test_concurrent_and_sequential_handling_give_the_same_state(
     database: str, passwords: Mapping[str, str], tmp_path: Path, seed: int

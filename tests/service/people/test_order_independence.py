@@ -40,6 +40,7 @@ async def replay(
         return await first.snapshot()
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("seed", range(12))
 async def test_the_order_in_which_records_come_does_not_matter(
     module_database: str, passwords: Mapping[str, str], seed: int

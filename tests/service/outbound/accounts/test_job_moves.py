@@ -48,6 +48,7 @@ def list_holders(outbound, jobs=JOBS):
     return [holders.get(f"999-{key}") for key in jobs]
 
 
+@pytest.mark.sweep(3)  # each part has every kind of news
 @pytest.mark.parametrize(("old", "new", "batch"), [(LOW, HIGH, 1), (HIGH, LOW, 1), (LOW, HIGH, 100)])
 @pytest.mark.parametrize(
     ("news", "suspends", "hold"),

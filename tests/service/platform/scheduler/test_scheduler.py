@@ -31,6 +31,7 @@ from tests.service.platform.scheduler.rig import (
     replica,
     trust,
 )
+from tests.support.sweeps import choose_part
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 DAY = date(2026, 3, 2)
@@ -339,7 +340,7 @@ async def _terminate_lock_holder(database: str) -> None:
     await connection.close()
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", [*choose_part([0, 2], 2, "evening steps"), *choose_part([1, 3], 2, "daily steps")])
 async def test_each_day_is_recorded_once_despite_clock_jumps_and_crashes(
     another: Any, clock: FixedClock, seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
