@@ -44,7 +44,7 @@ def test_alerts_fire_for_lasting_issues_and_not_for_transient_ones(tmp_path: Pat
             group["rules"] = select_rules(group["rules"], case)
         (tmp_path / name).write_text(yaml.safe_dump(content), "utf-8")
     case_file = tmp_path / "case.yml"
-    case_file.write_text(yaml.safe_dump(CASES | {"tests": [case]}), "utf-8")
+    case_file.write_text(yaml.safe_dump(CASES | {"tests": [case], "evaluation_interval": case["interval"]}), "utf-8")
     promtool("test", "rules", case_file)
 
 

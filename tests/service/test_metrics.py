@@ -53,7 +53,7 @@ async def wait_for_metric(service: RunningService, name: str, labels: dict[str, 
 
 @pytest.fixture(autouse=True)
 def often(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(metrics_collector, "COLLECT_INTERVAL_SECONDS", 0.05)
+    monkeypatch.setattr(metrics_collector, "COLLECT_INTERVAL_SECONDS", 0.5)
 
 
 async def test_services_export_every_metric_used_by_alerts_and_dashboards(serve: Serve) -> None:

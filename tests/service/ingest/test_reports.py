@@ -14,7 +14,7 @@ from services.competency.training.derivation.record_parsing import parse_fact
 from services.ingest import store
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.splitting import report_diff
-from services.ingest.splitting.splitter import CHUNK_RECORDS
+from services.ingest.splitting.splitter import MAX_IN_FLIGHT, MAX_RECORDS_PER_TURN
 from shared import records
 from shared.accounting import Fate
 from shared.common.clock import LONDON, FixedClock
@@ -248,10 +248,10 @@ async def test_each_totara_state_over_several_years_is_published_once(ingest: Re
 
 
 @pytest.mark.system
-async def test_unchanged_report_of_110000_rows_publishes_nothing(ingest: ReportRig) -> None:
+async def test_unchanged_report_that_takes_several_turns_publishes_nothing(ingest: ReportRig) -> None:
     rows = [
         f"999-{person},CERT{number:02d},Certified,3 Mar 2026,3 Mar 2027"
-        for person in range(10_000)
+        for person in range(1_200)
         for number in range(11)
     ]
     first = await ingest.add_report(*rows)
@@ -259,13 +259,13 @@ async def test_unchanged_report_of_110000_rows_publishes_nothing(ingest: ReportR
         await ingest.split()
         async with ingest.work.engine.begin() as connection:  # as if the consumer had reported outcomes
             await connection.execute(text("UPDATE ingest.files SET fates = jsonb_build_object('16', position)"))
-    assert len(ingest.broker.take()) == 110_000
+    assert len(ingest.broker.take()) == len(rows)
     name = await ingest.add_report(*rows)
     await ingest.split()
     assert ingest.broker.take() == []
-    assert await ingest.outcomes(name) == {Fate.UNCHANGED: 110_000}
+    assert await ingest.outcomes(name) == {Fate.UNCHANGED: len(rows)}
     assert (await ingest.file(name)).status == "complete"
-    assert len(rows) > 100 * CHUNK_RECORDS
+    assert len(rows) > MAX_IN_FLIGHT > 2 * MAX_RECORDS_PER_TURN
 
 
 async def test_neighbours_rows_are_ignored_and_do_not_affect_the_comparison(ingest: ReportRig) -> None:

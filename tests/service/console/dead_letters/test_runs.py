@@ -362,6 +362,8 @@ async def test_run_survives_a_crash_at_any_step_and_applies_nothing_twice(rig: D
         await rig.deliver(step % 2)
         if (await rig.planner.show(VPD, number)).state == "done":
             break
+        async with rig.engine.begin() as connection:  # as if the rate limit's pause had passed
+            await connection.execute(text("UPDATE console.operations SET next_at = NULL"))
     assert await rig.states() == dict.fromkeys(letters, "resolved")
     assert Counter(rig.owner.applied) == dict.fromkeys(((FILE, line) for line in range(2, 62)), 1)
     assert Counter(entry["letter"] for entry in await rig.audit() if entry["action"] == "replay") == dict.fromkeys(

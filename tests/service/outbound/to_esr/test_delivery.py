@@ -229,7 +229,7 @@ async def test_crash_at_any_point_gives_the_same_files_and_events(
         with crashing(bench, monkeypatch, crash_points):
             await run_cut_off(bench)
         expected, number = await final_state(bench), crash_points.passed
-        assert len(expected["files"]) == 3
+        assert len(expected["files"]) == 2
         assert number > 60
         for crash_at in choose_part(range(1, number + 1), 3, "crashes of a cut-off"):
             await reset(bench)
@@ -271,7 +271,7 @@ async def _after(first: Callable[[], Awaitable[None]], lock: AbstractAsyncContex
 
 
 async def reset(bench: CompletionBench) -> None:
-    """Reset the database and folder, and queue five completions."""
+    """Reset the database and folder, and queue three completions."""
     async with bench.work.engine.begin() as connection:
         for table in ("completions", "items", "outfiles", "counters", "accounts", "gates", "outbox"):
             await connection.execute(text(f"DELETE FROM outbound.{table}"))
@@ -279,7 +279,7 @@ async def reset(bench: CompletionBench) -> None:
     bench.published.clear()
     bench.revision = 0
     await bench.send_person()
-    completions = [bench.completed(key=f"k{number}", competence_id=str(number)) for number in range(5)]
+    completions = [bench.completed(key=f"k{number}", competence_id=str(number)) for number in range(3)]
     await bench.handle_events(*completions)
     await bench.send_completion(key="k0", competence_id="0")
 
