@@ -53,6 +53,7 @@ async def test_a_service_records_whether_the_console_verified_the_name(serve, cr
     assert (request["who"], request["credential"], request["self_declared"]) == ("anna", recorded, True)
 
 
+@pytest.mark.usefixtures("reused_database")
 def test_the_login_name_of_a_command_is_marked_as_self_declared(tmp_path, monkeypatch):
     (tmp_path / "bridge.yaml").write_text('trusts: [{vpd: "999"}]\n')
     monkeypatch.setenv("LOGNAME", "somebody-else")

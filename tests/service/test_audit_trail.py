@@ -82,6 +82,7 @@ async def download_trail(browser, *columns):
     return [tuple(row[column] for column in columns) for row in rows if row["deed"] != "downloaded"][::-1]
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_calls_to_services_appear_once_even_if_the_process_ends_first(tmp_path):
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge:
         client = create_local_client(bridge, who="zoë")
@@ -109,6 +110,7 @@ async def test_calls_to_services_appear_once_even_if_the_process_ends_first(tmp_
         ]
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_a_page_action_appears_once_with_the_display_name(tmp_path):
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         csrf = re.search(r'name="csrf" value="([^"]+)"', (await browser.get("/trusts/991/audit")).text)[1]
@@ -121,6 +123,7 @@ async def test_a_page_action_appears_once_with_the_display_name(tmp_path):
         assert page.text.count("Bea Example<br>subject-1") == 1
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_the_action_filter_matches_part_of_the_name_that_the_page_shows(tmp_path):
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         client = create_local_client(bridge, who="zoë")
@@ -138,6 +141,7 @@ async def test_the_action_filter_matches_part_of_the_name_that_the_page_shows(tm
         assert await list_actions("%") == []
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_an_entry_that_is_delivered_twice_is_stored_once(tmp_path):
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         await create_local_client(bridge).call(ingest.REQUEST_FULL_FILE.at("991"), **REASON)
@@ -148,6 +152,7 @@ async def test_an_entry_that_is_delivered_twice_is_stored_once(tmp_path):
         assert await download_trail(browser, "deed") == [("files: request",)]
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_claiming_to_be_the_console_hides_nothing(tmp_path):
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         headers = {"Esrbridge-Via": "console", "Esrbridge-Request": "made-up", "Esrbridge-Who": "a%00b"}

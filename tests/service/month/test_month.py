@@ -15,6 +15,7 @@ import pytest
 
 from tests.service.month.audit import check_consistency, check_sent_files
 from tests.service.month.world import FIRST_DAY, Simulation
+from tests.support.embedded import reuse_database
 
 TRUSTS = int(os.environ.get("ESRBRIDGE_TEST_TRUSTS", "2"))
 DAYS = int(os.environ.get("ESRBRIDGE_TEST_DAYS", "6"))
@@ -31,11 +32,12 @@ async def test_month_of_faults_ends_with_all_items_final_and_consistent(
 ) -> None:
     world = Simulation(tmp_path, TRUSTS, PEOPLE, SEED)
     world.configure(SETTINGS)
-    try:
-        with world.crashes.installed(monkeypatch):
-            await _simulate(world)
-    finally:
-        await world.close()
+    with reuse_database(tmp_path):
+        try:
+            with world.crashes.installed(monkeypatch):
+                await _simulate(world)
+        finally:
+            await world.close()
     injected = Counter(fault.split()[0] for trust in world.trusts for fault in trust.transport.injected_faults)
     crashes = Counter(world.crashes.crashed_at)
     print(f"{TRUSTS} trusts, {DAYS} rough days: {dict(injected)}; deaths: {dict(crashes)}")  # noqa: T201 - summary of a long run

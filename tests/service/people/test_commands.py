@@ -172,6 +172,7 @@ def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> N
     }  # fmt: skip
 
 
+@pytest.mark.usefixtures("reused_database")
 def test_record_of_another_trust_is_decided_only_under_an_agreement(tmp_path: Path) -> None:
     halves = {VPD: "992", "992": VPD}
     trusts = [{"vpd": vpd, "agreements": [{"trust": other, "purpose": "shared-site"}]} for vpd, other in halves.items()]

@@ -24,6 +24,7 @@ def _listed(monkeypatch):
     catalogue.list_operations.cache_clear()
 
 
+@pytest.mark.usefixtures("reused_database")
 def test_a_folder_runs_its_step_and_reports_its_issues(tmp_path):
     def read_report(command, now, code):
         return json.loads(run_cli(command, tmp_path, "--json", "--now", now, code=code).stdout)["trusts"]["991"]

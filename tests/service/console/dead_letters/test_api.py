@@ -82,9 +82,9 @@ async def test_letter_is_found_by_an_unambiguous_id_prefix(serve: Serve, rows: O
         assert (await running.client.get(f"{LETTERS}/{first}")).json()["id"] == first
         assert (await running.client.get(f"{LETTERS}/{first[:-1]}")).status_code == 404  # ambiguous prefix
         assert (await running.client.post(f"{LETTERS}/{first}/discard", json=ANN)).json()["id"] == first
-    async with rows() as connection:
-        await connection.execute(text("UPDATE console.dead_letters SET id = 'x' || id WHERE id = :id"), {"id": other})
-    async with serve("console") as running:
+        async with rows() as connection:
+            rename = text("UPDATE console.dead_letters SET id = 'x' || id WHERE id = :id")
+            await connection.execute(rename, {"id": other})
         assert (await running.client.get(f"{LETTERS}/xbeg")).json()["id"] == f"x{other}"
 
 
@@ -93,13 +93,13 @@ async def test_commands_accept_their_short_ids_against_a_running_service(serve: 
         letter = msgspec.structs.replace(record(2, "A!"), message_id="5ee" + 29 * "0", code="R103", queue=QUEUE)
         await intake.store_letters(connection, [letter], NOON)
     async with serve("console") as running, listening(running) as address:
-        listed = await address.run("dead list", "--trust", "991", "--code", "R103", "--limit", "1000")
+        listed = await address.run_in_process("dead list", "--trust", "991", "--code", "R103", "--limit", "1000")
         short = next(line.split()[0] for line in listed.splitlines() if line.startswith("5ee"))
         assert len(short) < len(letter.message_id)
-        shown = json.loads(await address.run("dead show", short, "--trust", "991"))
+        shown = json.loads(await address.run_in_process("dead show", short, "--trust", "991"))
         assert shown["id"] == letter.message_id
         assigned = json.loads(
-            await address.run("dead assign", short, "--trust", "991", "--to", "ann", "--why", "a test")
+            await address.run_in_process("dead assign", short, "--trust", "991", "--to", "ann", "--why", "a test")
         )
         assert assigned == {"letters": 1}
 

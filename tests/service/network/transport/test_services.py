@@ -7,6 +7,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import httpx2
+import pytest
 from fastapi import FastAPI
 from rich.console import Console
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -114,6 +115,7 @@ C0000000001,999-9000001,FIRE-2Y,2026-03-03T14:22:10+00:00,2028-03-03,FIRE-EL-01,
 """
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_one_shot_run_collects_and_delivers_idempotently(tmp_path: Path) -> None:
     folder = tmp_path / "once"
     write_files(folder / "999" / "from-lms")
@@ -143,6 +145,7 @@ async def test_one_shot_run_collects_and_delivers_idempotently(tmp_path: Path) -
     assert [file["repeats"] for file in files] == [0, 0]
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_one_shot_run_reports_a_down_server_and_does_the_rest(tmp_path: Path) -> None:
     folder = tmp_path / "once"
     write_files(folder / "999" / "from-esr")

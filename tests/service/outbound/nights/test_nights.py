@@ -8,6 +8,7 @@ import pytest
 from tests.service.outbound.nights.machine import open_nights
 from tests.service.outbound.nights.random_histories import draw_history
 from tests.service.outbound.nights.rare_histories import ACCIDENTS, NIGHT, RARE_HISTORIES
+from tests.support.embedded import reuse_database
 
 
 def list_seeds():
@@ -22,7 +23,7 @@ def list_seeds():
 def play(tmp_path, record_property):
     def play_history(steps):
         played = []
-        with open_nights(tmp_path) as nights:
+        with reuse_database(tmp_path), open_nights(tmp_path) as nights:
             try:
                 for step in (*steps, NIGHT):
                     played.append(step)
