@@ -51,6 +51,10 @@ if settings().derandomize:
 
 MEMORY_DISK: Final = Path("/dev/shm")
 MIN_MEMORY_DISK_BYTES: Final = 10 * 2**30
+
+# By default, structlog draws each logged exception with its source and variables, which can take a second.
+PLAIN_RENDERER: Final = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback)
+structlog.configure(processors=[*structlog.get_config()["processors"][:-1], PLAIN_RENDERER])
 DEFAULT_LOG_CONFIG: Final = structlog.get_config()
 
 

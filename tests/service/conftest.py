@@ -6,7 +6,6 @@ from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
 import pytest
-import structlog
 
 from tests.service.harness import TOKEN, RunningService, running
 from tests.support.brokers import _purge_queues
@@ -21,13 +20,6 @@ def without_settings_of_this_machine() -> Iterator[None]:
         for name in [name for name in os.environ if name.startswith("ESRBRIDGE_") and "TEST" not in name]:
             patch.delenv(name)
         yield
-
-
-@pytest.fixture(autouse=True, scope="module")
-def _plain_tracebacks(_logs_as_at_first: None) -> None:
-    """By default, structlog draws each logged exception with its source and variables, which can take a second."""
-    renderer = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback)
-    structlog.configure(processors=[*structlog.get_config()["processors"][:-1], renderer])
 
 
 @pytest.fixture(scope="module")

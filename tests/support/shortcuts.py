@@ -3,7 +3,9 @@
 The shortcuts use private parts of libraries. If one stops working, delete it: tests only get slower.
 """
 
+import sys
 from functools import cached_property, lru_cache, partial
+from importlib.util import find_spec
 
 import jinja2
 import pytest
@@ -27,6 +29,7 @@ def _shortcuts():
         _share_compiled_statements(patch)
         _share_compiled_templates(patch)
         _share_parsed_settings(patch)
+        _remember_that_sniffio_is_missing(patch)
         yield
 
 
@@ -81,3 +84,9 @@ def _share_parsed_settings(patch):
         return parse.__wrapped__(text) if has_merge_key else parse(text)
 
     patch.setattr(loader, "get_single_node", get_single_node)
+
+
+def _remember_that_sniffio_is_missing(patch):
+    """httpx2 searches the whole path for this optional package in every request to an application in this process."""
+    if find_spec("sniffio") is None:
+        patch.setitem(sys.modules, "sniffio", None)
