@@ -2,51 +2,38 @@
 
 from datetime import timedelta
 
-import pytest
-
 from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, account, add_years
 
 
-@pytest.mark.parametrize("corrected_days_ago", [405, 20], ids=["a year earlier", "later"])
-def test_corrected_date_replaces_the_one_in_the_lms(trust, corrected_days_ago):
-    person, wrong, right = trust.employ(), trust.ago(40), trust.ago(corrected_days_ago)
-    element = trust.esr.add(person, FIRE, wrong)
-    trust.run_nights(2)
-    trust.lms.assign(account(person), "FIRE")
-    assert trust.lms.certified_on(account(person), "FIRE") == wrong
+def list_evidence(trust, person):
+    return [item.completed_on for item in trust.lms.evidence(account(person))]
 
-    trust.esr.edit(element, date_from=right)
+
+def test_corrected_date_replaces_the_one_in_the_lms(trust):
+    earlier, later, expired, unmapped = (trust.employ() for _ in range(4))
+    wrong, right = trust.ago(40), {earlier: trust.ago(405), later: trust.ago(20)}
+    elements = {person: trust.esr.add(person, FIRE, wrong) for person in (earlier, later, expired)}
+    elements[unmapped] = trust.esr.add(unmapped, LOCAL, wrong, trust.ago(-300))
+    trust.run_nights()
+
+    # These are corrected before the bridge has read its copies back.
+    trust.esr.edit(elements[expired], date_from=trust.ago(800))
+    trust.esr.edit(elements[unmapped], date_from=trust.ago(70))
+    trust.run_nights()
+    assert list_evidence(trust, unmapped) == [trust.ago(70)]
+
+    for person, day in right.items():
+        trust.lms.assign(account(person), "FIRE")
+        assert trust.lms.certified_on(account(person), "FIRE") == wrong
+        trust.esr.edit(elements[person], date_from=day)
     trust.run_nights(2)
 
-    assert trust.lms.completions(account(person), "FIRE") == {right}
-    assert trust.lms.record(account(person), "FIRE").expires_on == add_years(right, 2)
-    assert trust.valid_until(person, FIRE) == add_years(right, 2)
+    for person, day in right.items():
+        assert trust.lms.completions(account(person), "FIRE") == {day}
+        assert trust.lms.record(account(person), "FIRE").expires_on == add_years(day, 2)
+    assert (trust.lms.completions(account(expired), "FIRE"), list_evidence(trust, expired)) == (set(), [trust.ago(800)])
+    assert trust.compliance() == {(person, FIRE): add_years(day, 2) for person, day in right.items()}
     assert trust.received_by_esr() == []
-
-
-def test_date_corrected_to_an_expired_one_before_the_lms_was_read_leaves_only_evidence(trust):
-    person, right = trust.employ(), trust.ago(800)
-    element = trust.esr.add(person, FIRE, trust.ago(40))
-    trust.run_nights()
-
-    trust.esr.edit(element, date_from=right)
-    trust.run_nights(2)
-
-    assert trust.lms.completions(account(person), "FIRE") == set()
-    assert [item.completed_on for item in trust.lms.evidence(account(person))] == [right]
-    assert trust.valid_until(person, FIRE) is None
-    assert trust.received_by_esr() == []
-
-
-def test_evidence_follows_a_correction(trust):
-    person, until = trust.employ(), trust.ago(-300)
-    element = trust.esr.add(person, LOCAL, trust.ago(40), until)
-    trust.run_nights()
-
-    trust.esr.edit(element, date_from=trust.ago(70))
-    trust.run_nights()
-
-    assert [item.completed_on for item in trust.lms.evidence(account(person))] == [trust.ago(70)]
 
 
 def remove_in_esr(trust, element, how):
@@ -56,37 +43,40 @@ def remove_in_esr(trust, element, how):
         trust.esr.edit(element, date_to=trust.clock.today() + timedelta(days=2 if how == "ended ahead" else -5))
 
 
-@pytest.mark.parametrize("how", ["deleted", "ended", "ended ahead"])
-def test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts_again(trust, how):
-    person, earlier = trust.employ(), trust.ago(300)
-    trust.esr.add(person, FIRE, earlier)
-    element = trust.esr.add(person, FIRE, trust.ago(40))
+def test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts_again(trust):
+    people, earlier = {how: trust.employ() for how in ("deleted", "ended", "ended ahead")}, trust.ago(300)
+    for person in people.values():
+        trust.esr.add(person, FIRE, earlier)
+    elements = {how: trust.esr.add(person, FIRE, trust.ago(40)) for how, person in people.items()}
     trust.run_nights()
     trust.apply_mappings(on_removal="withdraw")
 
-    remove_in_esr(trust, element, how)
+    for how, element in elements.items():
+        remove_in_esr(trust, element, how)
     trust.run_nights(3)
 
-    assert trust.lms.completions(account(person), "FIRE") == {earlier}
-    assert trust.lms.certified_on(account(person), "FIRE") == earlier
-    assert trust.valid_until(person, FIRE) == add_years(earlier, 2)
+    for how, person in people.items():
+        assert trust.lms.completions(account(person), "FIRE") == {earlier}, how
+        assert trust.lms.certified_on(account(person), "FIRE") == earlier, how
+    assert trust.compliance() == {(person, FIRE): add_years(earlier, 2) for person in people.values()}
     assert trust.received_by_esr() == []
 
 
-@pytest.mark.parametrize("how", ["deleted", "ended"])
-def test_removed_competence_that_stays_in_the_lms_does_not_count_and_needs_attention(trust, how):
-    person, day = trust.employ(), trust.ago(40)
-    element = trust.esr.add(person, FIRE, day)
+def test_removed_competence_that_stays_in_the_lms_does_not_count_and_needs_attention(trust):
+    people, day = [trust.employ(), trust.employ()], trust.ago(40)
+    elements = [trust.esr.add(person, FIRE, day) for person in people]
     trust.run_nights(2)
 
-    remove_in_esr(trust, element, how)
+    for element, how in zip(elements, ("deleted", "ended"), strict=True):
+        remove_in_esr(trust, element, how)
     trust.run_nights()
 
-    assert trust.lms.certified_on(account(person), "FIRE") == day
-    assert trust.valid_until(person, FIRE) is None
-    assert trust.people_needing_attention() == {person}
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day, day]
+    assert trust.compliance() == {}
+    assert trust.people_needing_attention() == set(people)
 
-    trust.lms.remove(account(person), "FIRE", day)
+    for person in people:
+        trust.lms.remove(account(person), "FIRE", day)
     trust.run_nights()
 
     assert trust.people_needing_attention() == set()

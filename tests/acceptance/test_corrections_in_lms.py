@@ -1,25 +1,60 @@
 """What an administrator corrects or removes in the LMS is corrected or removed in ESR."""
 
-import pytest
+from collections import Counter
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
+from tests.support.acceptance.holds import decide, list_holds, show
 from tests.support.acceptance.training import complete_and_confirm
 
 
-def test_removed_completion_is_withdrawn_from_esr(trust):
-    day = trust.ago(40)
-    person = complete_and_confirm(trust, day)
-    assert trust.esr.days(person, FIRE) == [day]
-
-    trust.lms.remove(account(person), "FIRE", day)
+def employ_confirmed(trust, *days):
+    """Return a person for each day, whose completion ESR has loaded and shown in its next file."""
+    people = [trust.employ() for _ in days]
     trust.run_nights()
-    assert trust.valid_until(person, FIRE) is None
+    for person, day in zip(people, days, strict=True):
+        trust.lms.complete(account(person), "FIRE", day)
+    trust.run_nights(2)
+    return people
+
+
+def list_codes(trust, person):
+    return [entry["code"] for entry in trust.run("reconciliation list") if entry["person_id"] == person]
+
+
+def test_moved_date_is_one_correction_and_a_removal_is_one_withdrawal(trust):
+    wrong, typo = trust.ago(40), trust.ago(-325)
+    earlier, later, mistyped, removed = employ_confirmed(trust, *[wrong] * 4)
+    right = {earlier: trust.ago(200), later: trust.ago(20), mistyped: trust.ago(70)}
+    expiries = {(person, FIRE): add_years(day, 2) for person, day in right.items()}
+    assert trust.esr.days(removed, FIRE) == [wrong]
+
+    for person, day in (right | {mistyped: typo}).items():
+        trust.lms.redate(account(person), "FIRE", wrong, day)
+    trust.lms.remove(account(removed), "FIRE", wrong)
+    trust.run_nights()
+    counted = trust.compliance()
+    assert [counted.get((person, FIRE)) for person in (earlier, later, removed)] == [
+        expiries[earlier, FIRE],
+        expiries[later, FIRE],
+        None,
+    ]
+
+    # A year in the future withdraws nothing.
+    trust.run_nights()
+    assert trust.esr.days(mistyped, FIRE) == [wrong]
+    assert "impossible-date" in list_codes(trust, mistyped)
+
+    trust.lms.redate(account(mistyped), "FIRE", typo, right[mistyped])
     trust.run_nights(2)
 
-    assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)]
-    assert trust.esr.days(person, FIRE) == []
-    assert trust.lms.completions(account(person), "FIRE") == set()
-    assert trust.lms.evidence(account(person)) == []
+    changes = [("WITHDRAWAL", None), *(("CORRECTION", day) for day in right.values())]
+    assert Counter(trust.received_by_esr()) == Counter([("NEW", wrong)] * 4 + changes)
+    for person, day in right.items():
+        assert (trust.esr.days(person, FIRE), trust.lms.completions(account(person), "FIRE")) == ([day], {day})
+    assert (trust.esr.days(removed, FIRE), trust.lms.completions(account(removed), "FIRE")) == ([], set())
+    assert (trust.lms.evidence(account(removed)), trust.compliance()) == ([], expiries)
+    assert (trust.people_needing_attention(), trust.report["exit"]) == (set(), 0)
+    assert "L301" not in str(trust.report)
 
 
 def test_completion_that_is_removed_a_second_time_is_withdrawn_again(trust):
@@ -31,50 +66,23 @@ def test_completion_that_is_removed_a_second_time_is_withdrawn_again(trust):
     assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)] * 2
 
 
-@pytest.mark.parametrize("corrected_days_ago", [200, 20], ids=["earlier", "later"])
-def test_moved_date_is_one_correction(trust, corrected_days_ago):
-    wrong, right = trust.ago(40), trust.ago(corrected_days_ago)
-    person = complete_and_confirm(trust, wrong)
-
-    trust.lms.redate(account(person), "FIRE", wrong, right)
-    trust.run_nights()
-    assert trust.valid_until(person, FIRE) == add_years(right, 2)
-    trust.run_nights(2)
-
-    assert trust.received_by_esr() == [("NEW", wrong), ("CORRECTION", right)]
-    assert trust.esr.days(person, FIRE) == [right]
-    assert trust.lms.completions(account(person), "FIRE") == {right}
-    assert trust.people_needing_attention() == set()
-
-
-def test_corrected_completion_that_stays_in_the_history_needs_attention_until_it_is_current(trust):
-    wrong, right = trust.ago(770), trust.ago(40)
-    person = complete_and_confirm(trust, wrong)
+def test_correction_that_leaves_the_newest_completion_in_the_history_reaches_esr(trust):
+    long_ago, older, recent, earliest = trust.ago(770), trust.ago(100), trust.ago(40), trust.ago(300)
+    expired, overtaken = employ_confirmed(trust, long_ago, recent)
     trust.lms.run_cron()
+    trust.lms.complete(account(overtaken), "FIRE", older)
     trust.run_nights()
 
-    trust.lms.redate(account(person), "FIRE", wrong, right)
+    trust.lms.redate(account(expired), "FIRE", long_ago, recent)
+    trust.lms.redate(account(overtaken), "FIRE", recent, earliest)
     trust.run_nights(2)
+    assert (trust.esr.days(expired, FIRE), trust.lms.certified_on(account(expired), "FIRE")) == ([recent], None)
+    assert list_codes(trust, expired) == ["not-current"]
 
-    assert (trust.esr.days(person, FIRE), trust.lms.certified_on(account(person), "FIRE")) == ([right], None)
-    assert [entry["code"] for entry in trust.run("reconciliation list")] == ["not-current"]
-
-    trust.lms.complete(account(person), "FIRE", right)
+    trust.lms.complete(account(expired), "FIRE", recent)
     trust.run_nights(2)
-
-    assert (trust.esr.days(person, FIRE), trust.people_needing_attention()) == ([right], set())
-
-
-def test_older_completion_reaches_esr_when_the_newer_one_is_moved_before_it(trust):
-    older, wrong, right = trust.ago(100), trust.ago(40), trust.ago(300)
-    person = complete_and_confirm(trust, wrong)
-    trust.lms.complete(account(person), "FIRE", older)
-    trust.run_nights()
-
-    trust.lms.redate(account(person), "FIRE", wrong, right)
-    trust.run_nights(4)
-
-    assert trust.esr.days(person, FIRE) == [right, older]
+    assert (trust.esr.days(expired, FIRE), list_codes(trust, expired)) == ([recent], [])
+    assert trust.esr.days(overtaken, FIRE) == [earliest, older]
 
 
 def test_renewal_unassignment_and_expiry_withdraw_nothing(trust):
@@ -95,33 +103,26 @@ def test_renewal_unassignment_and_expiry_withdraw_nothing(trust):
     assert trust.esr.days(person, RESUSCITATION) == [first, renewed]
 
 
-@pytest.mark.parametrize("change", ["removed", "moved later"])
-def test_changed_copy_of_an_esr_record_changes_nothing_in_esr_and_needs_attention(trust, change):
-    person, day = trust.employ(), trust.ago(200)
-    trust.esr.add(person, FIRE, day)
-    trust.run_nights(2)
-
-    if change == "removed":
-        trust.lms.remove(account(person), "FIRE", day)
-    else:
-        trust.lms.redate(account(person), "FIRE", day, trust.ago(10))
-    trust.run_nights(2)
-
-    assert trust.received_by_esr() == []
-    assert trust.valid_until(person, FIRE) == add_years(day, 2)
-    assert day not in trust.lms.completions(account(person), "FIRE")
-    assert trust.people_needing_attention() == {person}
-
-
-def test_completion_that_someone_deletes_in_esr_needs_attention(trust):
-    day = trust.ago(40)
-    person = complete_and_confirm(trust, day)
-
-    trust.esr.delete(*trust.esr.elements(person, FIRE))
+def test_changed_copy_changes_nothing_at_its_origin_and_needs_attention(trust):
+    removed, moved, deleted_in_esr = people = [trust.employ() for _ in range(3)]
+    in_esr, in_lms = trust.ago(200), trust.ago(40)
+    for person in (removed, moved):
+        trust.esr.add(person, FIRE, in_esr)
     trust.run_nights()
+    trust.lms.complete(account(deleted_in_esr), "FIRE", in_lms)
+    trust.run_nights(2)
 
-    assert trust.lms.certified_on(account(person), "FIRE") == day
-    assert trust.people_needing_attention() == {person}
+    trust.lms.remove(account(removed), "FIRE", in_esr)
+    trust.lms.redate(account(moved), "FIRE", in_esr, trust.ago(10))
+    trust.esr.delete(*trust.esr.elements(deleted_in_esr, FIRE))
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", in_lms)]
+    for person in (removed, moved):
+        assert trust.valid_until(person, FIRE) == add_years(in_esr, 2)
+        assert in_esr not in trust.lms.completions(account(person), "FIRE")
+    assert trust.lms.certified_on(account(deleted_in_esr), "FIRE") == in_lms
+    assert trust.people_needing_attention() == set(people)
 
 
 def test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer(trust):
@@ -136,35 +137,22 @@ def test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer
     assert "ME04" in [finding["code"] for finding in trust.run("mappings check", code=1)["findings"]]
 
 
-def test_mistyped_expiry_is_not_sent_until_it_is_corrected(trust):
-    day = trust.ago(40)
-    person = complete_and_confirm(trust, day)
+def test_mistyped_expiry_is_not_sent_and_needs_one_decision_or_a_correction(trust):
+    corrected, rejected, day = trust.employ(), trust.employ(), trust.ago(40)
+    trust.run_nights()
+    trust.lms.complete(account(corrected), "FIRE", day)
+    trust.lms.complete(account(rejected), "FIRE", trust.ago(5))
+    trust.lms.edit_expiry(account(rejected), "FIRE", add_years(trust.ago(5), 9))
+    trust.run_nights(2)
+    assert trust.people_needing_attention() == set()
 
-    trust.lms.edit_expiry(account(person), "FIRE", day.replace(year=2082))
+    decide(trust, "reject", list_holds(trust)["esr-completions"])
+    trust.lms.edit_expiry(account(corrected), "FIRE", day.replace(year=2082))
     trust.run_nights()
     assert trust.received_by_esr() == [("NEW", day)]
-    (change,) = trust.run("approvals show", "esr-completions", "--json")["changes"]
+    (change,) = [change for change in show(trust, "esr-completions")["changes"] if change["state"] == "held"]
     assert "2082" in change["after"]
 
-    trust.lms.edit_expiry(account(person), "FIRE", add_years(day, 1))
+    trust.lms.edit_expiry(account(corrected), "FIRE", add_years(day, 1))
     trust.run_nights()
-    assert trust.received_by_esr() == [("NEW", day), ("CORRECTION", day)]
-
-
-def test_mistyped_year_withdraws_nothing_and_its_correction_is_sent(trust):
-    wrong, typo, right = trust.ago(40), trust.ago(-325), trust.ago(70)
-    person = complete_and_confirm(trust, wrong)
-
-    trust.lms.redate(account(person), "FIRE", wrong, typo)
-    trust.run_nights(2)
-
-    assert trust.esr.days(person, FIRE) == [wrong]
-    assert "impossible-date" in [entry["code"] for entry in trust.run("reconciliation list")]
-
-    trust.lms.redate(account(person), "FIRE", typo, right)
-    trust.run_nights(2)
-
-    assert trust.received_by_esr() == [("NEW", wrong), ("CORRECTION", right)]
-    assert trust.valid_until(person, FIRE) == add_years(right, 2)
-    assert trust.report["exit"] == 0
-    assert "L301" not in str(trust.report)
+    assert (trust.received_by_esr(), list_codes(trust, rejected)) == ([("NEW", day), ("CORRECTION", day)], [])

@@ -5,8 +5,7 @@ from datetime import timedelta
 import pytest
 
 from tests.acceptance.established import add_old_account, establish, read_number
-from tests.acceptance.trust import FIRE, account, add_years
-from tests.support.acceptance.holds import decide, list_holds
+from tests.acceptance.trust import FIRE, account
 
 
 def test_returners_have_their_old_accounts_on_day_one(trust):
@@ -70,63 +69,15 @@ def test_starter_passes_a_dormant_namesake_that_can_still_be_linked(trust):
     assert [trust.lms.account(user).suspended for user in (old_id, new.id)] == [False, True]
 
 
-def test_unused_account_is_invited_again_at_each_new_address(trust):
-    trust.settings["defaults"] = "0.5"
-    person = trust.esr.add_applicant(trust.clock.today() + timedelta(days=30))
-    for address in ("desk@agency.example", "hers@home.example", "Hers@home.example"):
-        trust.esr.edit_person(person, office_email="", contact_email=address)
-        trust.run_nights()
-
-    assert [email.address for email in trust.lms.emails() if "@home." in email.address] == ["hers@home.example"]
-
-
-def test_mistyped_expiry_needs_one_decision(trust):
-    person, day = trust.employ(), trust.ago(5)
-    trust.run_nights()
-    trust.lms.complete(account(person), "FIRE", day)
-    trust.lms.edit_expiry(account(person), "FIRE", add_years(day, 9))
-    trust.run_nights(2)
-    assert trust.people_needing_attention() == set()
-
-    decide(trust, "reject", list_holds(trust)["esr-completions"])
-    trust.run_nights()
-    assert (trust.people_needing_attention(), trust.received_by_esr()) == (set(), [])
-
-
-@pytest.mark.parametrize("kept_by", ["", "settings", "draft"])
-def test_training_that_esr_removes_stops_counting_in_the_lms_unless_the_trust_keeps_it(trust, kept_by):
-    trust.settings["defaults"] = "0.5"
-    if kept_by == "settings":
-        trust.settings["on_removal"] = "report"
-    deleted, ended, learner = people = [trust.employ() for _ in range(3)]
-    day = trust.ago(40)
-    elements = {person: trust.esr.add(person, FIRE, day) for person in (deleted, ended)}
-    trust.run_nights()
-    if kept_by == "draft":
-        trust.apply_mappings(on_removal="report")
-    trust.lms.complete(trust.account(learner), "FIRE", day)
-    trust.run_nights(2)
-
-    trust.esr.edit(elements[ended], date_to=trust.ago(1))
-    for element in (elements[deleted], *trust.esr.elements(learner, FIRE)):
-        trust.esr.delete(element)
-    trust.run_nights()
-    kept = day if kept_by else None
-    assert [trust.lms.certified_on(trust.account(person), "FIRE") for person in people] == [kept, kept, day]
-    assert trust.people_needing_attention() == (set(people) if kept_by else {learner})
-
-    trust.esr.add(deleted, FIRE, day)
-    trust.run_nights()
-    assert trust.lms.certified_on(trust.account(deleted), "FIRE") == day
-
-
-def test_unused_account_is_invited_again_at_an_address_that_was_entered_in_the_lms(trust):
+def test_unused_account_is_invited_again_at_each_new_address_from_esr_or_the_lms(trust):
     trust.settings["defaults"] = "0.5"
     people = {name: trust.esr.add_applicant(trust.ago(-30)) for name in ("only", "first", "hired", "missing")}
     for name, person in people.items():
         address = "" if name == "missing" else f"{name}@agency.example"
         trust.esr.edit_person(person, office_email="", contact_email=address)
     people["repaired"] = trust.esr.add_employee(trust.ago(5))
+    changed_in_esr = trust.esr.add_applicant(trust.ago(-30))
+    trust.esr.edit_person(changed_in_esr, office_email="", contact_email="desk@agency.example")
     trust.run_nights()
 
     for name, person in people.items():
@@ -134,9 +85,57 @@ def test_unused_account_is_invited_again_at_an_address_that_was_entered_in_the_l
     trust.esr.edit_person(people["first"], contact_email="first@home.example")
     trust.esr.hire(people["hired"])
     trust.esr.edit_person(people["hired"], office_email="")
-    trust.run_nights(3)
+    for address in ("hers@own.example", "Hers@own.example"):
+        trust.esr.edit_person(changed_in_esr, contact_email=address)
+        trust.run_nights()
+    trust.run_nights()
 
-    invited = [
-        email.address for email in trust.lms.emails() if "@home." in email.address and "New user" in email.subject
-    ]
+    emails = trust.lms.emails()
+    invited = [email.address for email in emails if "@home." in email.address and "New user" in email.subject]
     assert sorted(invited) == [f"{name}@home.example" for name in ("first", "hired", "missing", "only")]
+    assert [email.address for email in emails if "@own." in email.address] == ["hers@own.example"]
+
+
+def remove_in_esr(trust, deleted, ended):
+    trust.esr.delete(*trust.esr.elements(deleted, FIRE))
+    trust.esr.edit(*trust.esr.elements(ended, FIRE), date_to=trust.ago(1))
+
+
+def test_training_that_esr_removes_stops_counting_in_the_lms(trust):
+    trust.settings["defaults"] = "0.5"
+    deleted, ended, learner = people = [trust.employ() for _ in range(3)]
+    day = trust.ago(40)
+    for person in (deleted, ended):
+        trust.esr.add(person, FIRE, day)
+    trust.run_nights()
+    trust.lms.complete(trust.account(learner), "FIRE", day)
+    trust.run_nights(2)
+
+    remove_in_esr(trust, deleted, ended)
+    trust.esr.delete(*trust.esr.elements(learner, FIRE))
+    trust.run_nights()
+    assert [trust.lms.certified_on(trust.account(person), "FIRE") for person in people] == [None, None, day]
+    assert trust.people_needing_attention() == {learner}
+
+    trust.esr.add(deleted, FIRE, day)
+    trust.run_nights()
+    assert trust.lms.certified_on(trust.account(deleted), "FIRE") == day
+
+
+@pytest.mark.parametrize("kept_by", ["settings", "draft"])
+def test_trust_can_keep_training_that_esr_removes(trust, kept_by):
+    trust.settings["defaults"] = "0.5"
+    if kept_by == "settings":
+        trust.settings["on_removal"] = "report"
+    people, day = [trust.employ(), trust.employ()], trust.ago(40)
+    for person in people:
+        trust.esr.add(person, FIRE, day)
+    trust.run_nights()
+    if kept_by == "draft":
+        trust.apply_mappings(on_removal="report")
+
+    remove_in_esr(trust, *people)
+    trust.run_nights()
+
+    assert [trust.lms.certified_on(trust.account(person), "FIRE") for person in people] == [day, day]
+    assert trust.people_needing_attention() == set(people)

@@ -7,18 +7,13 @@ import pytest
 from tests.acceptance.test_corrections_in_esr import (
     test_copy_of_one_subject_is_no_evidence_of_another_in_the_same_course,
     test_corrected_date_replaces_the_one_in_the_lms,
-    test_date_corrected_to_an_expired_one_before_the_lms_was_read_leaves_only_evidence,
-    test_evidence_follows_a_correction,
     test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts_again,
     test_removed_competence_that_stays_in_the_lms_does_not_count_and_needs_attention,
 )
 from tests.acceptance.test_corrections_in_lms import (
-    test_changed_copy_of_an_esr_record_changes_nothing_in_esr_and_needs_attention,
+    test_changed_copy_changes_nothing_at_its_origin_and_needs_attention,
     test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer,
-    test_completion_that_someone_deletes_in_esr_needs_attention,
-    test_mistyped_year_withdraws_nothing_and_its_correction_is_sent,
-    test_moved_date_is_one_correction,
-    test_removed_completion_is_withdrawn_from_esr,
+    test_moved_date_is_one_correction_and_a_removal_is_one_withdrawal,
 )
 from tests.acceptance.test_established_accounts import (
     test_link_that_a_restore_lost_is_stored_again_without_touching_the_idnumber,
@@ -70,9 +65,9 @@ from tests.acceptance.test_trust_merger import (
 from tests.acceptance.test_unasked import (
     test_returners_have_their_old_accounts_on_day_one,
     test_returners_who_left_before_go_live_have_their_old_accounts,
-    test_training_that_esr_removes_stops_counting_in_the_lms_unless_the_trust_keeps_it,
-    test_unused_account_is_invited_again_at_an_address_that_was_entered_in_the_lms,
-    test_unused_account_is_invited_again_at_each_new_address,
+    test_training_that_esr_removes_stops_counting_in_the_lms,
+    test_trust_can_keep_training_that_esr_removes,
+    test_unused_account_is_invited_again_at_each_new_address_from_esr_or_the_lms,
 )
 from tests.acceptance.test_validity import (
     test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire,
