@@ -14,15 +14,40 @@ def put_file(trust, name, *lines):
     (folder / name).write_text("".join(f"{line}\n" for line in lines))
 
 
-def test_another_date_under_the_same_reference_is_a_correction_and_can_be_taken_back(trust):
-    person, wrong, right = trust.employ(), trust.ago(20), trust.ago(120)
+def employ_as(trust, number):
+    person = trust.employ()
+    trust.esr.edit_person(person, employee_number=number)
+    return person
+
+
+def test_later_row_with_the_same_reference_corrects_under_the_key_or_any_number_of_the_person(trust):
+    keyed, numbered = trust.employ(), employ_as(trust, "71234000")
+    wrong, right, first, second = (trust.ago(days) for days in (20, 120, 25, 30))
     trust.run_nights()
-    for number, day in enumerate((wrong, right, wrong)):
+
+    def deliver(number, day):
         # Blank lines keep the third file from being a repeat of the first.
-        put_file(trust, f"{number}.csv", HEADINGS, f"C6,{trust.account(person)},FIRE,{day}", *[""] * number)
-        trust.run_nights(3)
-        assert (trust.esr.days(person, FIRE), trust.lms.certified_on(trust.account(person), "FIRE")) == ([day], day)
-    assert trust.received_by_esr() == [("NEW", wrong), ("CORRECTION", right), ("CORRECTION", wrong)]
+        put_file(trust, f"{number}.csv", HEADINGS, f"C6,{trust.account(keyed)},FIRE,{day}", *[""] * number)
+        trust.run_nights(2)
+        assert (trust.esr.days(keyed, FIRE), trust.lms.certified_on(trust.account(keyed), "FIRE")) == ([day], day)
+
+    put_file(trust, "new.csv", HEADINGS, f"C1,{trust.account(numbered)},FIRE,{first}")
+    deliver(0, wrong)
+    trust.esr.edit_person(numbered, employee_number="71235000")
+    put_file(trust, "corrected.csv", BY_NUMBER, f"C1,71235000,FIRE,{second},")
+    deliver(1, right)
+    put_file(trust, "withdrawn.csv", BY_NUMBER, f"C1,71234000,FIRE,{second},yes")
+    deliver(2, wrong)
+    trust.run_nights()
+
+    for_keyed = [("NEW", wrong), ("CORRECTION", right), ("CORRECTION", wrong)]
+    received = trust.received_by_esr()
+    assert [record for record in received if record in for_keyed] == for_keyed
+    assert [record for record in received if record not in for_keyed] == [
+        ("NEW", first),
+        ("CORRECTION", second),
+        ("WITHDRAWAL", None),
+    ]
     assert trust.people_needing_attention() == set()
 
 
@@ -34,15 +59,9 @@ def test_a_completion_in_other_capitals_is_sent_once_it_is_mapped(trust):
     trust.run_nights()
     assert "1 completion: the certification is not mapped" in printed(t901=trust.report["trusts"][trust.vpd])
     trust.apply_mappings(mappings=mappings)
-    trust.run_nights(3)
+    trust.run_nights(2)
     assert "not mapped" not in " ".join(printed(t901=trust.report["trusts"][trust.vpd]).split())
     assert trust.esr.days(person, FIRE) == [trust.ago(20)]
-
-
-def employ_as(trust, number):
-    person = trust.employ()
-    trust.esr.edit_person(person, employee_number=number)
-    return person
 
 
 def list_parked(trust):
@@ -67,19 +86,6 @@ def test_employee_number_credits_only_its_one_holder_whenever_esr_sends_them(tru
     assert [trust.esr.days(person, FIRE) for person in holders] == [[day]] * 4
     assert len(trust.received_by_esr()) == 4
     assert list_parked(trust) == {"employee:71236000", f"employee:{twins[0]}"}
-
-
-def test_corrections_find_their_completion_under_the_key_and_under_any_number_of_the_person(trust):
-    person, wrong, right = employ_as(trust, "71234000"), trust.ago(20), trust.ago(30)
-    put_file(trust, "1.csv", HEADINGS, f"C1,{trust.account(person)},FIRE,{wrong}")
-    trust.run_nights(2)
-    trust.esr.edit_person(person, employee_number="71235000")
-    put_file(trust, "2.csv", BY_NUMBER, f"C1,71235000,FIRE,{right},")
-    trust.run_nights(2)
-    put_file(trust, "3.csv", BY_NUMBER, f"C1,71234000,FIRE,{right},yes")
-    trust.run_nights(2)
-
-    assert trust.received_by_esr() == [("NEW", wrong), ("CORRECTION", right), ("WITHDRAWAL", None)]
 
 
 def test_number_of_a_rehire_with_two_records_counts_once_they_are_merged(trust):

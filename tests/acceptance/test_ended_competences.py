@@ -1,5 +1,7 @@
 """A completion that ESR refuses follows its mapping to the competence's next version. One that ESR loaded stays."""
 
+from collections import Counter
+
 import pytest
 
 from tests.acceptance.trust import FIRE, account
@@ -21,42 +23,62 @@ def list_days(trust, person):
     return trust.esr.days(person, FIRE), trust.esr.days(person, SUCCESSOR)
 
 
-@pytest.mark.parametrize("nights", [1, 2], ids=["before the refusal", "after the refusal"])
-def test_refused_completion_goes_as_the_successor_once_the_mapping_moves(trust, nights):
-    person, day = trust.employ(), trust.ago(20)
+def test_refused_completion_goes_as_the_successor_once_the_mapping_moves(trust):
+    trust.esr.accept_earlier_training()
+    refused, unanswered, leaver = (trust.employ() for _ in range(3))
+    days, leavers_day = {refused: trust.ago(20), unanswered: trust.ago(21)}, trust.ago(22)
     replace_competence(trust)
     trust.run_nights()
-    trust.lms.complete(account(person), "FIRE", day)
-    trust.run_nights(nights)
+
+    # One completion comes from a merged record, and ESR refuses another only after the mapping has moved.
+    trust.lms.complete(account(leaver), "FIRE", leavers_day)
+    trust.esr.terminate(leaver, trust.clock.today())
+    trust.run_nights()
+    returner = trust.esr.add_employee(trust.clock.today(), same_person_as=leaver)
+    trust.run_nights()
+    trust.run("people same", leaver, returner, "--why", "agreed")
+    for person, day in days.items():
+        trust.lms.complete(account(person), "FIRE", day)
+        trust.run_nights()
 
     move_mapping(trust)
     trust.run_nights(esr_runs=False)
     trust.run_nights(3)
 
-    assert list_days(trust, person) == ([], [day])
-    assert trust.received_by_esr() == [("NEW", day), ("NEW", day)]
+    for person, day in days.items():
+        assert list_days(trust, person) == ([], [day])
+        assert trust.lms.completions(account(person), "FIRE") == {day}
+    sent = [record for record in trust.received_by_esr() if record != ("NEW", leavers_day)]
+    assert Counter(sent) == {("NEW", day): 2 for day in days.values()}
+    assert list_days(trust, returner) == ([], [leavers_day])
     assert (trust.run("completions cases"), trust.people_needing_attention()) == ([], set())
-    assert trust.lms.completions(account(person), "FIRE") == {day}
 
-    trust.lms.remove(account(person), "FIRE", day)
+    for person, day in days.items():
+        trust.lms.remove(account(person), "FIRE", day)
     trust.run_nights(2)
-    assert list_days(trust, person) == ([], [])
+
+    assert [list_days(trust, person) for person in days] == [([], [])] * 2
 
 
-def test_applying_the_bridges_draft_sends_the_refused_completion_and_not_the_loaded_one(trust):
-    loaded, refused, day = trust.employ(), trust.employ(), trust.ago(20)
+def test_applying_the_bridges_draft_sends_what_was_refused_but_not_what_was_loaded_or_older(trust):
+    trust.esr.accept_earlier_training()
+    loaded, refused, with_history = (trust.employ() for _ in range(3))
+    day = trust.ago(20)
     trust.run_nights()
     trust.lms.complete(account(loaded), "FIRE", day)
     trust.run_nights(2)
     replace_competence(trust)
     trust.lms.complete(account(refused), "FIRE", day)
+    for completed in (trust.ago(2000), trust.ago(1200), day):
+        trust.lms.complete(account(with_history), "FIRE", completed)
     trust.run_nights(2)
 
     trust.run("mappings apply", "--why", "agreed")
     trust.run_nights(3)
 
-    assert (list_days(trust, loaded), list_days(trust, refused)) == (([day], []), ([], [day]))
-    assert trust.received_by_esr() == [("NEW", day)] * 3
+    assert list_days(trust, loaded) == ([day], [])
+    assert list_days(trust, refused) == list_days(trust, with_history) == ([], [day])
+    assert trust.received_by_esr() == [("NEW", day)] * 5
 
 
 def test_mapping_by_name_follows_a_successor_of_the_same_name(trust):
@@ -116,39 +138,3 @@ def test_shared_completion_follows_the_receiving_trusts_mapping_only_if_it_was_r
     assert (list_days(other, loaded), list_days(other, refused)) == (([day], []), ([], [day]))
     assert (other.received_by_esr(), trust.received_by_esr()) == ([("NEW", day)] * 3, [("NEW", day)] * 2)
     assert other.people_needing_attention() == set()
-
-
-def test_refused_completion_from_a_merged_record_goes_as_the_successor(trust):
-    trust.esr.accept_earlier_training()
-    earlier, day = trust.employ(), trust.ago(20)
-    replace_competence(trust)
-    trust.run_nights()
-    trust.lms.complete(account(earlier), "FIRE", day)
-    trust.esr.terminate(earlier, trust.clock.today())
-    trust.run_nights()
-    current = trust.esr.add_employee(trust.clock.today(), same_person_as=earlier)
-    trust.run_nights()
-    trust.run("people same", earlier, current, "--why", "agreed")
-    trust.run_nights(2)
-
-    move_mapping(trust)
-    trust.run_nights(3)
-
-    assert list_days(trust, current) == ([], [day])
-    assert trust.run("completions cases") == []
-
-
-def test_older_history_stays_withheld_when_the_newest_completion_moves_to_the_successor(trust):
-    trust.esr.accept_earlier_training()
-    person, day = trust.employ(), trust.ago(20)
-    replace_competence(trust)
-    trust.run_nights()
-    for completed in (trust.ago(2000), trust.ago(1200), day):
-        trust.lms.complete(account(person), "FIRE", completed)
-    trust.run_nights(2)
-
-    trust.run("mappings apply", "--why", "agreed")
-    trust.run_nights(2)
-
-    assert trust.received_by_esr() == [("NEW", day), ("NEW", day)]
-    assert list_days(trust, person) == ([], [day])

@@ -32,43 +32,29 @@ def test_restored_lms_is_repaired_by_the_next_night(trust):
 
 
 def test_restore_does_not_undo_corrections(trust):
-    in_esr, moved, removed = trust.employ(), trust.employ(), trust.employ()
-    wrong, right = trust.ago(20), trust.ago(200)
+    in_esr, moved, removed, removed_and_due = people = [trust.employ() for _ in range(4)]
+    wrong, right, due = trust.ago(20), trust.ago(200), trust.ago(345)
     element = trust.esr.add(in_esr, RESUSCITATION, wrong)
     trust.run_nights()
-    for person in (moved, removed):
-        trust.lms.complete(account(person), "RESUS", wrong)
+    for person, day in ((moved, wrong), (removed, wrong), (removed_and_due, due)):
+        trust.lms.complete(account(person), "RESUS", day)
     trust.run_nights(2)
     backup = trust.lms.back_up()
     trust.esr.edit(element, date_from=right)
     trust.lms.redate(account(moved), "RESUS", wrong, right)
     trust.lms.remove(account(removed), "RESUS", wrong)
+    trust.lms.remove(account(removed_and_due), "RESUS", due)
     trust.run_nights(2)
-
-    trust.lms.restore(backup)
-    trust.run_nights(3)
-
-    people = (in_esr, moved, removed)
-    assert [trust.lms.completions(account(person), "RESUS") for person in people] == [{right}, {right}, set()]
-    assert [trust.esr.days(person, RESUSCITATION) for person in people] == [[right], [right], []]
-
-
-def test_removed_completion_that_a_restore_brings_back_stays_removed_when_its_window_opens(trust):
-    person, day = trust.employ(), trust.ago(345)
-    trust.run_nights()
-    trust.lms.complete(account(person), "RESUS", day)
-    trust.run_nights(2)
-    backup = trust.lms.back_up()
-    trust.lms.remove(account(person), "RESUS", day)
-    trust.run_nights(2)
+    received = trust.received_by_esr()
 
     trust.lms.restore(backup)
     trust.run_nights()
-    trust.lms.run_cron()
+    trust.lms.run_cron()  # opens the window of a completion that the restore has brought back
     trust.run_nights(2)
 
-    assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)]
-    assert trust.lms.completions(account(person), "RESUS") == set()
+    assert [trust.lms.completions(account(person), "RESUS") for person in people] == [{right}, {right}, set(), set()]
+    assert [trust.esr.days(person, RESUSCITATION) for person in people] == [[right], [right], [], []]
+    assert (trust.received_by_esr(), received.count(("WITHDRAWAL", None))) == (received, 2)
 
 
 def test_new_empty_lms_is_filled_after_one_approval(trust):

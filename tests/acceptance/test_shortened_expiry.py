@@ -46,24 +46,41 @@ def test_shortened_training_ends_on_its_day(trust, on_removal):
     assert trust.received_by_esr() == [("NEW", trust.ago(1))]
 
 
-@pytest.mark.parametrize(("first", "later"), [("0.4", "0.4"), ("0.4", "0.5"), ("0.5", "0.5")])
-def test_training_that_was_short_from_the_start_is_withdrawn_only_under_the_new_defaults(trust, first, later):
-    trust.settings["defaults"] = first
+def test_training_that_was_short_from_the_start_is_withdrawn_only_under_the_new_defaults(trust):
+    trust.settings["defaults"] = "0.4"
     trust.settings["mappings"][2] = {"competence_id": RESUSCITATION, "certification": "SGA", "direction": "to-lms"}
-    people, end = {"short": trust.employ(), "other period": trust.employ()}, trust.ago(-LAST_NIGHT)
-    trust.esr.add(people["short"], FIRE, trust.ago(400), end)
-    trust.esr.add(people["other period"], RESUSCITATION, add_years(end, -1), end)
+    ends_before, ends_after, comes_after = (trust.employ() for _ in range(3))
+    other_periods = []
+
+    def add_training(person, last_night):
+        end = trust.ago(-last_night)
+        trust.esr.add(person, FIRE, trust.ago(400), end)
+        other_periods.append(trust.employ())
+        trust.esr.add(other_periods[-1], RESUSCITATION, add_years(end, -1), end)
+
+    def list_entries():
+        return [(entry["person_id"], entry["code"]) for entry in trust.run("reconciliation list")]
+
+    add_training(ends_before, 2)
+    add_training(ends_after, 6)
     trust.run_nights()
     trust.apply_mappings("--confirm", on_removal="withdraw")
-    trust.lms.assign(account(people["short"]), "FIRE")
-    trust.run_nights(2)
-
-    trust.settings["defaults"] = later
+    for person in (ends_before, ends_after, comes_after):
+        trust.lms.assign(account(person), "FIRE")
     trust.run_nights(3)
+    assert trust.lms.certified_on(account(ends_before), "FIRE")
+    assert list_entries() == [(ends_before, "validity-differs")]
 
-    assert bool(trust.lms.certified_on(account(people["short"]), "FIRE")) == (later == "0.4")
-    assert list_codes(trust, people) == ({"short": "validity-differs"} if later == "0.4" else {})
-    assert trust.lms.certified_on(account(people["other period"]), "SGA")
+    trust.settings["defaults"] = "0.5"
+    add_training(comes_after, 6)
+    trust.run_nights()
+    people = {"ends after": ends_after, "comes after": comes_after}
+    assert list_uncertified(trust, people) == set()
+
+    trust.run_nights(3)
+    assert (list_uncertified(trust, people), list_codes(trust, people)) == (people.keys(), {})
+    assert all(trust.lms.certified_on(account(person), "SGA") for person in other_periods)
+    assert {person for person, _ in list_entries()} <= {ends_before}
 
 
 def test_shortening_esrs_copy_of_a_completion_is_reported_and_shortened_evidence_is_not(trust):

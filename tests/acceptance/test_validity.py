@@ -4,8 +4,6 @@ from datetime import timedelta
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account, add_years
 
-AT_MOST_A_YEAR_OLD = [{"max_age_months": 12}]
-
 
 def test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere(trust):
     trust.run_nights()
@@ -23,54 +21,40 @@ def test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere(trust):
     assert [trust.lms.certified_on(account(expired), name) for name in ("FIRE", "RESUS")] == [None, None]
 
 
-def test_date_to_far_beyond_the_period_is_not_believed(trust):
-    person, day = trust.employ(), trust.ago(1000)
-    trust.esr.add(person, RESUSCITATION, day, add_years(day, 10))
-
+def test_date_to_can_end_training_early_but_is_not_believed_far_beyond_the_period(trust):
+    too_late, day = trust.employ(), trust.ago(1000)
+    trust.esr.add(too_late, RESUSCITATION, day, add_years(day, 10))
     trust.run_nights()
-
-    assert trust.valid_until(person, RESUSCITATION) is None
-    assert trust.lms.certified_on(account(person), "RESUS") is None
+    assert trust.valid_until(too_late, RESUSCITATION) is None
+    assert trust.lms.certified_on(account(too_late), "RESUS") is None
     assert trust.run("mappings warnings")["codes"] == {"RW19": 1}
 
-
-def test_training_that_esr_has_ended_does_not_certify_for_the_lms_period(trust):
+    ended = trust.employ()
+    trust.esr.add(ended, FIRE, trust.ago(100), trust.ago(30))
     trust.run_nights()
-    person = trust.employ()
-    trust.esr.add(person, FIRE, trust.ago(100), trust.ago(30))
+    assert trust.lms.certified_on(account(ended), "FIRE") is None
 
+
+def test_applicants_training_is_judged_at_the_projected_hire_date_and_stays_accepted_after_the_hire(trust):
     trust.run_nights()
-
-    assert trust.lms.certified_on(account(person), "FIRE") is None
-
-
-def test_age_of_transferred_training_counts_to_the_projected_hire_date(trust):
-    trust.run_nights()
-    trust.apply_mappings(accept=AT_MOST_A_YEAR_OLD)
-    day = trust.ago(350)
-    soon, later = (trust.esr.add_applicant(trust.first_day + timedelta(days=days)) for days in (10, 90))
+    trust.apply_mappings(
+        accept=[{"subject": "fire_safety", "max_age_months": 12}, {"sources": ["own", "brought_before_hire"]}]
+    )
+    hired, soon, later = (trust.esr.add_applicant(trust.first_day + timedelta(days=days)) for days in (3, 10, 90))
+    nearly_a_year_ago, day = trust.ago(350), trust.ago(100)
     for person in (soon, later):
-        trust.esr.add(person, FIRE, day)
-
-    trust.run_nights()
-
-    assert [trust.lms.certified_on(account(person), "FIRE") for person in (soon, later)] == [day, None]
-
-
-def test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire(trust):
-    trust.run_nights()
-    trust.apply_mappings(accept=[{"sources": ["own", "brought_before_hire"]}])
-    person, day = trust.esr.add_applicant(trust.first_day + timedelta(days=3)), trust.ago(100)
-    element = trust.esr.add(person, FIRE, day)
+        trust.esr.add(person, FIRE, nearly_a_year_ago)
+    element = trust.esr.add(hired, SAFEGUARDING, day)
     trust.run_nights(2)
-    trust.esr.hire(person)
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in (soon, later)] == [nearly_a_year_ago, None]
+
+    trust.esr.hire(hired)
+    trust.run_nights()
+    trust.esr.edit(element)  # saved again after the hire
     trust.run_nights()
 
-    trust.esr.edit(element)
-    trust.run_nights()
-
-    assert trust.valid_until(person, FIRE) == add_years(day, 2)
-    assert trust.lms.evidence(account(person)) == []
+    assert trust.valid_until(hired, SAFEGUARDING) == add_years(day, 3)
+    assert trust.lms.evidence(account(hired)) == []
 
 
 def test_own_training_is_no_transfer_after_retire_and_return(trust):

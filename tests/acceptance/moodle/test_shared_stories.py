@@ -48,7 +48,6 @@ from tests.acceptance.test_repairs import (
 from tests.acceptance.test_restored_lms import (
     test_mass_removal_waits_and_is_undone_when_it_is_rejected,
     test_new_empty_lms_is_filled_after_one_approval,
-    test_removed_completion_that_a_restore_brings_back_stays_removed_when_its_window_opens,
     test_restore_does_not_undo_corrections,
     test_restored_lms_is_repaired_by_the_next_night,
 )
@@ -70,11 +69,9 @@ from tests.acceptance.test_unasked import (
     test_unused_account_is_invited_again_at_each_new_address_from_esr_or_the_lms,
 )
 from tests.acceptance.test_validity import (
-    test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire,
-    test_age_of_transferred_training_counts_to_the_projected_hire_date,
-    test_date_to_far_beyond_the_period_is_not_believed,
+    test_applicants_training_is_judged_at_the_projected_hire_date_and_stays_accepted_after_the_hire,
+    test_date_to_can_end_training_early_but_is_not_believed_far_beyond_the_period,
     test_own_training_is_no_transfer_after_retire_and_return,
-    test_training_that_esr_has_ended_does_not_certify_for_the_lms_period,
     test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere,
 )
 
