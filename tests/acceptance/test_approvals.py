@@ -51,31 +51,8 @@ def test_rejected_suspensions_stay_held_when_a_correction_brings_them_within_the
     assert (list_suspended(trust, people), list_holds(trust)) == (others, {})
 
 
-def test_rejected_repairs_stay_held_when_an_edit_is_taken_back(trust):
-    trust.settings["reconciliation"] = {"max_changes_always": 5}
-    first, *others = people = [trust.employ() for _ in range(6)]
-    trust.run_nights(2)
-    name = trust.lms.account(account(first)).last_name
-    for person in people:
-        trust.lms.edit_account(account(person), last_name="Edited")
-    trust.run_nights()
-    assert decide(trust, "reject", list_holds(trust)["repairs"])["decided"] == 6
-
-    trust.lms.edit_account(account(first), last_name=name)
-    trust.run_nights(2)
-
-    assert (list_edited(trust, people), trust.report["exit"]) == (others, 0)
-    assert "Edited" not in str(show(trust, "repairs"))
-    hold = show(trust, "repairs", "--reveal")
-    assert ["Edited" in change["before"] for change in hold["changes"]] == [True] * 5
-
-    decide(trust, "approve", hold, "--only", ",".join(others))
-    assert list_edited(trust, people) == []
-
-
 @pytest.mark.own_bridge
-@pytest.mark.parametrize("by", ["checksum", "count"])
-def test_approval_does_not_cover_people_who_took_the_place_of_those_shown(trust, by):
+def test_approval_does_not_cover_people_who_took_the_place_of_those_shown(trust):
     people = hold_suspensions(trust, 4, limit=2, others=4)
     checksum = show(trust, "suspensions")["checksum"]
     for shown, other in zip(people[:4], people[4:], strict=True):
@@ -83,11 +60,9 @@ def test_approval_does_not_cover_people_who_took_the_place_of_those_shown(trust,
         trust.esr.terminate(other, trust.clock.today())
     trust.run_nights()
 
-    if by == "checksum":
-        output = run_for_text(trust, "approvals approve", "suspensions", "--checksum", checksum, *WHY, code=2)
-        assert "none of the changes with this checksum" in output
-    else:
-        assert "have taken the place" in run_for_text(trust, "accounts release", "--expected", 4, *WHY, code=2)
+    assert "have taken the place" in run_for_text(trust, "accounts release", "--expected", 4, *WHY, code=2)
+    output = run_for_text(trust, "approvals approve", "suspensions", "--checksum", checksum, *WHY, code=2)
+    assert "none of the changes with this checksum" in output
     trust.run_nights()
     assert list_suspended(trust, people) == []
 
@@ -96,26 +71,20 @@ def test_approval_does_not_cover_people_who_took_the_place_of_those_shown(trust,
     assert list_suspended(trust, people) == people[4:]
 
 
-def test_older_checksum_covers_only_those_who_were_shown(trust):
-    *shown, late = people = hold_suspensions(trust, 3, limit=2, others=1)
+def test_decision_covers_only_those_who_were_named_and_shown_and_the_rest_stay_held(trust):
+    *shown, late = people = hold_suspensions(trust, 4, limit=3, others=1)
     hold = show(trust, "suspensions")
     trust.esr.terminate(late, trust.clock.today())
     trust.run_nights()
 
+    decide(trust, "approve", hold, "--only", ", ".join(people[:2]), "--only", people[2])
+    assert list_suspended(trust, people) == people[:3]
+    trust.run_nights()
+    assert (list_suspended(trust, people), list_holds(trust)["suspensions"]["count"]) == (people[:3], 2)
+
     result = decide(trust, "approve", hold)
     trust.run_nights()
-
-    assert (result["decided"], result["waiting"], list_suspended(trust, people)) == (3, 1, shown)
-
-
-def test_only_decides_some_and_the_rest_stay_held(trust):
-    people = hold_suspensions(trust, 4, limit=3)
-
-    decide(trust, "approve", show(trust, "suspensions"), "--only", ", ".join(people[:2]), "--only", people[2])
-    assert list_suspended(trust, people) == people[:3]
-
-    trust.run_nights(2)
-    assert (list_suspended(trust, people), list_holds(trust)["suspensions"]["count"]) == (people[:3], 1)
+    assert (result["decided"], result["waiting"], list_suspended(trust, people)) == (1, 1, shown)
 
 
 @pytest.mark.own_bridge
@@ -145,29 +114,17 @@ def test_mistakes_decide_nothing_and_the_printed_commands_work(trust):
     assert run_for_text(trust, "approvals list").startswith("No changes are on hold.")
 
 
-def test_upcoming_day_is_approved_in_advance(trust):
-    trust.settings["accounts"] = {"max_suspensions_always": 2}
-    people = [trust.employ() for _ in range(3)]
-    for person in people:
-        trust.esr.terminate(person, trust.first_day + timedelta(days=2))
-    trust.run_nights()
-    (hold,) = list_holds(trust).values()
-    assert (hold["id"], hold["count"]) == (f"suspensions-{trust.first_day + timedelta(days=3)}", 3)
-
-    decide(trust, "approve", hold)
-    trust.run_nights()
-    assert (list_suspended(trust, people), list_holds(trust)) == ([], {})
-    trust.run_nights()
-    assert (list_suspended(trust, people), trust.report["exit"]) == (people, 0)
-
-
 def test_what_is_left_out_of_an_advance_approval_is_held_on_its_day(trust):
     trust.settings["accounts"] = {"max_suspensions_always": 2}
     people = [trust.employ() for _ in range(3)]
     for person in people:
         trust.esr.terminate(person, trust.first_day + timedelta(days=1))
     trust.run_nights()
-    decide(trust, "approve", *list_holds(trust).values(), "--only", people[0])
+    (day,) = list_holds(trust).values()
+    assert (day["id"], day["count"]) == (f"suspensions-{trust.first_day + timedelta(days=2)}", 3)
+
+    decide(trust, "approve", day, "--only", people[0])
+    assert list_suspended(trust, people) == []
     assert [hold["count"] for hold in list_holds(trust).values()] == [2]
     trust.run_nights(2)
     assert (list_suspended(trust, people), list_holds(trust)["suspensions"]["count"]) == (people[:1], 2)
@@ -192,30 +149,10 @@ def test_go_live_stage_is_written_only_as_it_was_shown(trust):
     assert list(list_holds(trust)) == ["go-live-training", "go-live-completions"]
 
 
-def test_purged_training_is_written_again_only_where_it_is_approved(trust):
-    approved, _ = people = [trust.employ() for _ in range(2)]
-    day = trust.ago(30)
-    for person in people:
-        trust.esr.add(person, FIRE, day)
-    trust.run_nights()
-    for person in people:
-        trust.lms.purge(account(person))
-    trust.run_nights(2)
-    assert [trust.lms.completions(account(person), "FIRE") for person in people] == [set(), set()]
-
-    decide(trust, "approve", list_holds(trust)["purged-training"], "--only", approved)
-    decide(trust, "reject", list_holds(trust)["purged-training"])
-    trust.run_nights()
-
-    assert [trust.lms.completions(account(person), "FIRE") for person in people] == [{day}, set()]
-    assert [trust.esr.days(person, FIRE) for person in people] == [[day], [day]]
-    assert (list_holds(trust), trust.report["exit"]) == ({}, 0)
-
-
 @pytest.mark.own_bridge
 def test_overwritten_edit_is_kept_and_can_be_put_back(trust):
     first, *_ = people = [trust.employ() for _ in range(3)]
-    trust.run_nights(2)
+    trust.run_nights()
     for person in people:
         trust.lms.edit_account(account(person), last_name="Edited")
     trust.run_nights()

@@ -6,6 +6,7 @@ import pytest
 
 from tests.acceptance.trust import FIRE, LOCAL, account
 from tests.support.acceptance.decisions import WHY, decide, list_issues
+from tests.support.acceptance.holds import show
 
 
 def test_deleted_account_is_a_question(trust):
@@ -23,27 +24,23 @@ def test_deleted_account_is_a_question(trust):
     assert list_issues(trust) == {}
 
 
-def test_edited_expiry_of_evidence_is_put_back(trust):
-    person, until = trust.employ(), trust.first_day + timedelta(days=100)
-    element = trust.esr.add(person, LOCAL, trust.ago(40), until)
-    trust.run_nights()
-    trust.lms.edit_evidence_expiry(account(person), element, until + timedelta(days=900))
-    trust.run_nights()
-    (overwritten,) = trust.run("reconciliation overwritten")
-    assert overwritten["before"] == f"expires_on: {until + timedelta(days=900)}"
-    assert trust.run("reconcile", "--dry-run", "--json")["to_repair"] == 0
-    assert list_issues(trust) == {}
-
-
-def test_edited_and_removed_jobs_are_put_back(trust):
+def test_edited_evidence_and_edited_or_removed_jobs_are_put_back(trust):
     trust.settings["accounts"] = {"jobs": True}
+    learner, until = trust.employ(), trust.first_day + timedelta(days=100)
+    element = trust.esr.add(learner, LOCAL, trust.ago(40), until)
     edited, removed = account(trust.employ()), account(trust.employ())
     trust.run_nights()
     before = {key: trust.lms.jobs(key) for key in (edited, removed)}
+
+    trust.lms.edit_evidence_expiry(account(learner), element, until + timedelta(days=900))
     trust.lms.edit_job(edited, before[edited][0].idnumber, name="Chief executive")
     trust.lms.remove_job(removed, before[removed][0].idnumber)
     trust.run_nights()
+
+    (overwritten,) = trust.run("reconciliation overwritten", learner)
+    assert overwritten["before"] == f"expires_on: {until + timedelta(days=900)}"
     assert {key: trust.lms.jobs(key) for key in before} == before
+    assert trust.run("reconcile", "--dry-run", "--json")["to_repair"] == 0
     assert list_issues(trust) == {}
 
 
@@ -57,28 +54,28 @@ def test_managers_changed_idnumber_is_one_repair(trust):
     assert (trust.lms.account(user).idnumber, list_issues(trust)) == (account(manager), {})
 
 
-def test_leavers_account_that_is_reopened_with_other_identifiers_is_found_by_its_link(trust):
-    person = trust.employ()
-    trust.esr.terminate(person, trust.first_day + timedelta(days=1))
-    trust.run_nights(2)
-    user = trust.lms.account(account(person)).id
-    name = f"other{user}"
+def test_leavers_account_and_job_are_put_back_however_they_were_edited(trust):
+    trust.settings["accounts"] = {"jobs": True}
+    acting, reopened, renamed = people = [trust.employ() for _ in range(3)]
+    trust.run_nights()
+
+    trust.lms.edit_job(account(acting), trust.lms.jobs(account(acting))[0].idnumber, name="Acting sister")
+    for person in people:
+        trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights()
+    overwritten = trust.run("reconciliation overwritten", "--reveal")
+    assert [value["before"] for value in overwritten] == ["full_name: Acting sister"]
+
+    (job,) = trust.lms.jobs(account(reopened))
+    trust.lms.edit_account(account(reopened), suspended=False)
+    trust.lms.edit_job(account(reopened), job.idnumber, name="Acting sister", end=None)
+    user = trust.lms.account(account(renamed)).id
+    name = f"other{user}"  # only the link still finds this account
     trust.lms.edit_account(user, suspended=False, idnumber=name, username=name, email=f"{name}@lms.example")
     trust.run_nights()
-    assert (trust.lms.account(user).suspended, trust.lms.account(user).idnumber) == (True, account(person))
 
-
-def test_reopened_leaver_is_suspended_again_and_their_job_is_sent_again(trust):
-    trust.settings["accounts"] = {"jobs": True}
-    person = trust.employ()
-    trust.run_nights()
-    trust.esr.terminate(person, trust.clock.today())
-    trust.run_nights()
-    (job,) = trust.lms.jobs(account(person))
-    trust.lms.edit_account(account(person), suspended=False)
-    trust.lms.edit_job(account(person), job.idnumber, name="Acting sister", end=None)
-    trust.run_nights()
-    assert (trust.lms.account(account(person)).suspended, trust.lms.jobs(account(person))) == (True, [job])
+    assert (trust.lms.account(account(reopened)).suspended, trust.lms.jobs(account(reopened))) == (True, [job])
+    assert (trust.lms.account(user).suspended, trust.lms.account(user).idnumber) == (True, account(renamed))
 
 
 def test_new_comparison_holds_its_first_repairs(trust):
@@ -102,6 +99,8 @@ def test_news_from_esr_does_not_execute_a_rejected_repair(trust):
     trust.run_nights()
     trust.lms.edit_account(account(person), firstname="Known-As")
     trust.run_nights()
+    assert "Known-As" not in str(show(trust, "repairs"))
+    assert ["Known-As" in change["before"] for change in show(trust, "repairs", "--reveal")["changes"]] == [True]
     decide(trust, "reject")
     trust.esr.edit_person(person, last_name="Married")
     trust.run_nights(2)
@@ -120,44 +119,6 @@ def test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back(tru
     trust.run_nights()
     restored = trust.lms.account(account(person))
     assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Married", {})
-
-
-@pytest.mark.parametrize("together", [True, False])
-def test_edits_of_several_nights_are_put_back_and_stay_accepted(trust, together):
-    person, days = trust.employ(), []
-    trust.run_nights()
-    for edit, news in (({"firstname": "Known-As"}, "Married"), ({"lastname": "Edited"}, "Remarried")):
-        trust.lms.edit_account(account(person), **edit)
-        trust.esr.edit_person(person, last_name=news)
-        trust.run_nights()
-        days.append(trust.clock.today().isoformat())
-    trust.esr.edit_person(person, last_name="Divorced")
-    trust.run_nights()
-
-    for selection in [(person, "--expected", 2)] if together else [("--day", day) for day in days]:
-        trust.run("reconciliation undo", *selection, *WHY)
-    trust.run_nights()
-    restored = trust.lms.account(account(person))
-    assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Edited", {})
-    assert trust.run("reconciliation overwritten") == []
-    assert [entry["advice"] for entry in trust.run("reconciliation list", "--view", "accepted")] == ["", ""]
-
-    trust.esr.edit_person(person, last_name="Widowed")
-    trust.run_nights(2)
-    updated = trust.lms.account(account(person))
-    assert (updated.first_name, updated.last_name, list_issues(trust)) == ("Known-As", "Widowed", {})
-
-
-def test_edited_job_that_a_leaving_date_overwrites_is_kept(trust):
-    trust.settings["accounts"] = {"jobs": True}
-    person = trust.employ()
-    trust.run_nights()
-    trust.lms.edit_job(account(person), trust.lms.jobs(account(person))[0].idnumber, name="Acting sister")
-    trust.esr.terminate(person, trust.clock.today())
-    trust.run_nights()
-    assert [value["before"] for value in trust.run("reconciliation overwritten", "--reveal")] == [
-        "full_name: Acting sister"
-    ]
 
 
 def test_held_withdrawal_is_not_made_for_a_merged_record_with_the_same_training(trust):

@@ -7,6 +7,7 @@ import pytest
 from tests.acceptance.established import edit_person
 from tests.acceptance.totara_manual import read_capabilities
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
+from tests.support.acceptance.holds import decide, list_holds
 
 WHY = ("--why", "agreed with the data protection officer")
 
@@ -17,7 +18,7 @@ def list_differences(trust):
 
 def test_purge_withdraws_nothing_and_writing_back_is_a_decision(trust):
     own, from_esr = trust.ago(40), trust.ago(30)
-    reassigned, read_first, leaver = people = [trust.employ() for _ in range(3)]
+    reassigned, read_first, approved, _, leaver = people = [trust.employ() for _ in range(5)]
     for person in people:
         trust.esr.add(person, SAFEGUARDING, from_esr)
     trust.run_nights()
@@ -35,18 +36,23 @@ def test_purge_withdraws_nothing_and_writing_back_is_a_decision(trust):
     def read_days(person):
         return trust.lms.completions(account(person), "FIRE") | trust.lms.completions(account(person), "SGA")
 
-    assert trust.received_by_esr() == [("NEW", own)] * 3
-    assert [read_days(person) for person in people] == [set()] * 3
+    assert trust.received_by_esr() == [("NEW", own)] * 5
+    assert [read_days(person) for person in people] == [set()] * 5
     assert trust.valid_until(reassigned, FIRE) == add_years(own, 2)
     codes = ("completion-purged", "copy-purged")
-    assert list_differences(trust) == sorted((person, code) for person in (reassigned, read_first) for code in codes)
+    assert list_differences(trust) == sorted((person, code) for person in people[:4] for code in codes)
 
+    # Two people are decided as differences, and the others through the hold.
     for entry in trust.run("reconciliation list"):
-        decision = "repair" if entry["person_id"] == reassigned else "accept"
-        trust.run(f"reconciliation {decision}", entry["id"], *WHY)
+        if decision := {reassigned: "repair", read_first: "accept"}.get(entry["person_id"]):
+            trust.run(f"reconciliation {decision}", entry["id"], *WHY)
+    decide(trust, "approve", list_holds(trust)["purged-training"], "--only", approved)
+    decide(trust, "reject", list_holds(trust)["purged-training"])
     trust.run_nights()
-    assert [read_days(person) for person in people] == [{own, from_esr}, set(), set()]
-    assert (list_differences(trust), trust.received_by_esr()) == ([], [("NEW", own)] * 3)
+
+    assert [read_days(person) for person in people] == [{own, from_esr}, set(), {own, from_esr}, set(), set()]
+    assert (list_differences(trust), trust.received_by_esr()) == ([], [("NEW", own)] * 5)
+    assert (list_holds(trust), trust.report["exit"]) == ({}, 0)
 
 
 def test_extension_leaves_the_expiry_in_esr_alone_even_after_a_restore(trust):
