@@ -164,20 +164,26 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
         assert trust.esr.days(person, FIRE) == []
 
 
-def test_rollback_restores_adopted_jobs_and_removes_added_ones(trust):
+def test_rollback_restores_the_jobs_of_linked_accounts_and_reopens_only_what_the_bridge_suspended(trust):
     trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER | {"jobs": True}}
-    with_job, without_job = users = [add_old_account(trust, trust.employ()) for _ in range(2)]
+    people = [trust.employ() for _ in range(4)]
+    with_job, without_job, by_hand, by_bridge = (add_old_account(trust, person) for person in people)
     porter = SiteJob("J-17", "Porter", date(2015, 1, 5))
     trust.lms.add_job(with_job, porter)
     trust.run_nights()
     plan = trust.run("plan", "--json")
-    assert (len(list_items(plan, "job")), trust.lms.jobs(with_job)) == (2, [porter])
+    assert (len(list_items(plan, "job")), trust.lms.jobs(with_job)) == (4, [porter])
 
     apply(trust, "accounts")
-    assert [[job.name != "Porter" for job in trust.lms.jobs(user)] for user in users] == [[True], [True]]
+    assert [[job.name != "Porter" for job in trust.lms.jobs(user)] for user in (with_job, without_job)] == [[True]] * 2
+    trust.lms.edit_account(by_hand, suspended=True)
+    for leaver in people[2:]:
+        trust.esr.terminate(leaver, trust.clock.today())
+    trust.run_nights()
 
     trust.run("rollback", "--stage", "accounts", *WHY)
     assert (trust.lms.jobs(with_job), trust.lms.jobs(without_job)) == ([porter], [])
+    assert [trust.lms.account(user).suspended for user in (by_hand, by_bridge)] == [True, False]
 
 
 def test_plan_lists_what_is_over_the_daily_limit(trust):
@@ -196,52 +202,28 @@ def test_plan_lists_what_is_over_the_daily_limit(trust):
     assert list_items(trust.run("plan", "--json", code=None), "suspension", "after") == [("waits for approval",)] * 3
 
 
-def test_rollback_gives_a_team_its_managers_earlier_job(trust):
-    member, manager = trust.employ_team()
-    trust.run_nights()
-    before = [trust.lms.jobs(account(person)) for person in (member, manager)]
-    assert before[0][0].manager
-    trust.settings["mode"] = "plan"
-    trust.esr.edit_assignment(manager, assignment_id="7999999")
-    trust.run_nights()
-    trust.run("plan", "--json")
-
-    apply(trust, "accounts")
-    assert trust.lms.jobs(account(manager)) != before[1]
-    trust.run("rollback", "--stage", "accounts", *WHY)
-    assert [trust.lms.jobs(account(person)) for person in (member, manager)] == before
-
-
-def test_rollback_restores_what_an_administrator_had_done_unnoticed(trust):
+def test_rollback_at_a_live_trust_restores_a_managers_job_and_what_an_administrator_had_done_unnoticed(trust):
+    _, manager = team = trust.employ_team()
     edited, leaver = trust.employ(), trust.employ()
     trust.run_nights()
+    jobs = [trust.lms.jobs(account(person)) for person in team]
+    assert jobs[0][0].manager
+
     trust.settings["mode"] = "plan"
     trust.lms.edit_account(account(edited), firstname="Known-As")
     trust.lms.edit_account(account(leaver), suspended=True)
-    before = [trust.lms.account(account(person)) for person in (edited, leaver)]
+    accounts = [trust.lms.account(account(person)) for person in (edited, leaver)]
+    trust.esr.edit_assignment(manager, assignment_id="7999999")
     trust.esr.edit_person(edited, last_name="Married")
     trust.esr.terminate(leaver, trust.clock.today())
     trust.run_nights()
+
     plan = trust.run("plan", "--json", "--reveal")
     assert ("first_name", "Known-As") in list_items(plan, "value", "subject", "before")
-
     apply(trust, "accounts")
+    assert trust.lms.jobs(account(manager)) != jobs[1]
     assert trust.lms.account(account(edited)).last_name == "Married"
-    trust.run("rollback", "--stage", "accounts", *WHY)
-    assert [trust.lms.account(account(person)) for person in (edited, leaver)] == before
-
-
-def test_rollback_leaves_a_linked_leaver_whom_an_administrator_suspended_first(trust):
-    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER}
-    people = [trust.employ() for _ in range(2)]
-    by_hand, _ = users = [add_old_account(trust, person) for person in people]
-    trust.run_nights()
-    trust.run("plan", "--json")
-    apply(trust, "accounts")
-    trust.lms.edit_account(by_hand, suspended=True)
-    for person in people:
-        trust.esr.terminate(person, trust.clock.today())
-    trust.run_nights()
 
     trust.run("rollback", "--stage", "accounts", *WHY)
-    assert [trust.lms.account(user).suspended for user in users] == [True, False]
+    assert [trust.lms.jobs(account(person)) for person in team] == jobs
+    assert [trust.lms.account(account(person)) for person in (edited, leaver)] == accounts

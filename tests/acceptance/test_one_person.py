@@ -2,8 +2,6 @@
 
 from datetime import timedelta
 
-import pytest
-
 from services.console.web.pages.privacy.export_summary import summarise_for_person
 from tests.acceptance.site_interface import Site
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
@@ -164,23 +162,30 @@ def test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back(trus
     assert trust.lms.account(old.id).username == old.username
 
 
-@pytest.mark.parametrize("is_noticed", [True, False])
-def test_merge_never_closes_the_only_open_account(trust, is_noticed):
-    old, new = trust.employ(), trust.esr.add_employee(trust.ago(100))
+def test_merge_never_closes_the_only_open_account(trust):
+    """The bridge has seen one suspension before the merge, and not the other."""
+    unseen, seen = pairs = [(trust.employ(), trust.esr.add_employee(trust.ago(100))) for _ in range(2)]
     trust.run_nights()
-    trust.lms.complete(account(old), "FIRE", trust.ago(30))
-    trust.run_nights(not is_noticed)
-    trust.lms.edit_account(account(old), suspended=True)
-    trust.run_nights(is_noticed)
-    before = trust.lms.account(account(new))
+    for old, _ in pairs:
+        trust.lms.complete(account(old), "FIRE", trust.ago(30))
+    trust.lms.edit_account(account(seen[0]), suspended=True)
+    trust.run_nights()
+    trust.lms.edit_account(account(unseen[0]), suspended=True)
+    before = {new: trust.lms.account(account(new)) for _, new in pairs}
 
-    trust.run("people same", old, new, *WHY, "--confirm")
+    for pair in pairs:
+        trust.run("people same", *pair, *WHY, "--confirm")
     trust.run_nights()
 
-    assert (list_open(trust, old, new), trust.lms.account(account(new))) == ([new], before)
-    assert ("kept-account-suspended" in str(trust.report["trusts"][trust.vpd])) != is_noticed
-    if not is_noticed:
-        trust.lms.edit_account(account(old), suspended=False)
-        trust.run_nights(2)
-        assert (list_open(trust, old, new), trust.lms.account(account(old)).email) == ([old], before.email)
+    for old, new in pairs:
+        assert (list_open(trust, old, new), trust.lms.account(account(new))) == ([new], before[new])
+    issues = trust.report["trusts"][trust.vpd]["needs_somebody"]
+    assert [issue["number"] for issue in issues if issue["code"] == "kept-account-suspended"] == [1]
+    assert {entry["person_id"] for entry in trust.run("accounts waiting")} <= set(unseen)
+
+    old, new = unseen
+    trust.lms.edit_account(account(old), suspended=False)
+    trust.run_nights(2)
+
+    assert (list_open(trust, old, new), trust.lms.account(account(old)).email) == ([old], before[new].email)
     assert trust.report["trusts"][trust.vpd]["needs_somebody"] == []

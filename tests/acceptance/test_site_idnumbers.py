@@ -4,6 +4,7 @@ import pytest
 
 from tests.acceptance.established import add_old_account, edit_person, establish, read_number, read_person
 from tests.acceptance.trust import FIRE, RESUSCITATION, account
+from tests.support.acceptance import holds
 
 
 def list_held(trust):
@@ -13,41 +14,44 @@ def list_held(trust):
     return {change["person_id"] for change in changes if change["state"] == "held"}
 
 
-def decide(trust, verdict, person):
-    checksum = trust.run("approvals show", "account-updates", "--json")["checksum"]
-    trust.run(
-        f"approvals {verdict}",
-        "account-updates",
-        "--checksum",
-        checksum,
-        "--only",
-        person,
-        "--why",
-        "checked",
-        "--json",
-    )
+def decide(trust, verdict, *people):
+    holds.decide(trust, verdict, holds.show(trust, "account-updates"), "--only", ",".join(people))
 
 
-def test_starters_get_the_employee_number_as_soon_as_they_have_one(trust):
+def test_starters_get_the_employee_number_and_one_account_unless_an_uploaded_one_was_used(trust):
     establish(trust)
-    employee, applicant = trust.employ(), trust.esr.add_applicant(trust.first_day)
-    registered = trust.esr.add_employee(trust.ago(2))
+    employee, registered = trust.employ(), trust.esr.add_employee(trust.ago(2))
+    plain, early, eager = applicants = [trust.esr.add_applicant(trust.first_day) for _ in range(3)]
     blank = add_old_account(trust, registered, email=read_person(trust, registered)["office_email"])
     trust.lms.edit_account(blank, idnumber="")
     trust.esr.add(employee, FIRE, trust.ago(30))
     trust.run_nights()
     assert trust.lms.certified_on(read_number(trust, employee), "FIRE") == trust.ago(30)
     assert trust.lms.account(blank).idnumber == read_number(trust, registered)
-    user = trust.lms.account(account(applicant)).id
 
-    trust.esr.hire(applicant)
+    # The site uploads two of the hires before the bridge hears of them.
+    first, uploaded = {person: trust.lms.account(account(person)).id for person in applicants}, {}
+    for person in applicants:
+        trust.esr.hire(person)
+    for person in (early, eager):
+        login = {"username": read_number(trust, person), "email": read_person(trust, person)["office_email"]}
+        uploaded[person] = add_old_account(trust, person, **login)
+    trust.lms.complete(uploaded[eager], "RESUS", trust.ago(-1))
     trust.run_nights()
-    assert trust.lms.account(user).idnumber == read_number(trust, applicant)
+    assert trust.lms.account(first[plain]).idnumber == read_number(trust, plain)
+    kept = trust.lms.account(first[early])
+    assert (kept.idnumber, kept.username) == (read_number(trust, early),) * 2
+    assert [trust.lms.account(user).suspended for user in uploaded.values()] == [True, False]
+    assert [(item["person_id"], item["reason"]) for item in trust.run("accounts matches")] == [
+        (eager, "second-account")
+    ]
 
-    trust.lms.complete(user, "RESUS", trust.ago(-1))
-    trust.run_nights(2)
-    assert trust.esr.days(applicant, RESUSCITATION) == [trust.ago(-1)]
-    assert (trust.people_needing_attention(), list_held(trust)) == (set(), set())
+    trust.lms.complete(first[plain], "RESUS", trust.ago(-1))
+    trust.run("accounts link", eager, uploaded[eager], "--why", "she uses it")
+    trust.run_nights(3)
+
+    assert [trust.esr.days(person, RESUSCITATION) for person in (plain, eager)] == [[trust.ago(-1)]] * 2
+    assert (trust.run("accounts waiting"), trust.people_needing_attention(), list_held(trust)) == ([], set(), set())
 
 
 @pytest.mark.parametrize(
@@ -70,54 +74,43 @@ def test_typed_idnumber_follows_its_owner_and_cuts_nobody_off(trust, defaults, o
     assert trust.people_needing_attention() == set()
 
 
-@pytest.mark.parametrize("defaults", ["0.4", "0.5"])
-def test_existing_trust_corrects_its_accounts_through_the_hold(trust, defaults):
-    mistyped, *_ = establish(trust, defaults="0.4")
-    approved, rejected = trust.esr.add_employee(trust.ago(2)), trust.employ()
+def test_existing_trust_corrects_its_accounts_through_the_hold(trust):
+    mistyped, mistyped_later, _ = establish(trust, defaults="0.4")
+    approved, approved_later = (trust.esr.add_employee(trust.ago(2)) for _ in range(2))
+    rejected = trust.employ()
     trust.run_nights()
-    assert list_held(trust) == {approved, rejected}
+    assert list_held(trust) == {approved, approved_later, rejected}
+
     trust.lms.edit_account(read_number(trust, mistyped), idnumber="typed")
-    trust.settings["defaults"] = defaults
     edit_person(trust, rejected, last_name="Renamed")
     trust.run_nights()
-    assert list_held(trust) == {approved, rejected, mistyped}
-    users = [trust.lms.account(idnumber).id for idnumber in (account(approved), "typed", account(rejected))]
+    assert list_held(trust) == {approved, approved_later, rejected, mistyped}
+    users = {person: trust.lms.account(account(person)).id for person in (approved, approved_later, rejected)}
+    users[mistyped] = trust.lms.account("typed").id
+    users[mistyped_later] = trust.lms.account(read_number(trust, mistyped_later)).id
 
-    decide(trust, "approve", approved)
-    decide(trust, "approve", mistyped)
+    def list_numbered():
+        return {
+            person for person, user in users.items() if trust.lms.account(user).idnumber == read_number(trust, person)
+        }
+
+    decide(trust, "approve", approved, mistyped)
+    assert list_numbered() == {approved, mistyped, mistyped_later}
+
+    # The newer defaults release nothing, and hold the same.
+    trust.settings["defaults"] = "0.5"
+    trust.lms.edit_account(users[mistyped_later], idnumber="typed later")
+    edit_person(trust, rejected, last_name="Remarried")
+    trust.run_nights()
+    assert list_held(trust) == {approved_later, rejected, mistyped_later}
+
+    decide(trust, "approve", approved_later, mistyped_later)
     decide(trust, "reject", rejected)
     trust.run_nights(2)
 
-    idnumbers = [trust.lms.account(user).idnumber for user in users]
-    assert idnumbers == [read_number(trust, approved), read_number(trust, mistyped), account(rejected)]
-    assert trust.lms.account(users[2]).last_name == "Renamed"
+    assert list_numbered() == users.keys() - {rejected}
+    assert trust.lms.account(account(rejected)).last_name == "Remarried"
     assert (trust.people_needing_attention(), list_held(trust)) == (set(), set())
-
-
-def test_upload_before_the_hire_leaves_one_account_unless_its_own_was_used(trust):
-    establish(trust)
-    early, eager = people = [trust.esr.add_applicant(trust.first_day) for _ in range(2)]
-    trust.run_nights()
-    first = [trust.lms.account(account(person)).id for person in people]
-    second = []
-    for person in people:
-        trust.esr.hire(person)
-        login = {"username": read_number(trust, person), "email": read_person(trust, person)["office_email"]}
-        second.append(add_old_account(trust, person, **login))
-    trust.lms.complete(second[1], "RESUS", trust.ago(-1))
-    trust.run_nights()
-
-    kept = trust.lms.account(first[0])
-    assert (kept.idnumber, kept.username) == (read_number(trust, early),) * 2
-    assert [trust.lms.account(user).suspended for user in second] == [True, False]
-    assert [(item["person_id"], item["reason"]) for item in trust.run("accounts matches")] == [
-        (eager, "second-account")
-    ]
-
-    trust.run("accounts link", eager, second[1], "--why", "she uses it")
-    trust.run_nights(3)
-    assert trust.esr.days(eager, RESUSCITATION) == [trust.ago(-1)]
-    assert trust.run("accounts waiting") == []
 
 
 def test_plan_shows_the_convention_and_its_exceptions(trust):
@@ -178,32 +171,21 @@ def test_restore_from_before_the_hire_is_repaired(trust):
     assert (trust.people_needing_attention(), list_held(trust)) == (set(), set())
 
 
-def test_corrected_idnumber_can_be_put_back(trust):
-    person, *_ = establish(trust)
-    trust.run_nights()
-    trust.lms.edit_account(read_number(trust, person), idnumber="typed")
-    trust.run_nights()
-    decide(trust, "approve", person)
-    trust.run_nights()
-    assert trust.lms.account("typed") is None
-
-    trust.run("reconciliation undo", person, "--why", "payroll needs it")
-    trust.run_nights(2)
-    assert trust.lms.account("typed")
-
-
-def test_swapped_idnumbers_and_a_locked_out_employees_are_corrected(trust):
-    establish(trust)
-    first, second, locked = people = establish(trust)
+def test_typed_and_swapped_idnumbers_are_corrected_and_can_be_put_back(trust):
+    mistyped, *_ = establish(trust)
+    first, second, locked = establish(trust)
     establish(trust)
     trust.settings["accounts"]["owners"]["suspended"] = "lms"
+    people = (first, second, locked, mistyped)
     numbers = [read_number(trust, person) for person in people]
     users = [trust.lms.account(number).id for number in numbers]
     trust.run_nights()
+
     trust.lms.edit_account(users[0], idnumber="")
     trust.lms.edit_account(users[1], idnumber=read_number(trust, first))
     trust.lms.edit_account(users[0], idnumber=read_number(trust, second))
     trust.lms.edit_account(users[2], idnumber="earlier", suspended=True)
+    trust.lms.edit_account(users[3], idnumber="typed")
     edit_person(trust, locked, last_name="Renamed")
     trust.run_nights()
     assert list_held(trust) == set(people)
@@ -211,10 +193,13 @@ def test_swapped_idnumbers_and_a_locked_out_employees_are_corrected(trust):
     for person in people:
         decide(trust, "approve", person)
     trust.run_nights()
-
     assert [trust.lms.account(user).idnumber for user in users] == numbers
     assert trust.lms.account(users[2]).suspended  # it is the import's to reopen
     assert list_held(trust) == set()
+
+    trust.run("reconciliation undo", mistyped, "--why", "payroll needs it")
+    trust.run_nights(2)
+    assert trust.lms.account(users[3]).idnumber == "typed"
 
 
 def test_hire_replaces_the_applicants_login_even_if_the_lms_owns_it(trust):

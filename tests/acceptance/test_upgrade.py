@@ -69,7 +69,7 @@ def test_upgrade_sends_nothing_and_later_corrections_follow_the_old_records(upgr
 
 
 @pytest.mark.parametrize("upgraded", ["leaver"], indirect=True)
-def test_first_night_leaves_what_administrators_did_before_the_upgrade(upgraded):
+def test_first_nights_leave_what_administrators_did_and_new_rules_reach_stored_people(upgraded, tmp_path):
     trust, lms = upgraded, upgraded.lms
     edited, reopened, deleted = account("9000001"), account(LEAVER), account("9000003")
     assert lms.account(reopened).suspended
@@ -87,17 +87,14 @@ def test_first_night_leaves_what_administrators_did_before_the_upgrade(upgraded)
         ("repairs", 3)
     ]
 
-
-@pytest.mark.parametrize("upgraded", ["corrections"], indirect=True)
-def test_rule_for_the_top_organisation_reaches_people_stored_before_the_upgrade(upgraded, tmp_path):
-    upgraded.run_nights()
-    draft = tmp_path / "requirements.yaml"
+    draft = tmp_path / "requirements.yaml"  # a rule for the top organisation
     draft.write_text("esr_requirements: ignored\nrules: [{subject: resuscitation, organisations: [500001]}]")
-    upgraded.run("requirements import", draft, "--why", "agreed")
-    check = upgraded.run("requirements check", "--json")
+    trust.run("requirements import", draft, "--why", "agreed")
+    check = trust.run("requirements check", "--json")
     assert check["rules"][0]["people"] == check["people"] > 0
-    upgraded.run("requirements apply", "--why", "agreed")
-    rows = upgraded.run("compliance", "--list", "all", "--format", "json")["rows"]
+
+    trust.run("requirements apply", "--why", "agreed")
+    rows = trust.run("compliance", "--list", "all", "--format", "json")["rows"]
     assert [row["subject"] for row in rows] == ["resuscitation"] * check["people"]
 
 

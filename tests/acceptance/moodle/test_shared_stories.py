@@ -54,9 +54,8 @@ from tests.acceptance.test_restored_lms import (
 from tests.acceptance.test_site_idnumbers import (
     test_existing_trust_corrects_its_accounts_through_the_hold,
     test_hire_replaces_the_applicants_login_even_if_the_lms_owns_it,
-    test_starters_get_the_employee_number_as_soon_as_they_have_one,
+    test_starters_get_the_employee_number_and_one_account_unless_an_uploaded_one_was_used,
     test_typed_idnumber_follows_its_owner_and_cuts_nobody_off,
-    test_upload_before_the_hire_leaves_one_account_unless_its_own_was_used,
 )
 from tests.acceptance.test_trust_merger import (
     test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone,
