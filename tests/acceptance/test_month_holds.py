@@ -26,18 +26,16 @@ def read_month(trust):
 
 
 @pytest.mark.parametrize("is_corrected", [True, False])
-@pytest.mark.parametrize("removal", ["deleted", "ended in the past", "ended from tomorrow"])
-def test_removals_by_esr_delay_it_until_they_are_decided(trust, removal, is_corrected):
+def test_removals_by_esr_delay_it_until_they_are_decided(trust, is_corrected):
     trust.settings["on_removal"] = "withdraw"
     staff = start_month(trust, FIRE, 4, nights_left=4)
     trained_on = trust.ago(100)
-    records = [trust.esr.add(person, FIRE, trained_on) for person in staff]
+    deleted, ended, ending, _ = (trust.esr.add(person, FIRE, trained_on) for person in staff)
     trust.run_nights()
-    for record in records[:3]:
-        if removal == "deleted":
-            trust.esr.delete(record)
-        else:
-            trust.esr.edit(record, date_to=trust.ago(9 if removal == "ended in the past" else -1))
+
+    trust.esr.delete(deleted)
+    trust.esr.edit(ended, date_to=trust.ago(9))
+    trust.esr.edit(ending, date_to=trust.ago(-1))
     trust.run_nights(3)
     waits = "ESR had removed training of 3 people, and that had not been decided."
     assert read_month(trust) == ("provisional", None, [waits])

@@ -1,7 +1,5 @@
 """A course that was completed by recognition of prior learning (RPL) is not training until the trust says so."""
 
-import pytest
-
 from tests.acceptance.trust import RESUSCITATION, account
 from tests.support.acceptance.prior_learning import decide, list_held
 
@@ -21,17 +19,31 @@ def complete_by(trust, *routes):
     return people
 
 
+def complete_before_go_live(trust, *routes):
+    people = [trust.employ() for _ in routes]
+    for person, route in zip(people, routes, strict=True):
+        trust.lms.add_account(account(person))
+        trust.lms.complete_course(account(person), "RESUS", trust.ago(20), route)
+    return people
+
+
 def test_rpl_waits_for_a_decision_or_a_correction_and_an_upload_does_not(trust):
-    people = complete_by(trust, "activity", "upload", "rpl", "activity-rpl", "rpl")
-    learner, uploaded, exempt, experienced, mistaken = people
+    people = complete_before_go_live(trust, "activity", "rpl")
+    people += complete_by(trust, "activity", "upload", "rpl", "activity-rpl", "rpl")
+    old_learner, old_exempt, learner, uploaded, exempt, experienced, mistaken = people
     trust.run_nights(2)
-    assert (list_held(trust), list_trained(trust, people)) == ({exempt, experienced, mistaken}, {learner, uploaded})
+    assert list_held(trust) == {old_exempt, exempt, experienced, mistaken}
+    assert list_trained(trust, people) == {old_learner, learner, uploaded}
 
     decide(trust, "approve", "--only", experienced)
     decide(trust, "reject", "--only", "prior-learning")
     trust.lms.edit_course(account(mistaken), "RESUS", is_rpl=False)
     trust.run_nights(2)
-    assert (list_trained(trust, people), trust.people_needing_attention()) == (set(people) - {exempt}, set())
+
+    assert (list_trained(trust, people), trust.people_needing_attention()) == (
+        set(people) - {old_exempt, exempt},
+        set(),
+    )
     assert trust.lms.certified_on(account(exempt), "RESUS") == trust.ago(20)
 
 
@@ -46,18 +58,15 @@ def test_rpl_that_was_kept_back_is_sent_when_the_trust_chooses_that(trust):
     assert list_trained(trust, people) == set(people)
 
 
-@pytest.mark.parametrize("is_planning", [False, True])
-def test_a_first_load_does_not_send_rpl(trust, is_planning):
-    trust.settings["mode"] = "plan" if is_planning else "live"
-    learner, exempt = people = [trust.employ(), trust.employ()]
-    for person, route in ((learner, "activity"), (exempt, "rpl")):
-        trust.lms.add_account(account(person))
-        trust.lms.complete_course(account(person), "RESUS", trust.ago(20), route)
+def test_an_approved_plan_does_not_send_rpl(trust):
+    trust.settings["mode"] = "plan"
+    learner, exempt = people = complete_before_go_live(trust, "activity", "rpl")
     trust.run_nights()
-    for stage in ("accounts", "training", "completions") if is_planning else ():
+    for stage in ("accounts", "training", "completions"):
         trust.run("plan", "--json", code=None)
         decide(trust, "approve", hold=f"go-live-{stage}")
     trust.run_nights(2)
+
     assert (list_held(trust), list_trained(trust, people)) == ({exempt}, {learner})
 
 

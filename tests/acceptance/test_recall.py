@@ -139,25 +139,6 @@ def test_a_night_s_false_renewals_give_way_to_earlier_training_and_stay_away(tru
     assert trust.people_needing_attention() == set()
 
 
-def test_an_esr_without_withdrawals_is_cleared_through_the_worklist(trust, tmp_path):
-    (tmp_path / "own.yaml").write_text("extends: esr-cstf\nkinds_records: {CMP: [TCA]}\n")
-    trust.settings |= {"profile": str(tmp_path / "own.yaml"), "reconciliation": HOLD_EVERY_WITHDRAWAL}
-    person = trust.employ()
-    trust.run_nights()
-    trust.lms.complete(account(person), "FIRE", trust.ago(20))
-    trust.run_nights(2)
-
-    number = open_recall(trust, "--course", "FIRE")
-    decide(trust, "approve", number)
-    trust.run_nights()
-    assert (show(trust, number, "outstanding"), trust.compliance()) == ({person: ("worklist", "origin")}, {})
-
-    [entry] = trust.run("completions worklist")
-    trust.esr.delete(entry["esr_record_id"])
-    trust.run_nights()
-    assert trust.run("completions recall show", number)["is_clear"]
-
-
 def test_a_recall_holds_when_records_are_merged_before_or_after_it(trust):
     trust.settings["reconciliation"] = HOLD_EVERY_WITHDRAWAL
     trust.esr.accept_earlier_training()

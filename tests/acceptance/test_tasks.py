@@ -46,35 +46,34 @@ def test_a_task_is_set_aside_alone_and_closes_with_its_cause(trust):
     assert [task["key"] for task in list_tasks(trust)] == [aside["key"]]
 
 
-@pytest.mark.parametrize("correction", ["redate", "remove"])
-def test_a_date_that_was_mistyped_in_the_lms_closes_when_it_is_corrected(trust, correction):
-    corrected, forgotten = people = start(trust, 2)
+def test_a_date_that_was_mistyped_in_the_lms_closes_when_it_is_corrected(trust):
+    redated, removed, forgotten = people = start(trust, 3)
     mistyped = trust.ago(-365)
     for person in people:
         trust.lms.complete(trust.account(person), "FIRE", mistyped)
     trust.run_nights()
     assert [(task["person_id"], task["owner"]) for task in list_tasks(trust)] == [(p, "learning") for p in people]
 
-    if correction == "redate":
-        trust.lms.redate(trust.account(corrected), "FIRE", mistyped, trust.ago(0))
-    else:
-        trust.lms.remove(trust.account(corrected), "FIRE", mistyped)
+    trust.lms.redate(trust.account(redated), "FIRE", mistyped, trust.ago(0))
+    trust.lms.remove(trust.account(removed), "FIRE", mistyped)
     trust.run_nights()
+
     assert ([task["person_id"] for task in list_tasks(trust)], trust.report["exit"]) == ([forgotten], 0)
     assert all(file["adds_up"] for file in trust.report["trusts"][trust.vpd]["files"])
 
 
-@pytest.mark.parametrize(("count", "exit_code"), [(1, 0), (12, 1)])
-def test_failed_records_from_esr_are_an_incident_only_in_bulk_and_close_when_corrected(trust, count, exit_code):
-    people = start(trust, count)
-    for person in people:
-        trust.esr.edit_person(person, last_name="")
-    trust.run_nights()
-    assert (trust.report["exit"], len(list_tasks(trust, "--owner", "hr"))) == (exit_code, count)
+def test_failed_records_from_esr_are_an_incident_only_in_bulk_and_close_when_corrected(trust):
+    people = start(trust, 13)
+    for failing, exit_code, tasks in ((people[:1], 0, 1), (people[1:], 1, 13)):
+        for person in failing:
+            trust.esr.edit_person(person, last_name="")
+        trust.run_nights()
+        assert (trust.report["exit"], len(list_tasks(trust, "--owner", "hr"))) == (exit_code, tasks)
 
     for person in people:
         trust.esr.edit_person(person, last_name="Example")
     trust.run_nights()
+
     assert (trust.report["exit"], list_issues(trust)) == (0, [])
 
 
@@ -159,20 +158,26 @@ def test_a_returners_earlier_training_is_on_the_worklist_and_is_no_miss_of_the_l
     assert trust.run("outcomes", "--json") == []
 
 
-@pytest.mark.parametrize("days_ago", [40, 2])
-def test_a_correction_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, days_ago):
+def test_a_correction_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust):
     trust.esr.reject_leavers()
-    (person,) = start(trust)
-    wrong, right = trust.ago(10), trust.ago(days_ago)
-    trust.lms.complete(trust.account(person), "FIRE", wrong)
+    earlier, later = start(trust, 2)
+    wrong, right = trust.ago(10), {earlier: trust.ago(40), later: trust.ago(2)}
+    for person in right:
+        trust.lms.complete(trust.account(person), "FIRE", wrong)
     trust.run_nights(2)
-    trust.esr.terminate(person, trust.ago(1))
-    trust.lms.redate(trust.account(person), "FIRE", wrong, right)
-    trust.run_nights(2)
-    (entry,) = trust.run("completions worklist", "--json")
-    assert (entry["action"], entry["date_from"], entry["new_date_from"]) == ("change", str(wrong), str(right))
 
-    (element,) = trust.esr.elements(person, FIRE)
-    trust.esr.edit(element, date_from=right, date_to=add_years(right, 2))
+    for person, day in right.items():
+        trust.esr.terminate(person, trust.ago(1))
+        trust.lms.redate(trust.account(person), "FIRE", wrong, day)
+    trust.run_nights(2)
+    entries = trust.run("completions worklist", "--json")
+    assert sorted(
+        (entry["person_id"], entry["action"], entry["date_from"], entry["new_date_from"]) for entry in entries
+    ) == [(person, "change", str(wrong), str(day)) for person, day in right.items()]
+
+    for person, day in right.items():
+        (element,) = trust.esr.elements(person, FIRE)
+        trust.esr.edit(element, date_from=day, date_to=add_years(day, 2))
     trust.run_nights()
+
     assert list_tasks(trust) == []

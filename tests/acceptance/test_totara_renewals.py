@@ -21,29 +21,27 @@ def test_course_before_the_assignment_replaces_brought_training(trust):
 
 
 @pytest.mark.own_bridge
-def test_transfer_between_the_assignment_and_cron_does_not_hide_a_newer_course(trust):
-    person = trust.employ()
-    learner, brought = trust.account(person), trust.ago(100)
+def test_brought_training_hides_no_newer_course_before_cron_or_on_a_second_assignment(trust):
+    late, early, brought = trust.employ(), trust.employ(), trust.ago(100)
+    trust.esr.add(early, FIRE, brought)
     trust.run_nights()
+
+    reassigned = trust.account(early)
+    trust.lms.assign(reassigned, "FIRE")
+    trust.lms.study(reassigned, "FIRE", trust.ago(1), "activity")
+    trust.lms.unassign(reassigned, "FIRE")
+    trust.lms.assign(reassigned, "FIRE")
+    assert trust.lms.certified_on(reassigned, "FIRE") == trust.ago(1)
+
+    learner = trust.account(late)
     trust.lms.study(learner, "FIRE", trust.ago(1), "activity")
     trust.lms.assign(learner, "FIRE")
-    trust.esr.add(person, FIRE, brought)
+    trust.esr.add(late, FIRE, brought)
     trust.run_nights()
     assert trust.lms.certified_on(learner, "FIRE") == trust.ago(1)
+
     trust.run_nights(2)
-    assert set(trust.esr.days(person, FIRE)) == {brought, trust.ago(1)}
-
-
-def test_second_assignment_does_not_restore_brought_training_over_a_newer_course(trust):
-    person = trust.employ()
-    learner = trust.account(person)
-    trust.esr.add(person, FIRE, trust.ago(100))
-    trust.run_nights()
-    trust.lms.assign(learner, "FIRE")
-    trust.lms.study(learner, "FIRE", trust.ago(1), "activity")
-    trust.lms.unassign(learner, "FIRE")
-    trust.lms.assign(learner, "FIRE")
-    assert trust.lms.certified_on(learner, "FIRE") == trust.ago(1)
+    assert set(trust.esr.days(late, FIRE)) == {brought, trust.ago(1)}
 
 
 def test_early_class_renews_under_the_new_defaults_until_its_register_is_corrected(trust):
@@ -67,7 +65,6 @@ def test_early_class_renews_under_the_new_defaults_until_its_register_is_correct
     assert not trust.people_needing_attention()
 
 
-@pytest.mark.own_bridge
 def test_only_certifications_in_the_active_mappings_are_renewed(trust):
     trust.settings["defaults"] = "0.5"
     everything = trust.settings["mappings"]
@@ -97,7 +94,6 @@ def test_a_plan_renews_nobody(trust):
     assert trust.lms.certified_on(learner, "RESUS") == trust.ago(300)
 
 
-@pytest.mark.own_bridge
 def test_expired_training_is_not_overdue_for_someone_who_never_needed_it(trust):
     trust.settings["defaults"] = "0.5"
     person = trust.employ()
