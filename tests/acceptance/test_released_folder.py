@@ -11,6 +11,7 @@ from shared.common.upgrade import is_earlier
 from tests.acceptance.trust import FIRE
 from tests.released.folder import open_released_folder
 from tests.released.recordings import list_releases, read_recording
+from tests.support.sweeps import choose_part
 
 HELD = {
     "dead-letters", "differences", "duplicates", "esr-withdrawals", "file-held", "lms-withdrawals", "matches",
@@ -55,7 +56,10 @@ EXPECTED_CHANGES = {
 """By release, what ``check`` lists for each trust, with its count."""
 
 
-@pytest.fixture(scope="module", params=list_releases("folder.json"))
+OLDEST, *BETWEEN, LATEST = list_releases("folder.json")
+
+
+@pytest.fixture(scope="module", params=[OLDEST, *choose_part(BETWEEN, 2, "released folders"), LATEST])
 def upgrade(request, tmp_path_factory):
     """Open the folder once and run its next night. ``recorded`` is what the release itself printed."""
     recorded = json.loads(read_recording(request.param, "outputs.json"))

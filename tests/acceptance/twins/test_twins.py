@@ -4,11 +4,10 @@ import os
 
 import pytest
 
-from tests.acceptance.twins.story import Story
+from tests.acceptance.twins.story import VARIANTS, Story
 from tests.support.sweeps import choose_part
 
-# Either part has a seed with the user feed and one without, and the same for withdrawals.
-USUAL_SEEDS = ",".join(choose_part(["0,3", "1,2"], 2, "twins"))
+USUAL_SEEDS = ",".join(choose_part(map(str, range(VARIANTS)), VARIANTS, "twins"))
 SEEDS = [int(seed) for seed in os.environ.get("ESRBRIDGE_TEST_TWIN_SEEDS", USUAL_SEEDS).split(",")]
 PAIRS = int(os.environ.get("ESRBRIDGE_TEST_TWIN_PAIRS", "12"))
 
