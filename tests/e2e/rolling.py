@@ -3,7 +3,6 @@
 import asyncio
 import secrets
 import subprocess
-import sys
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,10 +19,8 @@ from sandbox import database
 from sandbox.esr.format import LAYOUTS
 from shared.db.releases import SERVICES
 from tests.e2e import feed, story
-from tests.e2e.stack import TOKEN, Stack
+from tests.e2e.stack import ROOT, TOKEN, Stack, find_python
 from tests.support.databases import tune_for_tests
-
-ROOT = Path(__file__).parents[2]
 
 STAFF = range(1001, 1201)
 LEAVERS = 30
@@ -44,23 +41,9 @@ def unpack_release(commit: str, folder: Path) -> Path:
     return folder
 
 
-def find_python(code: Path) -> str:
-    """Return the interpreter of a release that has its own libraries, or else this one."""
-    own = code / ".venv" / "bin" / "python"
-    return str(own) if code != ROOT and own.exists() else sys.executable
-
-
-@dataclass
 class RollingStack(Stack):
-    code: dict[str, Path] = field(default_factory=dict)
-    """The folder from which each process takes its code, if not this checkout."""
-
-    def start(self, name: str) -> None:
-        code = self.code.get(name, ROOT)
-        command = [find_python(code), *self._command(name)[1:]]
-        environment = self._environment(name) | {"ESRBRIDGE_SCAN_SECONDS": "0.5", "PYTHONDONTWRITEBYTECODE": ""}
-        with (self.folder / f"{name}.log").open("ab") as log:
-            self.processes[name] = subprocess.Popen(command, env=environment, cwd=code, stderr=log, stdout=log)
+    def _environment(self, name: str) -> dict[str, str]:
+        return super()._environment(name) | {"ESRBRIDGE_SCAN_SECONDS": "0.5", "PYTHONDONTWRITEBYTECODE": ""}
 
     async def replace(self, name: str, code: Path) -> None:
         """Stop a process as Docker and Kubernetes do, and start it with other code."""
@@ -119,6 +102,7 @@ def running_release(
         tune_for_tests(server.url)
         ports = dict(zip(names, free_ports(len(names)), strict=True))
         stack = RollingStack(folder, server.url, passwords, ports, LocalRabbitMQ(broker_url, "given"), cluster)
+        stack.is_forking = find_python(code) == find_python(ROOT)
         stack.code = dict.fromkeys(processes, code)
         stack.write_settings(vpds)
         stack.migrate(code)

@@ -18,18 +18,26 @@ import httpx2
 import yaml
 
 from esrbridge.embedded import as_role
+from esrbridge.folder import STATE
 from esrbridge.local import LocalRabbitMQ, postgres
 from esrbridge.local.cluster import Cluster
 from esrbridge.local.processes import free_ports
 from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.e2e import story
-from tests.support.databases import tune_for_tests
+from tests.e2e.launcher import ForkedProcess, Launcher
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
+ROOT = Path(__file__).parents[2]
 TOKEN = "a-token-of-this-test-only"
 STEP_TIMEOUT_SECONDS = 90.0
 """The time limit for each step of the story, including kills and restarts."""
+
+
+def find_python(code: Path) -> str:
+    """Return the interpreter of a release that has its own libraries, or else this one."""
+    own = code / ".venv" / "bin" / "python"
+    return str(own) if code != ROOT and own.exists() else sys.executable
 
 
 @dataclass
@@ -42,17 +50,33 @@ class Stack:
     ports: Mapping[str, int]
     broker: LocalRabbitMQ
     cluster: Path
-    processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
+    is_forking: bool = True
+    """Whether processes are forked from a launcher. One that lacks an import fails only in a new interpreter."""
+    code: dict[str, Path] = field(default_factory=dict)
+    """The folder from which each process takes its code, if not this checkout."""
+    launchers: dict[tuple[Path, str], Launcher] = field(default_factory=dict)
+    processes: dict[str, subprocess.Popen[bytes] | ForkedProcess] = field(default_factory=dict)
     client: httpx2.Client = field(
         default_factory=lambda: httpx2.Client(headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_SECONDS)
     )
 
     def start(self, name: str) -> None:
         """Start a process; its log goes to a file of its name."""
-        with (self.folder / f"{name}.log").open("ab") as log:
-            self.processes[name] = subprocess.Popen(
-                self._command(name), env=self._environment(name), stderr=log, stdout=log
-            )
+        code, log = self.code.get(name, ROOT), self.folder / f"{name}.log"
+        arguments, environment = self._arguments(name), self._environment(name)
+        if self.is_forking:
+            self.processes[name] = self._get_launcher(code, name).start(arguments, environment, log)
+            return
+        with log.open("ab") as output:
+            command = [find_python(code), "-m", *arguments]
+            self.processes[name] = subprocess.Popen(command, env=environment, cwd=code, stderr=output, stdout=output)
+
+    def _get_launcher(self, code: Path, name: str) -> Launcher:
+        """A service's replicas have different launchers, or they would share a hash seed and so the order of sets."""
+        key = code, name.partition(".")[2]
+        if key not in self.launchers:
+            self.launchers[key] = Launcher(code)
+        return self.launchers[key]
 
     def kill(self, name: str) -> None:
         """Kill a process as a power cut would."""
@@ -105,6 +129,8 @@ class Stack:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
+        for launcher in self.launchers.values():
+            launcher.close()
 
     async def request_json(self, service: str, path: str, method: str = "GET", **options: Any) -> Any:
         """Call a service and return the JSON response, or None if the request fails."""
@@ -128,14 +154,14 @@ class Stack:
         }
         return "\n".join("\n".join([f"--- {name}", *lines]) for name, lines in logs.items())
 
-    def _command(self, name: str) -> list[str]:
+    def _arguments(self, name: str) -> list[str]:
         if name.startswith("lms-"):
             vpd = name.removeprefix("lms-")
             return [
-                sys.executable, "-m", "sandbox", "lms", "--state", str(self.folder / f"{name}.sqlite"), "--vpd", vpd,
+                "sandbox", "lms", "--state", str(self.folder / f"{name}.sqlite"), "--vpd", vpd,
                 "--token-file", str(self.folder / "lms-token"), "--port", str(self.ports[name]),
             ]  # fmt: skip
-        return [sys.executable, "-m", f"services.{name.partition('.')[0]}.main"]
+        return [f"services.{name.partition('.')[0]}.main"]
 
     def _environment(self, name: str) -> dict[str, str]:
         service = name.partition(".")[0]
@@ -164,11 +190,14 @@ def running_stack(
     vpds: Sequence[str],
     processes: Sequence[str] = SERVICES,
     accounts: Mapping[str, Any] = MappingProxyType({}),
+    *,
+    own_settings: Mapping[str, Mapping[str, Any]] = MappingProxyType({}),
+    is_forking: bool = True,
     **sections: Any,
 ) -> Iterator[Stack]:
     """Start a database server and ``processes``, and prepare an LMS per trust, which its story will start.
 
-    ``accounts`` and any further keywords are sections of the trusts' settings.
+    ``accounts`` and any further keywords are sections of the trusts' settings. ``own_settings`` has more, by VPD.
     """
     passwords = {service: secrets.token_urlsafe(18) for service in SERVICES}
     names = [*processes, *(f"lms-{vpd}" for vpd in vpds)]
@@ -178,13 +207,13 @@ def running_stack(
     for vpd in vpds:
         story.prepare_lms(folder / f"lms-{vpd}.sqlite", vpd)
         lms = {"driver": "sandbox", "url": f"http://127.0.0.1:{ports[f'lms-{vpd}']}", "token_file": "lms-token"}
-        trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)} | sections)
+        trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)} | sections | own_settings.get(vpd, {}))
     peers = {name: f"http://127.0.0.1:{ports[name]}" for name in SERVICES if name in ports and name != "console"}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts, "console": {"services": peers}}))
+    cluster = cluster / STATE / "postgres"  # where a database starts as a copy of the migrated one
     with postgres(cluster, prefer_wheel=True) as server:
-        tune_for_tests(server.url)
         asyncio.run(migrate_at(server.url, passwords))
-        stack = Stack(folder, server.url, passwords, ports, broker, cluster)
+        stack = Stack(folder, server.url, passwords, ports, broker, cluster, is_forking)
         try:
             for name in processes:
                 stack.start(name)

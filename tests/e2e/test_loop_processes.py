@@ -17,7 +17,9 @@ VPD = "901"
 
 @pytest.fixture
 def stack(tmp_path, rabbitmq_url):
-    with running_stack(tmp_path, tmp_path / "cluster", LocalRabbitMQ(rabbitmq_url, "given"), [VPD]) as running:
+    """Each service starts in a new interpreter, as it does when deployed."""
+    broker = LocalRabbitMQ(rabbitmq_url, "given")
+    with running_stack(tmp_path, tmp_path / "cluster", broker, [VPD], is_forking=False) as running:
         yield running
 
 

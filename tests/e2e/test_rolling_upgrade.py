@@ -13,7 +13,8 @@ import pytest
 
 from bench.release import prepare_release
 from shared.db.releases import SERVICES
-from tests.e2e.rolling import ROOT, RollingStack, Traffic, running_release, unpack_release
+from tests.e2e.rolling import RollingStack, Traffic, running_release, unpack_release
+from tests.e2e.stack import ROOT
 
 FIRST_RELEASE, LAST_RELEASE = "efb387da", "7635822a"
 CONTROL, UPGRADED = VPDS = ["901", "902"]
