@@ -3,30 +3,30 @@
 import asyncio
 import random
 from collections.abc import Awaitable, Callable, Iterator
+from pathlib import Path
 
 import pytest
 
+from esrbridge.local import LocalRabbitMQ
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
 from tests.e2e.story_runner import STEPS, StoryRunner, assert_no_personal_data_in_logs, observe
-from tests.support.brokers import start_broker
 
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
-"""The VPD for each process to kill, so that each test runs the story in its own trust."""
+"""The VPD for each process to kill, which also seeds the moments of its kills."""
 IN_CI = ("ingest", "outbound", "emptied", "postgres")
 KILLS_PER_VICTIM = 2
 
 
-@pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """A stack with dedicated servers, because the tests kill them."""
-    make_folder = tmp_path_factory.mktemp
-    vpds = list(VICTIMS.values())
-    with (
-        start_broker(make_folder("broker")) as broker,
-        running_stack(make_folder("stack"), make_folder("cluster"), broker, vpds) as running,
-    ):
+@pytest.fixture
+def stack(request: pytest.FixtureRequest, victim: str, tmp_path: Path) -> Iterator[Stack]:
+    """A stack with the victim's trust. It has a broker of its own only if the test kills that."""
+    if victim in ("rabbitmq", "emptied"):
+        broker = request.getfixturevalue("disposable_broker")
+    else:
+        broker = LocalRabbitMQ(request.getfixturevalue("rabbitmq_url"), "given")
+    with running_stack(tmp_path, tmp_path / "cluster", broker, [VICTIMS[victim]]) as running:
         yield running
 
 
