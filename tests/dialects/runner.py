@@ -52,7 +52,7 @@ class Run:
 
 
 def _configure(folder, dialects):
-    folder.mkdir()
+    folder.mkdir(exist_ok=True)
     settings = {}
     for vpd, dialect in enumerate(dialects, FIRST_VPD):
         settings[str(vpd)] = own = {"completions": {"resend_after_days": 1}, "calendar": {}}

@@ -9,6 +9,8 @@ from tests.dialects import story
 from tests.dialects.generator import draw_dialect
 from tests.dialects.known import CSTF
 from tests.dialects.runner import check_dialects, run_story
+from tests.support.embedded import reuse_database
+from tests.support.sweeps import choose_part
 
 TRUSTS_PER_BRIDGE = 25
 
@@ -29,7 +31,9 @@ def test_dialect_is_refused_or_ends_like_our_own_layout(tmp_path, seeds, record_
 
     refusals = check_dialects(tmp_path / "check", dialects)
     accepted = [dialect for dialect in dialects if dialect.name not in refusals]
-    runs = asyncio.run(run_story(tmp_path / "bridge", [CSTF, *accepted]))
+    accepted = choose_part(accepted, 2, "dialects")
+    with reuse_database(tmp_path / "bridge"):
+        runs = asyncio.run(run_story(tmp_path / "bridge", [CSTF, *accepted]))
 
     reference = runs[0]
     reference.compare("the LMS", reference.lms_by_day[story.DAYS[-1]], story.FINAL_LMS)

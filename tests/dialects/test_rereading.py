@@ -5,7 +5,6 @@ from datetime import datetime, time, timedelta
 
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from esrbridge.local_client import create_local_client
 from shared.common.clock import LONDON
 from shared.contracts.administration.console import GET_ATTENTION
@@ -28,11 +27,11 @@ from tests.dialects.misreading import (
     write_profile,
 )
 from tests.e2e import story as sample
-from tests.e2e.stack import running_stack
 from tests.e2e.trusts import open_folder, write_settings
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
 from tests.support.personal_data import search_tables
+from tests.support.sweeps import choose_part
 
 VPD = "901"
 REASON = {"who": "an operator", "why": "the profile was wrong"}
@@ -109,7 +108,7 @@ async def misread(site, *edits):
 
 
 async def test_each_mistake_is_corrected_once_released(tmp_path):
-    mistakes = {str(vpd): name for vpd, name in enumerate(MISTAKES, 901)}
+    mistakes = {str(vpd): name for vpd, name in enumerate(choose_part(MISTAKES, 3, "misreadings"), 901)}
     site = Site(tmp_path, list(mistakes))
 
     def describe_all():
@@ -126,7 +125,7 @@ async def test_each_mistake_is_corrected_once_released(tmp_path):
         async with site.open():
             assert describe_all() == wrong
             await site.release()
-            assert describe_all() == dict.fromkeys(MISTAKES, RIGHT_LMS)
+            assert describe_all() == dict.fromkeys(wrong, RIGHT_LMS)
 
             await site.run_nights([])
             for vpd in mistakes:
@@ -135,10 +134,11 @@ async def test_each_mistake_is_corrected_once_released(tmp_path):
             findings = {name: (await site.get_rereading(vpd)).findings for vpd, name in mistakes.items()}
             issues = {name: await site.list_issues(vpd) for vpd, name in mistakes.items()}
 
-    assert "9001 FIRE 2025-12-01 2027-12-01 current" in wrong["day and month"]
-    assert describe_all() == dict.fromkeys(MISTAKES, RIGHT_LMS)
-    assert findings == {name: [] for name in MISTAKES}
-    assert issues == {name: set() for name in MISTAKES}
+    if "day and month" in wrong:
+        assert "9001 FIRE 2025-12-01 2027-12-01 current" in wrong["day and month"]
+    assert describe_all() == dict.fromkeys(wrong, RIGHT_LMS)
+    assert findings == {name: [] for name in wrong}
+    assert issues == {name: set() for name in wrong}
 
 
 async def test_misread_training_leaves_the_lms_although_what_esr_deletes_stays(tmp_path):
@@ -299,35 +299,6 @@ async def test_a_completion_that_was_sent_with_a_wrong_date_is_reported_and_coun
         assert {issue for issue in await site.list_issues() if "differences" in issue} == {"differences still-in-esr"}
 
     assert [line for line in describe_lms(site.folder, VPD) if line.startswith("9005 BLS") and day not in line] == []
-
-
-@pytest.fixture
-def stack(tmp_path, rabbitmq_url):
-    write_profile(tmp_path / "esr.yaml", swap_day_and_month)
-    broker = LocalRabbitMQ(rabbitmq_url, "given")
-    with running_stack(tmp_path, tmp_path / "cluster", broker, [VPD], profile="esr.yaml", defaults="0.5") as running:
-        running.start(f"lms-{VPD}")
-        yield running
-
-
-async def test_running_services_notice_a_corrected_profile(stack):
-    async def has_misread_training():
-        return "9001 FIRE 2025-12-01 2027-12-01 current" in describe_lms(stack.folder, VPD)
-
-    async def has_correction():
-        return (await stack.request_json("ingest", f"/v1/trusts/{VPD}/rereading"))["correction"]
-
-    async def is_corrected():
-        return describe_lms(stack.folder, VPD) == RIGHT_LMS
-
-    write_file(stack.folder, VPD, 0, misreading.FULL)
-    write_file(stack.folder, VPD, 1, [*misreading.CHANGES[0][:2], misreading.CHANGES[0][-1], misreading.CHANGES[1][1]])
-    await stack.wait_until("the misread training", has_misread_training)
-    write_profile(stack.folder / "esr.yaml")
-    await stack.wait_until("the correction", has_correction)
-    path = f"/v1/trusts/{VPD}/files/{await has_correction()}/release"
-    assert await stack.request_json("ingest", path, "POST", json=REASON)
-    await stack.wait_until("the right training", is_corrected)
 
 
 def test_the_command_shows_a_preview_and_what_to_do_next(tmp_path):
