@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
+import pytest
 from sqlalchemy import select
 
 from services.console.schema import AUDIT_EVENTS
@@ -20,6 +21,8 @@ from tests.e2e.trusts import (
     write_settings,
 )
 from tests.support.e2e.tenants import TwoTrustBridge, discover_endpoints
+
+pytestmark = pytest.mark.usefixtures("reused_database")
 
 OURS, PARTNER, THIRD = "991", "739", "628"
 ID_PREFIXES = {OURS: "90000", PARTNER: "77300", THIRD: "66200"}
@@ -55,8 +58,9 @@ async def run_trusts(folder: Path, agreements: Mapping[str, list[Any]]) -> Async
             for vpd in ID_PREFIXES:
                 story.put(folder, vpd, name, localise(story.sample(vpd, name), vpd))
             await bridge.until_idle()
-        (folder / PARTNER / "from-trust").mkdir(exist_ok=True)
-        (folder / PARTNER / "from-trust" / "placements.csv").write_text(REGISTER)
+        for vpd in (PARTNER, THIRD):
+            (folder / vpd / "from-trust").mkdir(exist_ok=True)
+            (folder / vpd / "from-trust" / "placements.csv").write_text(REGISTER)
         story.put(folder, OURS, story.COMPLETED, story.completions(OURS))
         await bridge.until_idle()
         yield await discover_endpoints(bridge, bridge.clock)
@@ -86,18 +90,10 @@ async def list_audits(building: TwoTrustBridge, subject: str) -> list[tuple[str,
         return sorted((row.vpd, row.deed) for row in await connection.execute(query))
 
 
-async def test_nothing_crosses_without_a_mutual_agreement(tmp_path: Path) -> None:
-    # The partner's halves are unanswered, and there is no agreement at all between the other two trusts.
-    agreements = {PARTNER: [HOST, {"trust": OURS, "purpose": "shared-site"}]}
-    async with run_trusts(tmp_path, agreements) as building:
-        for vpd in ID_PREFIXES:
-            assert await find_foreign_values(building, vpd) == set()
-        assert await list_audits(building, "links") == await list_audits(building, "training") == []
-    assert list_trained_today(tmp_path, PARTNER) == list_trained_today(tmp_path, THIRD) == set()
-
-
-async def test_only_the_person_concerned_crosses_and_a_third_trust_sees_nothing(tmp_path: Path) -> None:
-    async with run_trusts(tmp_path, {OURS: [EMPLOYER], PARTNER: [HOST], THIRD: [HOST]}) as building:
+async def test_only_the_person_concerned_crosses_and_only_under_a_mutual_agreement(tmp_path: Path) -> None:
+    # The third trust lists the same placements, but its halves are unanswered. It has no agreement with the partner.
+    unanswered = [HOST, {"trust": OURS, "purpose": "shared-site"}]
+    async with run_trusts(tmp_path, {OURS: [EMPLOYER], PARTNER: [HOST], THIRD: unanswered}) as building:
         assert await find_foreign_values(building, PARTNER) == {FERN[OURS]}
         assert await find_foreign_values(building, OURS) == set()
         assert await find_foreign_values(building, THIRD) == set()

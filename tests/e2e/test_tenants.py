@@ -43,7 +43,7 @@ FOREIGN_VPDS = (THEIRS, f"{OURS}%2F..%2F{THEIRS}", f"{OURS}/../{THEIRS}", f" {TH
 
 
 @pytest.fixture
-async def building(tmp_path: Path) -> AsyncIterator[TwoTrustBridge]:
+async def building(tmp_path: Path, reused_database: None) -> AsyncIterator[TwoTrustBridge]:
     async with open_folder(write_settings(tmp_path, {OURS: {}, THEIRS: {}})) as bridge:
         for (name, ours), (_, theirs) in zip(story.files(OURS), story.files(THEIRS), strict=True):
             story.put(tmp_path, OURS, name, ours)

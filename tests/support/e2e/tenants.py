@@ -105,12 +105,19 @@ class TwoTrustBridge:
     csrf: str
 
     async def crawl(self, vpd: str, endpoints: Iterable[Endpoint]) -> SeenValues:
-        """Call every read endpoint as one of the trust's own users, with the values from earlier responses."""
-        seen_values = SeenValues()
+        """Call every read endpoint as one of the trust's own users, with the values from earlier responses.
+
+        The second round has the values that the first found too late. Only the audit trail is read again with the same
+        values, because reading adds to it.
+        """
+        seen_values, calls = SeenValues(), set()
         for _ in range(2):
             for endpoint in endpoints:
                 chosen = [seen_values.for_parameter(name)[:40] for name in endpoint.parameters]
                 for values in zip(*chosen, strict=False) if chosen else [()]:
+                    if (endpoint, values) in calls and "/audit" not in endpoint.path:
+                        continue
+                    calls.add((endpoint, values))
                     params = {"reveal": "true"} if "reveal" in endpoint.queries else {}
                     seen_values.record(
                         await endpoint.call(vpd, dict(zip(endpoint.parameters, values, strict=True)), params, {})
