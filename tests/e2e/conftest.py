@@ -9,9 +9,15 @@ import pytest
 from esrbridge.once import log_file
 from tests.e2e import story
 from tests.e2e.trusts import DAY, STAFF, Trust, open_trust, put
+from tests.support.e2e.lms_sites import end_moodle_listings_early
 from tests.support.embedded import reuse_database
 
 LOADED_VPD = "100"
+
+
+@pytest.fixture(autouse=True)
+def _short_moodle_listings(monkeypatch: pytest.MonkeyPatch) -> None:
+    end_moodle_listings_early(monkeypatch)
 
 
 @pytest.fixture(scope="module")

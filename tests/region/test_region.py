@@ -7,6 +7,7 @@ import pytest
 from esrbridge.embedded import Bridge
 from tests.region.region import PRODUCTS, open_region
 from tests.region.truth import OUTCOMES
+from tests.support.e2e.lms_sites import end_moodle_listings_early
 from tests.support.skipped_tasks import run_until_idle
 
 STAFF = int(os.environ.get("ESRBRIDGE_TEST_REGION_STAFF", "50"))
@@ -25,6 +26,8 @@ SHORT_RUN_DECISIONS = 2
 def findings(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch, open_region(tmp_path_factory.mktemp("region"), STAFF, SEED) as region:
         patch.setattr(Bridge, "until_idle", run_until_idle)  # other tests also run the tasks that a night skips
+        if not IS_LONG:
+            end_moodle_listings_early(patch)
         try:
             region.go_live(is_planned=IS_LONG)
             for _ in range(NIGHTS):

@@ -2,11 +2,19 @@
 
 from contextlib import contextmanager
 
+import pytest
+
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
+from shared.lms.products.moodle import listing
 from tests.support.serving import serve_app
+
+
+def end_moodle_listings_early(patch: pytest.MonkeyPatch):
+    """A simulated site's IDs have no gaps, so a listing need not ask for ten more pages of them."""
+    patch.setattr(listing, "MAX_ID_GAP", 100)
 
 
 @contextmanager
