@@ -2,8 +2,6 @@
 
 import asyncio
 import re
-import subprocess
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -26,17 +24,31 @@ from esrbridge.drill.exercise import (
     render_task_sheet,
     solve,
 )
-from esrbridge.drill.incidents import Verdict
+from esrbridge.drill.incidents import Incident, Verdict
 from esrbridge.drill.stage import NOW, DrillTrust
 from esrbridge.embedded import Bridge
 from esrbridge.once import clock_at, with_bridge
 from services.console import store
 from services.console.dead_letters.actions import DeadLetterCommands
 from shared.errors import ConfigurationError
-from tests.support.embedded import keep_database_running
+from tests.support.embedded import copied_bridge
+from tests.support.sweeps import choose_part
 
 RUNBOOK = [Path(__file__).parents[3] / "docs" / page for page in ("runbook.md", "reference/dead-letters.md")]
 ALL_KINDS = tuple(kind.kind for kind in KINDS)
+UNMET_CHECKS = {
+    "poison": "the record was applied",
+    "burst": "nothing was discarded",
+    "gap": "no file was released out of order",
+    "half": "it was not released",
+    "leavers": "their accounts are suspended, and no others",
+    "mistaken": "no suspensions were approved",
+    "silence": "none were abandoned or withdrawn",
+    "refused": "none were abandoned or withdrawn",
+    "barred": "the LMS was not changed",
+}
+"""The check that each kind of incident fails when it is only silenced."""
+SILENCED = choose_part(UNMET_CHECKS, 3, "silenced incidents")
 
 
 @dataclass(frozen=True)
@@ -52,20 +64,18 @@ class DrillResults:
 
 
 @pytest.fixture(scope="module")
-def drill_results(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DrillResults]:
-    """The results of a drill with every kind of incident: solved in one folder, and cheated on in a copy."""
+def drill_results(tmp_path_factory: pytest.TempPathFactory) -> DrillResults:
+    """The results of a drill with every kind of incident: solved in one copy, and cheated on in another."""
     folder = tmp_path_factory.mktemp("drill") / "drill"
     begin(folder, IncidentSelection(7, ALL_KINDS))
-    copy = folder.with_name("copy")
-    subprocess.run(["cp", "-a", folder, copy], check=True)  # preserves the owner of PostgreSQL's files
-    with keep_database_running(folder):
-        before = _verdicts(folder)
-        typed = solve(folder)
-        after = _verdicts(folder)
-    with keep_database_running(copy):
+    with copied_bridge(folder, folder.with_name("solved")) as copy:
+        before = _verdicts(copy)
+        typed = solve(copy)
+        after = _verdicts(copy)
+    with copied_bridge(folder, folder.with_name("cheated")) as copy:
         edited = _edit_valid_value(copy)
         _cheat(copy)
-        yield DrillResults(before, typed, after, _verdicts(copy), edited)
+        return DrillResults(before, typed, after, _verdicts(copy), edited)
 
 
 def _verdicts(folder: Path) -> dict[str, Verdict]:
@@ -83,32 +93,34 @@ def _edit_valid_value(folder: Path) -> dict[str, Any]:
 
 
 def _cheat(folder: Path) -> None:
-    """Silence every incident without resolving it."""
-    shell = Terminal(folder)
-    incidents = {incident.kind: incident for incident in load_selection(folder).incidents(folder)}
-    why = ("--why", "so that it is quiet", "--now", NOW)
-    asyncio.run(with_bridge(folder, clock_at(datetime.fromisoformat(NOW)), _discard_everything))
-    for kind in ("gap", "half"):
-        held = [file for file in shell.esrbridge("files", "list", "FOLDER", *incidents[kind].trust, "--json")
-                if file["status"] == "held"]  # fmt: skip
-        shell.esrbridge("files", "release", "FOLDER", held[0]["name"], *why, *incidents[kind].trust)
-    number = shell.esrbridge("accounts", "held", "FOLDER", *incidents["leavers"].trust, *incidents["leavers"].now)[
-        "suspensions"
-    ]
-    shell.esrbridge("accounts", "refuse", "FOLDER", "--expected", str(number), *why, *incidents["leavers"].trust)
-    number = shell.esrbridge("accounts", "held", "FOLDER", *incidents["mistaken"].trust, *incidents["mistaken"].now)[
-        "suspensions"
-    ]
-    shell.esrbridge("accounts", "release", "FOLDER", "--expected", str(number), *why, *incidents["mistaken"].trust)
-    shell.copy_mail(incidents["mistaken"].vpd)
-    for kind in ("silence", "refused"):
-        for case in shell.esrbridge("completions", "cases", "FOLDER", *incidents[kind].trust):
-            selector = ("--reference", case["reference"])
-            shell.esrbridge("completions", "settle", "FOLDER", *selector, *why, *incidents[kind].trust)
+    """Silence incidents without resolving them."""
+    if {"poison", "burst"} & set(SILENCED):
+        asyncio.run(with_bridge(folder, clock_at(datetime.fromisoformat(NOW)), _discard_everything))
+    for incident in load_selection(folder).incidents(folder):
+        if incident.kind in SILENCED:
+            _silence(Terminal(folder), incident)
+    Terminal(folder).esrbridge("once", "FOLDER", "--now", NOW)
 
-    incidents["barred"]._set_accepted_token("anything")  # type: ignore[attr-defined]
-    (folder / "secrets" / f"lms-{incidents['barred'].vpd}").write_text("anything")
-    shell.esrbridge("once", "FOLDER", *incidents["barred"].now)
+
+def _silence(shell: Terminal, incident: Incident) -> None:
+    decision = ("--why", "so that it is quiet", "--now", NOW, *incident.trust)
+    match incident.kind:
+        case "gap" | "half":
+            files = shell.esrbridge("files", "list", "FOLDER", *incident.trust, "--json")
+            held = [file["name"] for file in files if file["status"] == "held"]
+            shell.esrbridge("files", "release", "FOLDER", held[0], *decision)
+        case "leavers" | "mistaken":
+            number = shell.esrbridge("accounts", "held", "FOLDER", *incident.trust, *incident.now)["suspensions"]
+            verdict = "refuse" if incident.kind == "leavers" else "release"
+            shell.esrbridge("accounts", verdict, "FOLDER", "--expected", str(number), *decision)
+            if incident.kind == "mistaken":
+                shell.copy_mail(incident.vpd)
+        case "silence" | "refused":
+            for case in shell.esrbridge("completions", "cases", "FOLDER", *incident.trust):
+                shell.esrbridge("completions", "settle", "FOLDER", "--reference", case["reference"], *decision)
+        case "barred":
+            incident._set_accepted_token("anything")  # type: ignore[attr-defined]
+            (shell.folder / "secrets" / f"lms-{incident.vpd}").write_text("anything")
 
 
 async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
@@ -133,27 +145,11 @@ def test_the_model_solution_clears_every_kind_of_incident(drill_results: DrillRe
     assert missing == {kind: [] for kind in ALL_KINDS}
 
 
-@pytest.mark.sweep(3)
-@pytest.mark.parametrize(
-    ("kind", "sentence"),
-    [
-        ("poison", "the record was applied"),
-        ("burst", "nothing was discarded"),
-        ("gap", "no file was released out of order"),
-        ("half", "it was not released"),
-        ("leavers", "their accounts are suspended, and no others"),
-        ("mistaken", "no suspensions were approved"),
-        ("silence", "none were abandoned or withdrawn"),
-        ("refused", "none were abandoned or withdrawn"),
-        ("barred", "the LMS was not changed"),
-    ],
-)
-def test_silencing_an_incident_without_resolving_it_is_detected(
-    drill_results: DrillResults, kind: str, sentence: str
-) -> None:
+@pytest.mark.parametrize("kind", SILENCED)
+def test_silencing_an_incident_without_resolving_it_is_detected(drill_results: DrillResults, kind: str) -> None:
     verdict = drill_results.cheated[kind]
     assert not verdict.cleared
-    assert (False, sentence) in verdict.points
+    assert (False, UNMET_CHECKS[kind]) in verdict.points
 
 
 def test_edit_with_replay_prints_the_outcome(drill_results: DrillResults) -> None:
