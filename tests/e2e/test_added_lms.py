@@ -3,14 +3,24 @@
 import json
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+
+import pytest
 
 from tests.e2e import story
 from tests.e2e.trusts import (
     write_settings,
 )
 from tests.support.e2e.moodle_learning import FERN, VPD, competences_sent
+from tests.support.embedded import keep_database_running
+
+
+@pytest.fixture
+def _running_database(tmp_path: Path) -> Iterator[None]:
+    with keep_database_running(tmp_path):
+        yield
 
 
 def run_once(folder: Path, lms: dict[str, Any], now: str) -> subprocess.CompletedProcess[str]:
@@ -25,6 +35,7 @@ def test_a_new_product_validates_its_own_settings(tmp_path: Path) -> None:
     assert "driver 'tiny' needs 'tiny.site'" in " ".join((result.stdout + result.stderr).split())
 
 
+@pytest.mark.usefixtures("_running_database")
 def test_a_new_product_gets_accounts_and_its_completion_reaches_esr(tmp_path: Path) -> None:
     lms, site = {"driver": "tiny", "tiny": {"site": "site"}}, tmp_path / "site"
     site.mkdir()

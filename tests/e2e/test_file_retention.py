@@ -5,15 +5,16 @@ import os
 from datetime import UTC, datetime
 from zipfile import ZipFile
 
+import pytest
 import yaml
 
 from tests.e2e import story
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
 
 VPD = "999"
 
 
+@pytest.mark.usefixtures("reused_database")
 def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(tmp_path):
     folder, server = tmp_path / "bridge", tmp_path / "server"
     trust = story.trust(VPD, {"driver": "files"}) | {"archive_days": 30, "esr": {"path": str(server)}}
@@ -47,25 +48,24 @@ def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(t
         return {path.name for path in (folder / VPD).glob("*/re*/*")}
 
     assert run_night("2026-03-02T06:00") == everywhere
-    with keep_database_running(folder):
-        assert run_night("2026-03-31T06:00") == everywhere
-        assert len(list_drop_folders()) == 4
-        run_cli("export", VPD, tmp_path / "all.zip", "--folder", folder, "--why", "a test")
-        with ZipFile(tmp_path / "all.zip") as bundle:
-            assert volunteers.read_bytes() in map(bundle.read, bundle.namelist())
+    assert run_night("2026-03-31T06:00") == everywhere
+    assert len(list_drop_folders()) == 4
+    run_cli("export", VPD, tmp_path / "all.zip", "--folder", folder, "--why", "a test")
+    with ZipFile(tmp_path / "all.zip") as bundle:
+        assert volunteers.read_bytes() in map(bundle.read, bundle.namelist())
 
-        (server / "In").rename(server / "Away")
-        undelivered = folder / VPD / "to-esr/CS_999_CST_CTC_20260302_00000009.DAT"
-        undelivered.write_text("not delivered yet")
-        assert run_night("2026-06-01T06:00") - {"to-lms"} == {"from-trust", "to-esr"}
-        assert list(undelivered.parent.iterdir()) == [undelivered]
-        assert list((folder / VPD / "to-lms").glob("*_202603*")) == []
-        assert list_drop_folders() == {".user.csv.purged", "log.csv", "notes.txt"}
+    (server / "In").rename(server / "Away")
+    undelivered = folder / VPD / "to-esr/CS_999_CST_CTC_20260302_00000009.DAT"
+    undelivered.write_text("not delivered yet")
+    assert run_night("2026-06-01T06:00") - {"to-lms"} == {"from-trust", "to-esr"}
+    assert list(undelivered.parent.iterdir()) == [undelivered]
+    assert list((folder / VPD / "to-lms").glob("*_202603*")) == []
+    assert list_drop_folders() == {".user.csv.purged", "log.csv", "notes.txt"}
 
-        # Of the same size as the purged file, but with other bytes.
-        newer = volunteers.with_name("newer.csv")
-        newer.write_text(volunteers.read_text().replace("V1", "V2"))
-        run_night("2026-06-02T06:00", retention={"purge_delivered_files": True})
-        assert list(volunteers.parent.iterdir()) == [newer]
-        assert "log.csv" not in list_drop_folders()
-        assert list((folder / VPD / "from-esr").iterdir()) == []
+    # Of the same size as the purged file, but with other bytes.
+    newer = volunteers.with_name("newer.csv")
+    newer.write_text(volunteers.read_text().replace("V1", "V2"))
+    run_night("2026-06-02T06:00", retention={"purge_delivered_files": True})
+    assert list(volunteers.parent.iterdir()) == [newer]
+    assert "log.csv" not in list_drop_folders()
+    assert list((folder / VPD / "from-esr").iterdir()) == []

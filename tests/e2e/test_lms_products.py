@@ -18,6 +18,8 @@ from tests.e2e.trusts import Trust, advance_clock, open_trust
 from tests.support.e2e.staff import FIRST, SECOND, THIRD, VPD, applicant, employee
 from tests.support.serving import serve_app
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 FERN, ROWAN = 9_000_001, 9_000_002
 FIELDS = [
     {"from": "account_type", "to": "accounttype", "kind": "menu", "options": ["TEMP", "PERM"]},

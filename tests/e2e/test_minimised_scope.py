@@ -10,9 +10,10 @@ from shared.messaging.consumer import Consumer
 from tests.e2e import feed, story
 from tests.e2e.trusts import FILES_LMS, open_lms, write_settings
 from tests.support.cli import run_cli
-from tests.support.embedded import keep_database_running
 from tests.support.personal_data import connect_to_folder, search_tables
 from tests.support.waiting import run_in_thread
+
+pytestmark = pytest.mark.usefixtures("reused_database")
 
 VPD = "991"
 INSIDE, MOVER, OUTSIDE, TWO_POSTS, NO_POST, JOINS_LATER = range(1, 7)
@@ -66,17 +67,16 @@ def test_only_scope_is_stored_until_a_full_file_follows_a_move(tmp_path, monkeyp
         build_post(JOINS_LATER, "10", effective_start="2026-03-03"),
     ]
     assert run_night(1, [*people, *posts, build_post(MOVER, "20")], full=True) == set()
-    with keep_database_running(tmp_path):
-        assert search(MOVER, OUTSIDE, NO_POST) == {}
-        assert list_accounts() == {"Surname1x", "Surname4x"}
+    assert search(MOVER, OUTSIDE, NO_POST) == {}
+    assert list_accounts() == {"Surname1x", "Surname4x"}
 
-        assert run_night(2, [build_post(MOVER, "10")], full=False) == {("full-file-needed", 1)}
-        assert list_accounts() == {"Surname1x", "Surname4x", "Surname6x"}
+    assert run_night(2, [build_post(MOVER, "10")], full=False) == {("full-file-needed", 1)}
+    assert list_accounts() == {"Surname1x", "Surname4x", "Surname6x"}
 
-        assert run_night(3, [*people, *posts, build_post(MOVER, "10")], full=True) == set()
-        assert list_accounts() == {"Surname1x", "Surname2x", "Surname4x", "Surname6x"}
-        assert search(OUTSIDE, NO_POST) == {}
-        assert search(MOVER)["people.facts"] == set(list_values(MOVER))
+    assert run_night(3, [*people, *posts, build_post(MOVER, "10")], full=True) == set()
+    assert list_accounts() == {"Surname1x", "Surname2x", "Surname4x", "Surname6x"}
+    assert search(OUTSIDE, NO_POST) == {}
+    assert search(MOVER)["people.facts"] == set(list_values(MOVER))
 
 
 def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restriction(tmp_path):
@@ -97,10 +97,9 @@ def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restricti
     story.put(tmp_path, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
     configure("10")
     run("once", tmp_path)
-    with keep_database_running(tmp_path):
-        assert "Cannot be erased" in run("people", "erase", tmp_path, OUTSIDE)
-        assert "Leavers: 1 past" in run("people", "retention", tmp_path, now="2026-04-02T06:00")
-        configure("10", "20")
-        assert json.loads(run("people", "restriction", "show", tmp_path))["effect"] == {
-            "out_of_scope to in scope after a full file": {"people": 1, "person_ids": [str(OUTSIDE)]}
-        }
+    assert "Cannot be erased" in run("people", "erase", tmp_path, OUTSIDE)
+    assert "Leavers: 1 past" in run("people", "retention", tmp_path, now="2026-04-02T06:00")
+    configure("10", "20")
+    assert json.loads(run("people", "restriction", "show", tmp_path))["effect"] == {
+        "out_of_scope to in scope after a full file": {"people": 1, "person_ids": [str(OUTSIDE)]}
+    }

@@ -1,5 +1,6 @@
 """The quick start's own commands, run from an installed wheel in an empty folder."""
 
+import contextlib
 import os
 import re
 import shlex
@@ -17,6 +18,8 @@ from sandbox.established import run_own_import
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import SystemClock
 from shared.common.upgrade import RELEASE
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
 from tests.support.manual import read_commands
 from tests.support.waiting import wait_for_port
 
@@ -48,6 +51,11 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
         assert result.returncode == 0, result.stdout + result.stderr
         return result.stdout
 
+    def repeat(command):
+        """Run in this process a command whose code has already run from the wheel."""
+        with contextlib.chdir(folder):
+            return run_cli(*shlex.split(command.removeprefix("esrbridge "))).stdout
+
     first_steps = read_commands("quick-start.md", "## Start with a readiness report")
     install, samples, readiness = first_steps.replace("\\\n  ", "").splitlines()
     init, totara, doctor, plan = read_commands("quick-start.md", "## Try it with an invented trust").splitlines()
@@ -74,12 +82,16 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
             assert "Totara 17.3" in run(doctor)
             planned = count_items(run(plan))
             assert (site.users(), site.completions()) == before
-            for command in read_commands("quick-start.md", "### Answer the questions").splitlines():
-                run(command)
+            questions, answer, *more_answers = read_commands("quick-start.md", "### Answer the questions").splitlines()
             plan_again, *stages = read_commands("quick-start.md", "### Apply the stages").splitlines()
-            answered = count_items(run(plan_again))
-            for command in stages:
-                run(command)
+            with keep_database_running(folder / "trust"):
+                run(questions)
+                run(answer)
+                for command in more_answers:
+                    repeat(command)
+                answered = count_items(repeat(plan_again))
+                for command in stages:
+                    run(command)
         finally:
             server.send_signal(signal.SIGINT)
     assert (planned["Questions to answer"], planned["Rows for ESR"]) == (3, 5)

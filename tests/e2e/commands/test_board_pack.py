@@ -63,10 +63,10 @@ def folder(tmp_path_factory):
     (path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
     (path / "rules.yaml").write_text("rules: [{subject: fire_safety}, {subject: information_governance}]")
     (path / "earlier.csv").write_text(EARLIER)
-    run_cli("once", path, "--now", "20/02/2026 06:00", code=None)  # before any file
-    story.put(path, VPD, feed.name(VPD, FIRST_DAY, 1, full=True), feed.feed(VPD, FIRST_DAY, 1, RECORDS, full=True))
     march = ("--now", "02/03/2026 06:00")
     with reuse_database(path):
+        run_cli("once", path, "--now", "20/02/2026 06:00", code=None)  # before any file
+        story.put(path, VPD, feed.name(VPD, FIRST_DAY, 1, full=True), feed.feed(VPD, FIRST_DAY, 1, RECORDS, full=True))
         run_cli("once", path, *march, code=None)
         run_cli("requirements", "import", path, path / "rules.yaml", "--why", "a test", *march)
         run_cli("requirements", "apply", path, "--from", "1/4/2026", "--why", "a test", *march)

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.cli import run_cli
+from tests.support.embedded import reuse_database
 
 PEOPLE = 150
 
@@ -52,7 +53,8 @@ def _sum(rows: dict[str, int], group: str, *without: str) -> int:
 def shown(tmp_path_factory: pytest.TempPathFactory) -> tuple[DemoOutput, DemoOutput]:
     """The output of two demo runs in the same folder."""
     folder = tmp_path_factory.mktemp("demo")
-    return _run_demo(folder), _run_demo(folder)
+    with reuse_database(folder):
+        return _run_demo(folder), _run_demo(folder)
 
 
 def test_results_begin_with_the_four_outcomes(shown):
@@ -111,6 +113,7 @@ def test_second_demo_run_prints_the_same_and_writes_nothing_new(shown: tuple[Dem
     assert second.printed == first.printed
 
 
+@pytest.mark.usefixtures("reused_database")
 def test_demo_runs_with_another_size_and_seed(tmp_path: Path) -> None:
     result = run_cli("demo", tmp_path, "--people", "30", "--seed", "2")
     assert _parse_table(result.stdout)["people"] >= 30

@@ -70,8 +70,8 @@ def folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("processes")
     write_settings(folder, {VPD: FILES_LMS})
     story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
-    assert run_cli_process("once", folder, "--json", env=ENVIRONMENT).stderr == ""
     with keep_database_running(folder):
+        assert run_cli_process("once", folder, "--json", env=ENVIRONMENT).stderr == ""
         yield folder
 
 
