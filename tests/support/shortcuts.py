@@ -12,6 +12,7 @@ import pytest
 import yaml
 from fastapi._compat.v2 import ModelField
 from sqlalchemy.dialects.postgresql.asyncpg import PGDialect_asyncpg
+from sqlalchemy.sql import _elements_constructors
 from sqlalchemy.util import LRUCache
 
 from shared.db import engine
@@ -27,6 +28,7 @@ def _shortcuts():
         _build_validators_on_first_use(patch)
         analyse_routes_on_first_use(patch)
         _share_compiled_statements(patch)
+        _share_text_statements(patch)
         _share_compiled_templates(patch)
         _share_parsed_settings(patch)
         _remember_that_sniffio_is_missing(patch)
@@ -53,6 +55,12 @@ def _share_compiled_statements(patch):
     patch.setattr(engine, "create_async_engine", partial(engine.create_async_engine, execution_options=options))
     patch.setattr(PGDialect_asyncpg, "__eq__", lambda one, other: type(one) is type(other), raising=False)
     patch.setattr(PGDialect_asyncpg, "__hash__", lambda dialect: hash(type(dialect)), raising=False)
+
+
+def _share_text_statements(patch):
+    """Every command builds its services' statements again. Those from ``text`` never change, so one of each will do."""
+    build = lru_cache(MAX_COMPILED_STATEMENTS)(_elements_constructors.TextClause)
+    patch.setattr(_elements_constructors, "TextClause", build)
 
 
 def _share_compiled_templates(patch):

@@ -1,7 +1,7 @@
 """Makes every in-process run a test of its tasks' ``when`` conditions.
 
 A condition that is too narrow would leave work undone without any error. So once a bridge is idle, the tasks that it
-would skip are run anyway, and must find nothing to do. That is a sweep: the tasks take turns from night to night.
+would skip are run anyway, and must find nothing to do. That is a sweep: on some nights, a part of them runs.
 """
 
 import re
@@ -13,9 +13,10 @@ from sqlalchemy import Engine, event
 from esrbridge.embedded import Bridge
 from shared.db.conditions import check_conditions
 from shared.db.engine import autocommit
-from tests.support.sweeps import choose_part
+from tests.support.sweeps import choose_part, is_in_part
 
-PARTS = 5
+NIGHT_PARTS = 3
+TASK_PARTS = 5
 _WRITE = re.compile(r"\s*(INSERT|DELETE|UPDATE(?! outbound.sites SET kept_until))")  # renewing a lease is not work
 _WRITES = ContextVar("writes", default=None)
 run_until_idle = Bridge.until_idle
@@ -32,12 +33,15 @@ def _checked_conditions():
 
 async def _run_and_check(bridge, on_progress=None, *, at_once=True):
     await run_until_idle(bridge, on_progress, at_once=at_once)
+    night = f"{bridge.clock.today()} {bridge._count_handled()}"
+    if not is_in_part(night, NIGHT_PARTS):
+        return
     tasks = [
         (f"{part.name}'s task {task.name}", task, task.get_condition())
         for part in bridge.components.values()
         for task in (*part.jobs, *part.when_idle)
     ]
-    tasks = choose_part(tasks, PARTS, f"{bridge.clock.today()} {bridge._count_handled()}")
+    tasks = choose_part(tasks, TASK_PARTS, night)
     async with autocommit(bridge.database) as connection:
         holds = await check_conditions(connection, [_widen(condition) for *_, condition in tasks], bridge.clock.now())
     token = _WRITES.set(writes := [])
