@@ -21,8 +21,6 @@ from tests.dialects.misreading import RIGHT_LMS, describe_lms, swap_day_and_mont
 from tests.dialects.trust import Trust
 from tests.e2e.stack import running_stack
 from tests.e2e.trusts import open_lms
-from tests.support.brokers import _purge_queues
-from tests.support.waiting import run_in_thread
 
 MISREAD_VPD = "902"
 OWN_SETTINGS = {
@@ -33,9 +31,8 @@ REASON = {"who": "an operator", "why": "the profile was wrong"}
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory, module_vhost):
-    folder, broker = tmp_path_factory.mktemp("stack"), LocalRabbitMQ(module_vhost, "given")
-    run_in_thread(_purge_queues(module_vhost))
+def stack(tmp_path_factory, purged_vhost):
+    folder, broker = tmp_path_factory.mktemp("stack"), LocalRabbitMQ(purged_vhost, "given")
     write_profile(folder / "esr.yaml", swap_day_and_month)
     with running_stack(folder, folder / "cluster", broker, list(OWN_SETTINGS), own_settings=OWN_SETTINGS) as running:
         for vpd in OWN_SETTINGS:

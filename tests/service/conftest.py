@@ -8,8 +8,6 @@ from pathlib import Path
 import pytest
 
 from tests.service.harness import TOKEN, RunningService, running
-from tests.support.brokers import _purge_queues
-from tests.support.waiting import run_in_thread
 
 Serve = Callable[..., AbstractAsyncContextManager[RunningService]]
 
@@ -20,13 +18,6 @@ def without_settings_of_this_machine() -> Iterator[None]:
         for name in [name for name in os.environ if name.startswith("ESRBRIDGE_") and "TEST" not in name]:
             patch.delenv(name)
         yield
-
-
-@pytest.fixture(scope="module")
-def purged_vhost(module_vhost: str) -> str:
-    """Like ``rabbitmq_url``, for services that a whole file shares."""
-    run_in_thread(_purge_queues(module_vhost))
-    return module_vhost
 
 
 @pytest.fixture

@@ -63,6 +63,13 @@ def rabbitmq_url(module_vhost):
 
 
 @pytest.fixture(scope="module")
+def purged_vhost(module_vhost):
+    """Like ``rabbitmq_url``, for services that a whole file shares."""
+    run_in_thread(_purge_queues(module_vhost))
+    return module_vhost
+
+
+@pytest.fixture(scope="module")
 def module_vhost(request, tmp_path_factory):
     url, api = os.environ.get("ESRBRIDGE_TEST_BROKER_URL"), os.environ.get("ESRBRIDGE_TEST_BROKER_API")
     if not url:
