@@ -4,7 +4,6 @@ import pytest
 
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, show, train
 from tests.acceptance.trust import FIRE, account, add_years
-from tests.support.acceptance.moodle_steps import list_issues
 
 ASSESSMENTS = ["quiz", "scorm", "h5p", "workbook", "practical", "practical in gradebook", "class"]
 
@@ -79,17 +78,14 @@ def test_sign_off_over_training_from_esr_is_sent_that_night(trust):
     assert (trust.received_by_esr(), show(trust, person)) == ([("NEW", day)], [day])
 
 
-def test_own_completions_and_training_from_esr_come_back_after_an_administrator_resets_the_course(trust):
+def test_own_valid_completions_come_back_after_an_administrator_resets_the_course(trust):
     add_course(trust, "quiz")
-    mover = trust.employ()
-    trust.esr.add(mover, FIRE, trust.ago(200))
-    people = [*add_trained(trust, 2, "quiz"), mover]
+    people = add_trained(trust, 2, "quiz")
     first = trust.clock.today()
-    go_to(trust, 15)
+    go_to(trust, 30)
 
     trust.lms.reset_whole_course(COURSE)
-    assert show(trust, *people) == [None] * 3
+    assert show(trust, *people) == [None, None]
     trust.run_nights()
 
-    assert show(trust, *people) == [first, first, trust.ago(200)]
-    assert (trust.received_by_esr(), list_issues(trust)) == ([("NEW", first)] * 2, {})
+    assert (show(trust, *people), trust.received_by_esr()) == ([first] * 2, [("NEW", first)] * 2)

@@ -248,6 +248,20 @@ def test_period_follows_the_idnumber_to_a_copy_of_the_course(trust):
     assert show(trust, user) == [None]
 
 
+def test_training_from_esr_comes_back_after_an_administrator_resets_the_course(trust):
+    add_course(trust)
+    person = trust.employ()
+    user = add_old_account(trust, person)
+    trust.esr.add(person, FIRE, trust.ago(200))
+    trust.run_nights()
+
+    trust.lms.reset_whole_course(COURSE)
+    assert show(trust, user) == [None]
+    trust.run_nights()
+
+    assert (show(trust, user), trust.received_by_esr(), list_issues(trust)) == ([trust.ago(200)], [], {})
+
+
 def test_no_row_of_work_is_lost_from_install_to_rollback(trust):
     trust.lms.uninstall()
     add_course(trust, months=0)
