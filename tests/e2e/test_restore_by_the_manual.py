@@ -62,17 +62,18 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
         return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] == certifications
 
     async def has_first_training() -> bool:
-        _, certifications, _ = lms_contents(stack)
-        return len(certifications["current"]) == 2
+        counts = await stack.request_json("outbound", f"/v1/trusts/{VPD}/outbound/summary") or {}
+        return counts.get("certification") == {"delivered": 2}
 
     stack.start(f"lms-{VPD}")
     story.put(stack.folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     await stack.wait_until("the full file is complete", files_complete(stack, story.FULL))
+    # The next files delete one achievement and outdate the other. The counts include them only if they were delivered
+    # first, and after the restore only if the dump holds their delivery.
+    await stack.wait_until("the full file's training is delivered", has_first_training)
     run_shell(
         read_commands("reference/postgresql.md", "### Back up"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database
     )
-    # The next file deletes an achievement, which stays in the LMS only if it was written first.
-    await stack.wait_until("the LMS has the full file's training", has_first_training)
 
     for name, content in story.files(VPD)[1:3]:
         story.put(stack.folder, VPD, name, content)
