@@ -61,7 +61,7 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
         certifications = {"delivered": 2 - await is_mirrored(stack.database), "withdrawn": 1}
         return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] == certifications
 
-    async def has_first_training() -> bool:
+    async def is_first_training_delivered() -> bool:
         counts = await stack.request_json("outbound", f"/v1/trusts/{VPD}/outbound/summary") or {}
         return counts.get("certification") == {"delivered": 2}
 
@@ -70,7 +70,9 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
     await stack.wait_until("the full file is complete", files_complete(stack, story.FULL))
     # The next files delete one achievement and outdate the other. The counts include them only if they were delivered
     # first, and after the restore only if the dump holds their delivery.
-    await stack.wait_until("the full file's training is delivered", has_first_training)
+    await stack.wait_until("the full file's training is delivered", is_first_training_delivered)
+    _, certifications, _ = lms_contents(stack)
+    assert len(certifications["current"]) == 2
     run_shell(
         read_commands("reference/postgresql.md", "### Back up"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database
     )
