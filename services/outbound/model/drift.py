@@ -103,7 +103,10 @@ class DifferenceCode(StrEnum):
     COPY_LEFT_OVER = (
         "copy-left-over",
         "ask",
-        "someone changed the date of training in the LMS that ESR has since corrected or removed",
+        (
+            "the LMS still has training that ESR corrected or removed, because someone changed its date or the "
+            "bridge's database was restored"
+        ),
         "If the LMS is right, enter the training in ESR. Otherwise repair it, which withdraws the record.",
     )
     COPY_KEPT = (

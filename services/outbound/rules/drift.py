@@ -85,7 +85,7 @@ def decide_drift(
             if is_leaver and decision.steps:
                 jobs = _leave_open(jobs, observed.jobs or ())
             changes += _compare_jobs(trust, row, jobs, observed.jobs)
-    return changes + _compare_training(training, row.seen, observed, is_leaver=is_leaver)
+    return changes + _compare_training(training, row.seen, observed, day, is_leaver=is_leaver)
 
 
 def _list_pending(decision: AccountDecision, current: Candidate | None) -> Iterator[Drift]:
@@ -96,7 +96,7 @@ def _list_pending(decision: AccountDecision, current: Candidate | None) -> Itera
 
 
 def _compare_training(
-    training: TrainingComparison, last: Account, observed: ObservedState, *, is_leaver: bool
+    training: TrainingComparison, last: Account, observed: ObservedState, day: date, *, is_leaver: bool
 ) -> list[Drift]:
     if observed.training is None:
         return []
@@ -105,6 +105,8 @@ def _compare_training(
         changes += training.compare_completions()
     if is_leaver:  # purging a leaver is routine, and there is nothing to decide unless they return
         changes = [change for change in changes if change.code not in PURGE_CODES]
+    else:
+        changes += training.find_forgotten_copies(day)
     is_suspended = last.suspended or (observed.account is not None and observed.account.suspended)
     return [replace(change, is_suspended=is_suspended) for change in changes]
 

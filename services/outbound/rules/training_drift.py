@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from datetime import date
 from functools import cached_property
 
 from services.outbound.model.drift import DifferenceCode as Code
@@ -37,8 +38,20 @@ class TrainingComparison:
                     yield replace(self._build_drift(Code.COPY_RETIRED, key, delivery), expires_on="")
             if self._has_moves:
                 yield from self._find_left_overs(delivery)
-        if not self._records.is_handed_over:
-            yield from self._find_unexplained_copies()
+        yield from self._find_moved_copies()
+
+    def find_forgotten_copies(self, day: date) -> Iterator[Drift]:
+        """Yield the copies that certify someone on ``day``, although ESR no longer has them and no delivery wrote them.
+
+        A restored database has forgotten what was written since its backup.
+        """
+        today = day.isoformat()
+        for copy in self._records.left_over:
+            key: TrainingKey = ("certification", copy.certification, copy.completed_on)
+            if key not in self._unexplained or self._follows_deliveries(key):
+                continue
+            if today <= (copy.expires_on or today) and self._is_latest(key):
+                yield Drift(self._person_id, Code.COPY_LEFT_OVER, *key)
 
     def compare_completions(self) -> Iterator[Drift]:
         """Yield the differences in the LMS's own completions."""
@@ -106,11 +119,11 @@ class TrainingComparison:
             if moved in self._present and self._present[moved].origin != "lms" and moved not in self._needed:
                 yield replace(self._build_drift(Code.COPY_LEFT_OVER, moved, delivery), expires_on="")
 
-    def _find_unexplained_copies(self) -> Iterator[Drift]:
-        """Yield the copies on a day that the bridge never wrote.
-
-        Totara's plugin forgets that a person moved a copy once the original day is written again.
-        """
+    @cached_property
+    def _unexplained(self) -> list[TrainingKey]:
+        """The bridge's copies of which no delivery knows. Those of a merged trust are expected."""
+        if self._records.is_handed_over:
+            return []
         deliveries = self._records.deliveries
         known = {delivery.copy for delivery in deliveries}
         unknown = []
@@ -118,16 +131,34 @@ class TrainingComparison:
             if key not in known and record.origin == "bridge" and not record.replaces:
                 unknown.append(key)
         if not unknown:
-            return
+            return []
         known |= self._needed
         known |= {("certification", own.certification, own.completed_on) for own in self._records.removed}
         for delivery in deliveries:
             known.update(map(delivery.get_key, (*(delivery.withdrawn or ()), *(delivery.unwanted or ()))))
-        for key in unknown:
-            related = [delivery for delivery in deliveries if ("certification", delivery.certification) == key[:2]]
-            # An earlier day may be a renewed record's history, and certifies nobody for longer.
-            if key not in known and related and all(delivery.completed_on < key[2] for delivery in related):
-                yield replace(self._build_drift(Code.COPY_LEFT_OVER, key, related[0]), expires_on="")
+        return [key for key in unknown if key not in known]
+
+    def _find_moved_copies(self) -> Iterator[Drift]:
+        """Yield the copies on a later day than the bridge wrote.
+
+        Totara's plugin forgets that a person moved a copy once the original day is written again.
+        """
+        for key in filter(self._follows_deliveries, self._unexplained):
+            yield replace(self._build_drift(Code.COPY_LEFT_OVER, key, self._list_related(key)[0]), expires_on="")
+
+    def _follows_deliveries(self, key: TrainingKey) -> bool:
+        """An earlier day may be a renewed record's history, and certifies nobody for longer."""
+        related = self._list_related(key)
+        return bool(related) and all(delivery.completed_on < key[2] for delivery in related)
+
+    def _list_related(self, key: TrainingKey) -> list[ExpectedTraining]:
+        return [item for item in self._records.deliveries if ("certification", item.certification) == key[:2]]
+
+    def _is_latest(self, key: TrainingKey) -> bool:
+        """Whether the LMS has no later record of that certification, and is not about to get another."""
+        if any(delivery.status == "pending" for delivery in self._list_related(key)):
+            return False
+        return not any(other[:2] == key[:2] and other[2] > key[2] for other in self._present)
 
     def _is_purged(self, key: TrainingKey) -> bool:
         """Whether a purge explains a missing record: it has no marker of its own, and its certification has one."""

@@ -4,6 +4,7 @@ from collections import Counter
 from datetime import date, timedelta
 
 import pytest
+from msgspec.structs import replace
 from sqlalchemy import text
 
 from services.outbound.store.reconciliation.run_store import MAX_FAILURES
@@ -137,6 +138,45 @@ async def test_edited_copy_is_listed_after_esr_corrects_its_source(outbound, cor
     if codes:
         await outbound.decide("repair")
     assert (days(outbound), await outbound.issues()) == ({date.fromisoformat(corrected_to)}, set())
+
+
+async def forget_copy(outbound, expires_on="2027-02-02") -> None:
+    """Write a copy, lose its delivery as a restored database does, and report that ESR no longer has it."""
+    await outbound.receive(outbound.achieved("2026-02-02"))
+    async with outbound.context.work.engine.begin() as connection:
+        await connection.execute(text("DELETE FROM outbound.deliveries"))
+    left_over = (events.LmsCompletion("FIRE", "2026-02-02", expires_on),)
+    await outbound.receive(replace(outbound.history(), left_over=left_over))
+
+
+@pytest.mark.parametrize("esr_now", ["nothing", "a deletion that the trust keeps", "an earlier day", "an early end"])
+async def test_forgotten_copy_that_esr_no_longer_has_is_listed_once(outbound, esr_now) -> None:
+    await forget_copy(outbound)
+    if esr_now == "a deletion that the trust keeps":
+        await outbound.receive(outbound.event(events.CompetenceWithdrawn, key="1", withdraw=False))
+    elif esr_now == "an earlier day":
+        await outbound.receive(outbound.achieved())
+    elif esr_now == "an early end":
+        ended = outbound.achieved("2026-02-02", certification="", expires_on="2026-02-03")
+        await outbound.receive(replace(ended, certification="FIRE"))
+    await outbound.reconcile()
+    assert [entry.code for entry in await outbound.entries()] == ["copy-left-over"]
+    assert FEBRUARY in days(outbound)
+    await outbound.decide("repair")
+    assert (days(outbound) - {JANUARY}, await outbound.issues()) == (set(), set())
+
+
+@pytest.mark.parametrize("reason", ["expired", "renewed", "about to be replaced", "left"])
+async def test_forgotten_copy_that_certifies_nobody_is_not_listed(outbound, reason) -> None:
+    await forget_copy(outbound, "2026-02-03" if reason == "expired" else "2027-02-02")
+    if reason == "renewed":
+        outbound.site.complete(IDNUMBER, "FIRE", date(2026, 2, 9))
+    elif reason == "about to be replaced":
+        await outbound.receive(outbound.achieved((outbound.clock.today() + timedelta(days=5)).isoformat()))
+    elif reason == "left":
+        await outbound.receive(outbound.person(state="leaver"))
+    await outbound.reconcile()
+    assert (await outbound.entries(), FEBRUARY in days(outbound)) == ([], True)
 
 
 async def test_retired_copy_that_a_restore_brought_back_is_withdrawn(outbound) -> None:
