@@ -14,9 +14,11 @@ Serve = Callable[..., AbstractAsyncContextManager[RunningService]]
 
 @pytest.fixture(autouse=True, scope="module")
 def without_settings_of_this_machine() -> Iterator[None]:
+    """Keep only the tests' own settings, and the RabbitMQ that a later fixture may have to start."""
     with pytest.MonkeyPatch.context() as patch:
-        for name in [name for name in os.environ if name.startswith("ESRBRIDGE_") and "TEST" not in name]:
-            patch.delenv(name)
+        for name in list(os.environ):
+            if name.startswith("ESRBRIDGE_") and "TEST" not in name and name != "ESRBRIDGE_RABBITMQ_SERVER":
+                patch.delenv(name)
         yield
 
 
