@@ -15,10 +15,7 @@ BUSY_SECONDS: Final = 30.0
 @contextmanager
 def transaction(state: Path) -> Iterator[sqlite3.Connection]:
     """Open the database for one transaction: commit on success, roll back on an exception."""
-    with closing(sqlite3.connect(state, timeout=BUSY_SECONDS, isolation_level=None)) as connection:
-        connection.row_factory = sqlite3.Row
-        # survives a killed process; a sandbox need not survive power loss
-        connection.execute("pragma synchronous = off")
+    with _open(state) as connection:
         connection.execute("begin immediate")
         try:
             yield connection
@@ -26,6 +23,16 @@ def transaction(state: Path) -> Iterator[sqlite3.Connection]:
             connection.execute("rollback")
             raise
         connection.execute("commit")
+
+
+@contextmanager
+def _open(state: Path) -> Iterator[sqlite3.Connection]:
+    connection = sqlite3.connect(state, timeout=BUSY_SECONDS, isolation_level=None, check_same_thread=False)
+    with closing(connection):
+        connection.row_factory = sqlite3.Row
+        # survives a killed process; a sandbox need not survive power loss
+        connection.execute("pragma synchronous = off")
+        yield connection
 
 
 def create_database(state: Path, schema: str, settings: dict[str, str]) -> None:

@@ -21,6 +21,7 @@ pytest_plugins = [
     "tests.support.databases",
     "tests.support.embedded",
     "tests.support.kept_sessions",
+    "tests.support.kept_simulator_files",
     "tests.support.reused_servers",
     "tests.support.scheduling",
     "tests.support.shortcuts",

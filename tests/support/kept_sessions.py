@@ -89,6 +89,7 @@ async def _connect(sessions, set_up, **arguments):
 async def _open_session(login, set_up, arguments):
     wire = _Wire()
     options = arguments | {"ssl": False, "loop": _RunningLoop(wire), "connection_class": _KeptSession}
+    options["command_timeout"] = None  # it costs a timer for each statement, and the test has its own timeout
     session = await asyncpg.connect(**options)
     session.login, session.wire, session.statements, session.codecs = login, wire, {}, set()
     session.port = arguments.get("port")
