@@ -27,8 +27,11 @@ TIERS = {
 def pytest_configure(config):
     for tier, command in COMMANDS.items():
         config.addinivalue_line("markers", f"{tier}: runs in `{command}`")
-    if config.option.markexpr == MAIN and config.args_source == pytest.Config.ArgsSource.TESTPATHS:
+    has_paths = config.args_source != pytest.Config.ArgsSource.TESTPATHS
+    if config.option.markexpr == MAIN and not has_paths:
         config.pluginmanager.register(MainTierCollector())
+    elif config.option.markexpr == SYSTEM and not has_paths:
+        config.pluginmanager.register(SystemTierCollector())
     else:
         config.pluginmanager.register(OtherTierReporter(config))
 
@@ -68,6 +71,20 @@ class MainTierCollector:
 
     def pytest_terminal_summary(self, terminalreporter):
         terminalreporter.line(f"These were the unit tests and journeys. CI also runs `{COMMANDS[SYSTEM]}`.", bold=True)
+
+
+class SystemTierCollector:
+    """Saves every worker of `make test-system` from collecting the unit tests."""
+
+    def pytest_ignore_collect(self, collection_path, config):
+        is_unit = collection_path.is_relative_to(config.rootpath / UNIT_FOLDER)
+        if not is_unit or not collection_path.match("test_*.py"):
+            return None
+        return None if f"mark.{SYSTEM}" in collection_path.read_text(encoding="utf-8") else True
+
+    def pytest_terminal_summary(self, terminalreporter):
+        others = f"`{COMMANDS[MAIN]}` and `{COMMANDS[RELEASE]}`"
+        terminalreporter.line(f"These were the system tests. The others belong to {others}.", bold=True)
 
 
 class OtherTierReporter:

@@ -136,6 +136,17 @@ def test_the_main_tier_imports_only_its_own_files(pytester, run_pytest):
     result.stdout.fnmatch_lines(["*CI also runs `make test-system`."])
 
 
+def test_the_system_tier_imports_only_the_unit_files_that_have_system_tests(pytester, run_pytest):
+    files = {
+        "tests/unit/shared/test_marked.py": IN_ALL_TIERS,
+        "tests/unit/shared/test_plain.py": "raise ImportError",
+        "tests/service/test_new.py": "def test_it(): pass",
+    }
+    pytester.makepyfile(**files)
+    pytester.makeini("[pytest]\ntestpaths = tests")
+    run_pytest("tiers", "-m", "system").assert_outcomes(passed=3, deselected=2)
+
+
 def test_a_marker_cannot_add_a_test_to_the_main_tier(pytester, run_pytest):
     pytester.makepyfile("import pytest\n@pytest.mark.main\ndef test_it(): pass")
     result = run_pytest("tiers", "-m", "system")
