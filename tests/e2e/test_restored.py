@@ -2,9 +2,6 @@
 
 import os
 import shutil
-import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -23,26 +20,20 @@ VPD = "999"
 HEADER = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"
 ROWANS_COMPLETION = f"C0000000009,{VPD}-9000002,BLS,2026-03-03T15:15:02+00:00,2027-03-03,BLS-F2F,Course Attendance"
 
-
-@contextmanager
-def restore_afterwards(folder: Path) -> Iterator[None]:
-    """Back up the stopped database and restore it when the block ends. The folders keep their changes."""
-    database, backup = folder / STATE / "postgres", folder / "backup"
-    subprocess.run(["cp", "-a", database, backup], check=True)
-    yield
-    shutil.rmtree(database)
-    backup.rename(database)
+pytestmark = pytest.mark.usefixtures("reused_database")
 
 
 @pytest.mark.parametrize("collected", [False, True], ids=["files still lie there", "ESR has taken the files away"])
-async def test_after_a_restore_no_number_and_no_reference_is_used_twice(tmp_path: Path, *, collected: bool) -> None:
+async def test_after_a_restore_no_number_and_no_reference_is_used_twice(
+    tmp_path: Path, restore_afterwards, *, collected: bool
+) -> None:
     (tmp_path / STATE).mkdir()
     outbox = tmp_path / VPD / "to-esr"
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as trust:
             trust.put(story.FULL, story.sample(VPD, story.FULL))
             await trust.run_night()
-        with restore_afterwards(tmp_path):
+        with restore_afterwards():
             async with open_trust(tmp_path, VPD) as trust:
                 trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
                 lms = trust.put(story.COMPLETED, story.completions(VPD))
@@ -84,7 +75,7 @@ async def list_volunteers(trust: Trust) -> list[str]:
 
 @pytest.mark.parametrize("with_records", [True, False], ids=["archived by this release", "by an earlier release"])
 async def test_acknowledged_batches_reach_esr_and_the_lms_after_a_restore(
-    tmp_path: Path, *, with_records: bool
+    tmp_path: Path, restore_afterwards, *, with_records: bool
 ) -> None:
     (tmp_path / STATE).mkdir()
     completion = dict(zip(HEADER.split(","), ROWANS_COMPLETION.split(","), strict=True))
@@ -100,7 +91,7 @@ async def test_acknowledged_batches_reach_esr_and_the_lms_after_a_restore(
             trust.put(story.FULL, story.sample(VPD, story.FULL))
             trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
             await trust.run_night()
-        with restore_afterwards(tmp_path):
+        with restore_afterwards():
             async with open_trust(tmp_path, VPD) as trust:
                 responses = [
                     await call_ingest(trust, "POST", "completions", json={"completions": [completion]}),
@@ -120,7 +111,9 @@ async def test_acknowledged_batches_reach_esr_and_the_lms_after_a_restore(
             assert [("9000002" in line) for line in sent[1:-1]] == [True]
 
 
-async def test_files_that_left_their_folder_are_ingested_again_in_their_order(tmp_path: Path) -> None:
+async def test_files_that_left_their_folder_are_ingested_again_in_their_order(
+    tmp_path: Path, restore_afterwards
+) -> None:
     (tmp_path / STATE).mkdir()
     staff = tmp_path / VPD / "from-trust" / "staff.csv"
     staff.parent.mkdir(parents=True)
@@ -128,7 +121,7 @@ async def test_files_that_left_their_folder_are_ingested_again_in_their_order(tm
         async with open_trust(tmp_path, VPD) as trust:
             trust.put(story.FULL, story.sample(VPD, story.FULL))
             await trust.run_night()
-        with restore_afterwards(tmp_path):
+        with restore_afterwards():
             async with open_trust(tmp_path, VPD) as trust:
                 changes = trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
                 for second, name in enumerate(("Older", "Newer"), start=1000):

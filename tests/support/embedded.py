@@ -133,6 +133,21 @@ def copy_loaded_trust(_module_server, _build_once):
     return copy
 
 
+@pytest.fixture
+def restore_afterwards(reused_database, _module_server, tmp_path_factory):
+    """A context manager that backs up the rows of ``reused_database``, and restores them when its block ends."""
+
+    @contextmanager
+    def restore():
+        backup = tmp_path_factory.mktemp("backup")
+        run_in_thread(_save_rows(_module_server.url, backup))
+        yield
+        _module_server.empty()
+        run_in_thread(_restore_rows(_module_server.url, backup))
+
+    return restore
+
+
 def keep_database_running(folder):
     """Return a context manager that saves each command on ``folder`` the start and stop of PostgreSQL."""
     return postgres(folder / STATE / "postgres", prefer_wheel=True)
