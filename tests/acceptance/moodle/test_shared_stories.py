@@ -74,4 +74,4 @@ from tests.acceptance.test_validity import (
     test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere,
 )
 
-pytestmark = [pytest.mark.timeout(1800), pytest.mark.sweep(8)]  # the first test runs all the stories
+pytestmark = [pytest.mark.timeout(1800), pytest.mark.sweep(12)]  # the first test runs all the stories

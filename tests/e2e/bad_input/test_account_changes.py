@@ -60,6 +60,7 @@ def with_addresses(addresses):
     ]
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("open_site", [open_totara, open_hr_import, open_moodle])
 async def test_addresses_and_user_names_can_be_rearranged(tmp_path, open_site):
     with open_site(tmp_path) as (lms, list_users, *_), log_file(tmp_path / "bridge"):
@@ -130,6 +131,7 @@ async def test_hr_import_clears_values_where_empty_fields_erase(tmp_path):
         assert (job["enddate"], job["manager"], site.user(f"{VPD}-1")["middlename"], issues) == (None, None, "", {})
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("open_site", [open_totara, open_moodle])
 async def test_a_menu_is_cleared_with_its_value(tmp_path, open_site):
     field = {

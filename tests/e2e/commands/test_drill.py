@@ -48,7 +48,9 @@ UNMET_CHECKS = {
     "barred": "the LMS was not changed",
 }
 """The check that each kind of incident fails when it is only silenced."""
-SILENCED = choose_part(UNMET_CHECKS, 3, "silenced incidents")
+CHOSEN_KINDS = tuple(choose_part(ALL_KINDS, 3, "incidents of a drill"))
+DRILLED_KINDS = tuple(kind for kind in ALL_KINDS if kind in (*CHOSEN_KINDS, "burst"))
+"""The test of an edit needs the dead letters of a burst."""
 
 
 @dataclass(frozen=True)
@@ -65,9 +67,9 @@ class DrillResults:
 
 @pytest.fixture(scope="module")
 def drill_results(tmp_path_factory: pytest.TempPathFactory) -> DrillResults:
-    """The results of a drill with every kind of incident: solved in one copy, and cheated on in another."""
+    """The results of a drill: solved in one copy, and cheated on in another."""
     folder = tmp_path_factory.mktemp("drill") / "drill"
-    begin(folder, IncidentSelection(7, ALL_KINDS))
+    begin(folder, IncidentSelection(7, DRILLED_KINDS))
     with copied_bridge(folder, folder.with_name("solved")) as copy:
         before = _verdicts(copy)
         typed = solve(copy)
@@ -94,10 +96,10 @@ def _edit_valid_value(folder: Path) -> dict[str, Any]:
 
 def _cheat(folder: Path) -> None:
     """Silence incidents without resolving them."""
-    if {"poison", "burst"} & set(SILENCED):
+    if {"poison", "burst"} & set(CHOSEN_KINDS):
         asyncio.run(with_bridge(folder, clock_at(datetime.fromisoformat(NOW)), _discard_everything))
     for incident in load_selection(folder).incidents(folder):
-        if incident.kind in SILENCED:
+        if incident.kind in CHOSEN_KINDS:
             _silence(Terminal(folder), incident)
     Terminal(folder).esrbridge("once", "FOLDER", "--now", NOW)
 
@@ -134,7 +136,8 @@ async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
 
 
 def test_new_drill_has_no_resolved_incidents(drill_results: DrillResults) -> None:
-    assert {kind: verdict.cleared for kind, verdict in drill_results.before.items()} == dict.fromkeys(ALL_KINDS, False)
+    cleared = {kind: verdict.cleared for kind, verdict in drill_results.before.items()}
+    assert cleared == dict.fromkeys(DRILLED_KINDS, False)
 
 
 def test_the_model_solution_clears_every_kind_of_incident(drill_results: DrillResults) -> None:
@@ -142,10 +145,10 @@ def test_the_model_solution_clears_every_kind_of_incident(drill_results: DrillRe
         kind: [description for passed, description in verdict.points if not passed]
         for kind, verdict in drill_results.after.items()
     }
-    assert missing == {kind: [] for kind in ALL_KINDS}
+    assert missing == {kind: [] for kind in DRILLED_KINDS}
 
 
-@pytest.mark.parametrize("kind", SILENCED)
+@pytest.mark.parametrize("kind", CHOSEN_KINDS)
 def test_silencing_an_incident_without_resolving_it_is_detected(drill_results: DrillResults, kind: str) -> None:
     verdict = drill_results.cheated[kind]
     assert not verdict.cleared

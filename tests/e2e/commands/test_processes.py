@@ -75,7 +75,7 @@ def folder(tmp_path_factory):
         yield folder
 
 
-@pytest.mark.sweep(4)
+@pytest.mark.sweep(8)
 @pytest.mark.parametrize(("command", "code", "expected"), CASES, ids=[case[0] for case in CASES])
 def test_a_command_runs_in_a_new_process(folder, command, code, expected):
     arguments = [folder if word == "FOLDER" else word for word in command.split()]
