@@ -48,7 +48,7 @@ class TrainingComparison:
         today = day.isoformat()
         for copy in self._records.left_over:
             key: TrainingKey = ("certification", copy.certification, copy.completed_on)
-            if key not in self._unexplained or self._follows_deliveries(key):
+            if key not in self._unexplained or self._is_after_deliveries(key):
                 continue
             if today <= (copy.expires_on or today) and self._is_latest(key):
                 yield Drift(self._person_id, Code.COPY_LEFT_OVER, *key)
@@ -121,7 +121,7 @@ class TrainingComparison:
 
     @cached_property
     def _unexplained(self) -> list[TrainingKey]:
-        """The bridge's copies of which no delivery knows. Those of a merged trust are expected."""
+        """The bridge's copies that match no delivery. Empty after a merger, which brings another trust's copies."""
         if self._records.is_handed_over:
             return []
         deliveries = self._records.deliveries
@@ -143,11 +143,14 @@ class TrainingComparison:
 
         Totara's plugin forgets that a person moved a copy once the original day is written again.
         """
-        for key in filter(self._follows_deliveries, self._unexplained):
+        for key in filter(self._is_after_deliveries, self._unexplained):
             yield replace(self._build_drift(Code.COPY_LEFT_OVER, key, self._list_related(key)[0]), expires_on="")
 
-    def _follows_deliveries(self, key: TrainingKey) -> bool:
-        """An earlier day may be a renewed record's history, and certifies nobody for longer."""
+    def _is_after_deliveries(self, key: TrainingKey) -> bool:
+        """Whether its certification has deliveries, and all of them have an earlier day.
+
+        A copy on an earlier day may be a renewed record's history, and certifies nobody for longer.
+        """
         related = self._list_related(key)
         return bool(related) and all(delivery.completed_on < key[2] for delivery in related)
 
