@@ -12,7 +12,7 @@ from services.outbound.model.completions import DesiredCompletion, NextStep, Per
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.esr_records import CompletionContent, completion_record, make_reference
 from services.outbound.model.esr_state import CompletionItem
-from services.outbound.rules.completions import decide_next_step
+from services.outbound.rules.to_esr.completions import decide_next_step
 from shared import records
 from shared.config import CompletionPolicy
 from shared.esr import Kind

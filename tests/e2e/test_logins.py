@@ -11,7 +11,7 @@ from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from services.outbound.api.matches import list_open_matches
 from services.outbound.lms.ldap_directory import LdapDirectory
-from services.outbound.rules import account_values
+from services.outbound.rules.accounts import account_values
 from services.outbound.store.reconciliation import run_store
 from services.outbound.store.reports import view_store
 from tests.e2e import feed

@@ -7,7 +7,7 @@ from fastapi import APIRouter
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.holds import ALL_GROUPS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
-from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.rules.holds.admission import compute_suspension_limit
 from services.outbound.store.accounts import people_store
 from services.outbound.store.holds import hold_store, suspension_store, withdrawal_store
 from services.outbound.store.reconciliation import run_store

@@ -12,7 +12,7 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import Difference, DifferenceCode, Run
 from services.outbound.model.holds import HoldKind
 from services.outbound.modes.all_trusts import SyncScheduler
-from services.outbound.rules.repairs import UNDOABLE_CODES, select_last_edits
+from services.outbound.rules.reconciliation.repairs import UNDOABLE_CODES, select_last_edits
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import earlier_store

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 from services.outbound.model.changes import ChangeT
 from services.outbound.model.completions import EsrChange
 from services.outbound.model.holds import HeldChange, HoldKind
-from services.outbound.rules.dependencies import find_esr_hold
+from services.outbound.rules.holds.dependencies import find_esr_hold
 
 if TYPE_CHECKING:
     from services.outbound.holds.trust_holds import TrustHolds

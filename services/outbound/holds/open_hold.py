@@ -14,7 +14,7 @@ from services.outbound.holds.kinds.repairs import PurgedTraining, Repairs
 from services.outbound.holds.kinds.training import EsrCompletions, EsrWithdrawals, LmsWithdrawals
 from services.outbound.holds.kinds.updates import AccountUpdates, JobUpdates
 from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, HoldState
-from services.outbound.rules.admission import apply_decisions
+from services.outbound.rules.holds.admission import apply_decisions
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork

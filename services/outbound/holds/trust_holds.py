@@ -9,7 +9,7 @@ from services.outbound.holds.corrections import find_first_day
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.holds.open_hold import SOURCES, OpenHold
 from services.outbound.model.holds import SURGE_KINDS, UPDATE_KINDS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
-from services.outbound.rules.admission import apply_verdict, choose_changes
+from services.outbound.rules.holds.admission import apply_verdict, choose_changes
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.holds import hold_store, suspension_store

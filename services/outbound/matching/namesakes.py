@@ -6,7 +6,7 @@ from typing import Final
 
 from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.matches import Match
-from services.outbound.rules.surges import is_starter
+from services.outbound.rules.holds.surges import is_starter
 from shared.events import Person
 from shared.identity import FIRST_NAMES, LAST_NAMES, Evidence
 from shared.lms.writer_port import Candidate

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.keys import make_unlinked_idnumber
-from services.outbound.rules.ownership import is_working_address
+from services.outbound.rules.accounts.ownership import is_working_address
 from shared.formats.names import normalise_name
 from shared.lms.writer_port import Account, Candidate
 

@@ -12,7 +12,7 @@ from time import monotonic
 from typing import Final, Self
 
 from services.outbound.modes.night import TrustSync
-from services.outbound.rules.capacity import PassLoad, has_room
+from services.outbound.rules.to_lms.capacity import PassLoad, has_room
 from services.outbound.store.accounts import people_store
 from services.outbound.store.accounts.people_store import HAS_PENDING, HAS_PENDING_JOBS
 from services.outbound.store.locks import SYNC_LOCK, TrustLocks

@@ -14,7 +14,7 @@ from services.outbound.model.completions import CompletionCase, NextStep
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
 from services.outbound.modes.preview.night import NightPreview
-from services.outbound.rules.descriptions import describe_convention
+from services.outbound.rules.go_live.descriptions import describe_convention
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.to_esr import completion_store

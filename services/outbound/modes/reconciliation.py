@@ -18,12 +18,12 @@ from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.model.idnumbers import IdnumberConvention
 from services.outbound.model.keys import make_idnumber
 from services.outbound.modes.outcomes import OutcomeJudge
-from services.outbound.rules.drift import ObservedState, decide_drift
-from services.outbound.rules.idnumber_convention import IdnumberTally
-from services.outbound.rules.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
-from services.outbound.rules.login_emails import has_edited_address, keeps_edited_address
+from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
+from services.outbound.rules.accounts.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
+from services.outbound.rules.accounts.login_emails import has_edited_address, keeps_edited_address
 from services.outbound.rules.outcomes.tally import OutcomeTally
-from services.outbound.rules.tracking import track
+from services.outbound.rules.reconciliation.drift import ObservedState, decide_drift
+from services.outbound.rules.reconciliation.tracking import track
 from services.outbound.store.accounts import account_store, convention_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.reconciliation import agreement_store, difference_store, observed_store, run_store

@@ -16,8 +16,8 @@ from services.outbound.model.copies import record_reversal
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import NoLimit
 from services.outbound.model.matches import StoredMatch
-from services.outbound.rules.account_values import build_linked_account
-from services.outbound.rules.reversal import (
+from services.outbound.rules.accounts.account_values import build_linked_account
+from services.outbound.rules.accounts.reversal import (
     AccountReversal,
     decide_idnumber_reversal,
     decide_job_reversal,
@@ -26,8 +26,8 @@ from services.outbound.rules.reversal import (
     find_earlier_account,
     merge_observed,
 )
-from services.outbound.rules.training import build_withdrawal
-from services.outbound.rules.unique_values import FIELD_BY_REFUSAL
+from services.outbound.rules.accounts.unique_values import FIELD_BY_REFUSAL
+from services.outbound.rules.to_lms.training import build_withdrawal
 from services.outbound.store.accounts import account_store, job_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.go_live import earlier_store, stage_store

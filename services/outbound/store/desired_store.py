@@ -19,9 +19,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from services.outbound.matching.matcher import get_link_settings, review_link
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import DOUBTFUL_LINK
+from services.outbound.rules.accounts.groups import AccountUse, Member, Role, assign_roles, list_related
+from services.outbound.rules.accounts.ownership import list_lms_owned
 from services.outbound.rules.desired_state import suspension_date
-from services.outbound.rules.groups import AccountUse, Member, Role, assign_roles, list_related
-from services.outbound.rules.ownership import list_lms_owned
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINING_HISTORY

@@ -470,7 +470,7 @@ DIFFERENCES: Final = _define_table(
     Column("run", BigInteger, nullable=False, comment="that last tried to repair it"),
     Column("refusal", Text, nullable=False, comment="the LMS's code"),
 )
-"""Differences between the LMS and its desired state. See ``rules.tracking``."""
+"""Differences between the LMS and its desired state. See ``rules.reconciliation.tracking``."""
 
 ACCEPTED_DIFFERENCES: Final = _define_table(
     "accepted_differences", *_text_keys("person_id", "id"), Column("facts", Text, nullable=False)

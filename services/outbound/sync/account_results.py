@@ -8,15 +8,15 @@ from typing import Final
 from services.outbound.model.accounts import AccountResult, AccountRow
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.matches import CONFLICT_REASONS
-from services.outbound.rules.accounts import (
+from services.outbound.rules.accounts.account_changes import (
     AccountOutcome,
     build_result,
     find_next_check_day,
     record_accepted,
     record_refused,
 )
-from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_account_values
-from services.outbound.rules.unique_values import can_replace
+from services.outbound.rules.accounts.uncleared import compare_values, keeps_old_values, list_account_values
+from services.outbound.rules.accounts.unique_values import can_replace
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.holds import certification_store

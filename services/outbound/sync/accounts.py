@@ -9,8 +9,13 @@ from services.outbound.holds.gate import admit
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.holds import HoldKind
-from services.outbound.rules.accounts import AccountDecision, AccountOutcome, record_no_change
-from services.outbound.rules.unique_values import has_unique_values, list_claims, list_releases, move_holders_first
+from services.outbound.rules.accounts.account_changes import AccountDecision, AccountOutcome, record_no_change
+from services.outbound.rules.accounts.unique_values import (
+    has_unique_values,
+    list_claims,
+    list_releases,
+    move_holders_first,
+)
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.accounts.people_store import AccountSelection

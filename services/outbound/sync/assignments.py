@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import make_idnumber
-from services.outbound.rules.assignments import decide_removal, propose_removal
+from services.outbound.rules.holds.assignments import decide_removal, propose_removal
 from services.outbound.store.holds import assignment_store
 from services.outbound.store.holds.assignment_store import OfferState
 from services.outbound.store.to_lms import delivery_store

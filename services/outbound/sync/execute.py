@@ -12,7 +12,7 @@ from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER
 from services.outbound.model.changes import Change, ChangeT, EarlierValue, Operation, Outcome, ReplacedBy
 from services.outbound.model.copies import CANNOT_WITHDRAW
-from services.outbound.rules.reversal import list_replaced_values
+from services.outbound.rules.accounts.reversal import list_replaced_values
 from services.outbound.store.go_live import earlier_store
 from services.outbound.sync.context import SyncContext
 from shared.errors import LmsBusyError

@@ -6,11 +6,11 @@ from datetime import timedelta
 
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.keys import make_idnumber
-from services.outbound.rules.account_values import build_desired_account
-from services.outbound.rules.accounts import AccountDecision, decide_account
-from services.outbound.rules.idnumber_convention import IdnumberTally
-from services.outbound.rules.idnumber_swaps import Renumbering, decide_releases, list_swaps
-from services.outbound.rules.unused_accounts import decide_job_copies, decide_retirement, is_unused_copy
+from services.outbound.rules.accounts.account_changes import AccountDecision, decide_account
+from services.outbound.rules.accounts.account_values import build_desired_account
+from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
+from services.outbound.rules.accounts.idnumber_swaps import Renumbering, decide_releases, list_swaps
+from services.outbound.rules.accounts.unused_accounts import decide_job_copies, decide_retirement, is_unused_copy
 from services.outbound.store import decision_store
 from services.outbound.store.accounts import convention_store, match_store
 from services.outbound.store.decision_store import AuditedDecision

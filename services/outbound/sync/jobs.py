@@ -10,11 +10,17 @@ from services.outbound.model.changes import Change, Outcome
 from services.outbound.model.jobs import HierarchyRow, JobMove, JobsRow, ManagerObstacle
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.hierarchy import decide_hierarchy
-from services.outbound.rules.job_adoption import find_targets, list_adopted
-from services.outbound.rules.job_moves import note_moves
-from services.outbound.rules.jobs import JobChange, decide_jobs, list_desired_jobs, note_obstacles, record_jobs
-from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_job_values
+from services.outbound.rules.accounts.uncleared import compare_values, keeps_old_values, list_job_values
+from services.outbound.rules.jobs.hierarchy import decide_hierarchy
+from services.outbound.rules.jobs.job_adoption import find_targets, list_adopted
+from services.outbound.rules.jobs.job_changes import (
+    JobChange,
+    decide_jobs,
+    list_desired_jobs,
+    note_obstacles,
+    record_jobs,
+)
+from services.outbound.rules.jobs.job_moves import note_moves
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.to_lms import refusal_store

@@ -23,7 +23,7 @@ from services.outbound.model.matches import (
     MatchReason,
     StoredMatch,
 )
-from services.outbound.rules.accounts import AccountOutcome
+from services.outbound.rules.accounts.account_changes import AccountOutcome
 from services.outbound.store import decision_store
 from services.outbound.store.accounts import account_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition

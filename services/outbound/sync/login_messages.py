@@ -7,7 +7,7 @@ import structlog
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.unique_values import list_unique_values
+from services.outbound.rules.accounts.unique_values import list_unique_values
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.accounts.people_store import AccountSelection

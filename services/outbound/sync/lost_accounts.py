@@ -14,10 +14,10 @@ from services.outbound.model.drift import DifferenceCode, Drift
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import Match
-from services.outbound.rules.accounts import AccountOutcome
-from services.outbound.rules.drift import describe_renaming
-from services.outbound.rules.ownership import keeps_idnumber
-from services.outbound.rules.repairs import decide_idnumber_repair
+from services.outbound.rules.accounts.account_changes import AccountOutcome
+from services.outbound.rules.accounts.ownership import keeps_idnumber
+from services.outbound.rules.reconciliation.drift import describe_renaming
+from services.outbound.rules.reconciliation.repairs import decide_idnumber_repair
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.reconciliation import difference_store

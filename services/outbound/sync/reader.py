@@ -7,14 +7,18 @@ from datetime import date
 from services.outbound.matching.stray_accounts import SearchResult, classify_candidates
 from services.outbound.model.accounts import AccountResult, AccountRow, MatchState, Suspension
 from services.outbound.model.keys import is_stand_in_address, make_idnumber
-from services.outbound.rules.account_values import build_desired_account, is_suspended_by_lms, list_owned_by_lms
-from services.outbound.rules.accounts import AccountDecision, decide_account
+from services.outbound.rules.accounts.account_changes import AccountDecision, decide_account
+from services.outbound.rules.accounts.account_values import (
+    build_desired_account,
+    is_suspended_by_lms,
+    list_owned_by_lms,
+)
+from services.outbound.rules.accounts.idnumbers import find_idnumber_edit, observe_idnumber
+from services.outbound.rules.accounts.login_emails import has_edited_address
+from services.outbound.rules.accounts.ownership import refresh_lms_values
+from services.outbound.rules.accounts.unique_values import list_taken
 from services.outbound.rules.desired_state import needs_directory_lookup
-from services.outbound.rules.drift import add_edits
-from services.outbound.rules.idnumbers import find_idnumber_edit, observe_idnumber
-from services.outbound.rules.login_emails import has_edited_address
-from services.outbound.rules.ownership import refresh_lms_values
-from services.outbound.rules.unique_values import list_taken
+from services.outbound.rules.reconciliation.drift import add_edits
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.sync.context import SyncWorker
 from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, ReadsAccounts

@@ -11,8 +11,9 @@ from services.outbound.model.accounts import MatchState
 from services.outbound.model.changes import Change
 from services.outbound.model.drift import Difference, DifferenceCode, Drift, Run
 from services.outbound.model.matches import Match, MatchAttempt
-from services.outbound.rules.ownership import keeps_idnumber
-from services.outbound.rules.repairs import (
+from services.outbound.rules.accounts.ownership import keeps_idnumber
+from services.outbound.rules.accounts.reversal import build_overwritten_value, merge_observed
+from services.outbound.rules.reconciliation.repairs import (
     COPY_CODES,
     EDIT_CODES,
     JOB_CODES,
@@ -21,8 +22,7 @@ from services.outbound.rules.repairs import (
     decide_repair,
     decide_undo,
 )
-from services.outbound.rules.reversal import build_overwritten_value, merge_observed
-from services.outbound.rules.training import EXPIRED_CODES
+from services.outbound.rules.to_lms.training import EXPIRED_CODES
 from services.outbound.store.accounts import account_store, job_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.go_live import earlier_store

@@ -9,7 +9,7 @@ from services.outbound.matching.matcher import explain_candidates, get_link_sett
 from services.outbound.matching.stray_accounts import AccountOwner, SecondAccountIndex
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.matches import SECOND_ACCOUNT, StoredMatch
-from services.outbound.rules.account_values import build_desired_account
+from services.outbound.rules.accounts.account_values import build_desired_account
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.to_lms import pending
 from services.outbound.sync.context import SyncWorker

@@ -18,11 +18,11 @@ from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow
 from services.outbound.model.changes import EarlierValue, build_link_change
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import Transfer
-from services.outbound.rules.account_values import build_first_written, build_linked_account
-from services.outbound.rules.accounts import decide_takeover
+from services.outbound.rules.accounts.account_changes import decide_takeover
+from services.outbound.rules.accounts.account_values import build_first_written, build_linked_account
+from services.outbound.rules.accounts.ownership import list_lms_owned
 from services.outbound.rules.desired_state import desired_jobs
-from services.outbound.rules.job_adoption import decide_carry_over
-from services.outbound.rules.ownership import list_lms_owned
+from services.outbound.rules.jobs.job_adoption import decide_carry_over
 from services.outbound.store import decision_store
 from services.outbound.store.accounts import handover_store, match_store
 from services.outbound.store.decision_store import AuditedDecision

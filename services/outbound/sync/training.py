@@ -17,8 +17,8 @@ from services.outbound.model.copies import (
     record_withdrawals,
 )
 from services.outbound.model.holds import HoldKind
-from services.outbound.rules.dependencies import depend_on_certification
-from services.outbound.rules.training import (
+from services.outbound.rules.holds.dependencies import depend_on_certification
+from services.outbound.rules.to_lms.training import (
     EXPIRED_CODES,
     TrainingChange,
     decide_withdrawals,

@@ -21,8 +21,8 @@ from services.outbound.model.esr_records import (
     make_reference,
     person_columns,
 )
-from services.outbound.rules.completions import decide_case, is_awaiting_confirmation
-from services.outbound.rules.dependencies import park_if_held
+from services.outbound.rules.holds.dependencies import park_if_held
+from services.outbound.rules.to_esr.completions import decide_case, is_awaiting_confirmation
 from services.outbound.store import counter_store
 from services.outbound.store.counter_store import FILES_READ_COUNTER
 from services.outbound.store.to_esr import completion_store, outfile_store

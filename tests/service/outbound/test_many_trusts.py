@@ -4,7 +4,7 @@ from functools import partial
 
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
-from services.outbound.rules import capacity
+from services.outbound.rules.to_lms import capacity
 from shared.config import TrustConfig
 from tests.service.outbound.replicas import FERN, ROWAN, TrustLmsSet, replicas
 

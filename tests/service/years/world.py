@@ -28,7 +28,7 @@ from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.model.completions import EsrInterface
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
-from services.outbound.rules.completions import decide_next_step
+from services.outbound.rules.to_esr.completions import decide_next_step
 from services.outbound.store.accounts import people_store
 from services.outbound.store.to_esr import completion_store
 from shared import events, records

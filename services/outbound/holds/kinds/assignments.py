@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.holds import HeldChange, Verdict
-from services.outbound.rules.assignments import name_group
+from services.outbound.rules.holds.assignments import name_group
 from services.outbound.store.reconciliation import run_store
 
 

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldKind, HoldState, Limits, Verdict
-from services.outbound.rules.admission import apply_limits, count_by_group
-from services.outbound.rules.batches import Allowance, compute_limits_after, count_recently_held, list_todays
+from services.outbound.rules.holds.admission import apply_limits, count_by_group
+from services.outbound.rules.holds.batches import Allowance, compute_limits_after, count_recently_held, list_todays
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
 from shared.config.defaults import SEPARATE_BATCHES

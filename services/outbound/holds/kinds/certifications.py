@@ -6,7 +6,7 @@ from dataclasses import replace
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification
 from services.outbound.model.holds import HeldChange, HoldState
-from services.outbound.rules.certification_limits import (
+from services.outbound.rules.holds.certification_limits import (
     add_to_tallies,
     find_flow,
     join_doubted_mappings,

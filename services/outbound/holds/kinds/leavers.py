@@ -6,9 +6,9 @@ from typing import Final
 
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.holds import ALL_GROUPS, SUSPENDED, HeldChange, HoldState, Limits, Verdict
-from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.rules.announced_leavers import ANNOUNCED, UNANNOUNCED, compute_leaver_allowances
-from services.outbound.rules.batches import Allowance
+from services.outbound.rules.holds.admission import compute_suspension_limit
+from services.outbound.rules.holds.announced_leavers import ANNOUNCED, UNANNOUNCED, compute_leaver_allowances
+from services.outbound.rules.holds.batches import Allowance
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.decision_store import AuditedDecision, record_decision

@@ -9,15 +9,15 @@ from services.outbound.model.completions import CompletionKey, EsrChange
 from services.outbound.model.copies import RESTORE_KEY_PREFIX, Delivery, keep_copies
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldState, Limits, Verdict
-from services.outbound.rules.batches import Allowance
-from services.outbound.rules.completions import decide_case
-from services.outbound.rules.dependencies import find_esr_hold
-from services.outbound.rules.surges import (
+from services.outbound.rules.holds.batches import Allowance
+from services.outbound.rules.holds.dependencies import find_esr_hold
+from services.outbound.rules.holds.surges import (
     compute_completion_allowances,
     compute_completion_limits,
     describe_completion,
     lower_policy,
 )
+from services.outbound.rules.to_esr.completions import decide_case
 from services.outbound.store.accounts import people_store
 from services.outbound.store.holds import month_store, surge_store, withdrawal_store
 from services.outbound.store.to_esr import completion_store

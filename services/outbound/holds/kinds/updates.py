@@ -9,13 +9,13 @@ from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.changes import Change, SiteAbilities
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits, Verdict
 from services.outbound.model.jobs import JobMove, JobsRow
-from services.outbound.rules.accounts import decide_account
-from services.outbound.rules.dependencies import is_reviewed
-from services.outbound.rules.idnumbers import decide_idnumber
-from services.outbound.rules.job_moves import note_moves
-from services.outbound.rules.job_questions import QUESTION_GROUPS, is_still_asked, list_waiting_removals
-from services.outbound.rules.jobs import decide_jobs, list_desired_jobs
-from services.outbound.rules.updates import compute_update_limit
+from services.outbound.rules.accounts.account_changes import decide_account
+from services.outbound.rules.accounts.idnumbers import decide_idnumber
+from services.outbound.rules.holds.dependencies import is_reviewed
+from services.outbound.rules.holds.job_questions import QUESTION_GROUPS, is_still_asked, list_waiting_removals
+from services.outbound.rules.holds.updates import compute_update_limit
+from services.outbound.rules.jobs.job_changes import decide_jobs, list_desired_jobs
+from services.outbound.rules.jobs.job_moves import note_moves
 from services.outbound.store.accounts import account_store, job_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.holds import suspension_store, update_store

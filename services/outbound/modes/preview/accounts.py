@@ -12,19 +12,24 @@ from services.outbound.model.jobs import JobMove, JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import PendingHandover
-from services.outbound.rules.account_values import build_first_written, build_linked_account, list_owned_by_lms
-from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
-from services.outbound.rules.descriptions import Item, describe_account, describe_job
-from services.outbound.rules.idnumbers import build_site_idnumber
-from services.outbound.rules.job_adoption import decide_carry_over
-from services.outbound.rules.job_moves import note_moves
-from services.outbound.rules.unique_values import (
+from services.outbound.rules.accounts.account_changes import (
+    AccountDecision,
+    decide_account,
+    decide_takeover,
+    decide_with_taken_values,
+)
+from services.outbound.rules.accounts.account_values import build_first_written, build_linked_account, list_owned_by_lms
+from services.outbound.rules.accounts.idnumbers import build_site_idnumber
+from services.outbound.rules.accounts.unique_values import (
     UniqueValue,
     has_unique_values,
     list_claims,
     list_releases,
     list_unique_values,
 )
+from services.outbound.rules.go_live.descriptions import Item, describe_account, describe_job
+from services.outbound.rules.jobs.job_adoption import decide_carry_over
+from services.outbound.rules.jobs.job_moves import note_moves
 from services.outbound.store.accounts import handover_store, job_store, match_store, people_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.jobs import decide_after_reading, decide_releases

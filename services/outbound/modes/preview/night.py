@@ -10,10 +10,10 @@ from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.model.plans import PlannedChange, Stage
 from services.outbound.modes.preview.accounts import AccountPage, AccountPreview
 from services.outbound.modes.preview.training import TrainingPage, TrainingPreview
-from services.outbound.rules.accounts import AccountDecision
-from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.rules.descriptions import Item, describe_hierarchy
-from services.outbound.rules.hierarchy import decide_hierarchy
+from services.outbound.rules.accounts.account_changes import AccountDecision
+from services.outbound.rules.go_live.descriptions import Item, describe_hierarchy
+from services.outbound.rules.holds.admission import compute_suspension_limit
+from services.outbound.rules.jobs.hierarchy import decide_hierarchy
 from services.outbound.store.accounts import job_store, people_store
 from services.outbound.store.holds import hold_store, suspension_store
 from services.outbound.sync.context import SyncContext, SyncWorker

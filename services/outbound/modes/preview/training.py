@@ -11,8 +11,14 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.copies import DeliveryRow, KnownTraining
 from services.outbound.model.keys import make_idnumber
 from services.outbound.modes.preview.accounts import AccountPage
-from services.outbound.rules.descriptions import Item, describe_training
-from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, decide_withdrawals, decide_write, is_due
+from services.outbound.rules.go_live.descriptions import Item, describe_training
+from services.outbound.rules.to_lms.training import (
+    EXPIRED_CODES,
+    TrainingChange,
+    decide_withdrawals,
+    decide_write,
+    is_due,
+)
 from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncWorker
 from shared.lms.linking_port import CompletionPreview, SupportsCompletionPreview

@@ -7,8 +7,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.idnumbers import IdnumberConvention
-from services.outbound.rules.idnumber_convention import IdnumberTally
-from services.outbound.rules.ownership import keeps_idnumber
+from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
+from services.outbound.rules.accounts.ownership import keeps_idnumber
 from shared.config import TrustConfig
 from shared.db.bulk import to_json
 from shared.events import Person

@@ -23,10 +23,10 @@ from services.outbound.model.jobs import (
     UnverifiedJob,
 )
 from services.outbound.model.keys import make_idnumber
-from services.outbound.rules.job_moves import list_claims, list_moves
-from services.outbound.rules.jobs import list_new_managers
-from services.outbound.rules.manager_circles import find_obstacles
-from services.outbound.rules.ownership import list_lms_owned
+from services.outbound.rules.accounts.ownership import list_lms_owned
+from services.outbound.rules.jobs.job_changes import list_new_managers
+from services.outbound.rules.jobs.job_moves import list_claims, list_moves
+from services.outbound.rules.jobs.manager_circles import find_obstacles
 from services.outbound.rules.unknown_values import forget_hierarchies
 from services.outbound.store.accounts import account_store, line_store
 from services.outbound.store.accounts.account_store import Transition

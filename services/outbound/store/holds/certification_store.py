@@ -14,8 +14,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification, Tally, UsedMapping
 from services.outbound.model.completions import CompletionHistory
 from services.outbound.model.holds import HeldChange, HoldKind, HoldState
-from services.outbound.rules.batches import WEEK
-from services.outbound.rules.surges import HISTORY_PERIOD, INDUCTION_PERIOD, format_dates
+from services.outbound.rules.holds.batches import WEEK
+from services.outbound.rules.holds.surges import HISTORY_PERIOD, INDUCTION_PERIOD, format_dates
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import (
     FILE_BARRIER,

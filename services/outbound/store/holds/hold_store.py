@@ -10,7 +10,7 @@ from sqlalchemy import ColumnElement, Table, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.holds import KINDS_SINCE_0_4, HeldChange, Hold, HoldKind
-from services.outbound.rules.batches import FOUR_WEEKS
+from services.outbound.rules.holds.batches import FOUR_WEEKS
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_UNDECIDED
 from services.outbound.store.schema import GUARDS, HELD_CHANGES, HELD_SURGES, HOLD_LISTS

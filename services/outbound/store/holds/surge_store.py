@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.completions import CompletionHistory, CompletionKey
 from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.model.plans import Scope, Stage
-from services.outbound.rules.surges import HISTORY_PERIOD, INDUCTION_PERIOD
+from services.outbound.rules.holds.surges import HISTORY_PERIOD, INDUCTION_PERIOD
 from services.outbound.store.to_esr.completion_store import IS_SENDABLE
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk

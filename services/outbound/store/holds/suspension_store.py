@@ -11,8 +11,8 @@ from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.holds import HeldChange, HoldState
-from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.rules.announced_leavers import MIN_NOTICE_DAYS, compute_ceiling
+from services.outbound.rules.holds.admission import compute_suspension_limit
+from services.outbound.rules.holds.announced_leavers import MIN_NOTICE_DAYS, compute_ceiling
 from services.outbound.store.conditions import ACCOUNT_BARRIER, AWAITS_ADMISSION, build_stage_condition
 from services.outbound.store.schema import HAS_LEAVING_DATE
 from shared.config import TrustConfig

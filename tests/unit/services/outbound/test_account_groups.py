@@ -2,8 +2,8 @@
 
 from unittest.mock import patch
 
-from services.outbound.rules import groups
-from services.outbound.rules.groups import Member, assign_roles
+from services.outbound.rules.accounts import groups
+from services.outbound.rules.accounts.groups import Member, assign_roles
 from shared.events import Person
 
 

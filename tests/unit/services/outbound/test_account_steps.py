@@ -13,8 +13,8 @@ from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import NoLimit
 from services.outbound.model.matches import StoredMatch
-from services.outbound.rules.account_values import build_update
-from services.outbound.rules.accounts import decide_account, decide_with_taken_values
+from services.outbound.rules.accounts.account_changes import decide_account, decide_with_taken_values
+from services.outbound.rules.accounts.account_values import build_update
 from services.outbound.rules.desired_state import desired_account
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Hold, HoldKind
-from services.outbound.rules.admission import (
+from services.outbound.rules.holds.admission import (
     apply_decisions,
     apply_limits,
     apply_verdict,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.outbound.rules.capacity import PassLoad, has_room
+from services.outbound.rules.to_lms.capacity import PassLoad, has_room
 
 
 def fill(site="", **values):

@@ -7,9 +7,9 @@ import pytest
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
-from services.outbound.rules.accounts import decide_account
-from services.outbound.rules.descriptions import describe_account
-from services.outbound.rules.reversal import build_restored
+from services.outbound.rules.accounts.account_changes import decide_account
+from services.outbound.rules.accounts.reversal import build_restored
+from services.outbound.rules.go_live.descriptions import describe_account
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import Account

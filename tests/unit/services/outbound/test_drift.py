@@ -8,7 +8,7 @@ import pytest
 
 from services.outbound.model.accounts import AccountRow, MatchState
 from services.outbound.model.drift import ExpectedTraining, PersonRecords
-from services.outbound.rules.drift import ObservedState, decide_drift
+from services.outbound.rules.reconciliation.drift import ObservedState, decide_drift
 from shared.config import TrustConfig
 from shared.events import Person, TrainingCopy
 from shared.lms.linking_port import ExistingJob

@@ -10,7 +10,7 @@ import services.outbound
 from services.outbound.holds.gate import admit
 from services.outbound.model.changes import Change, Operation
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.dependencies import depend_on_leaver
+from services.outbound.rules.holds.dependencies import depend_on_leaver
 
 OPERATIONS = get_args(Operation)
 

@@ -4,7 +4,7 @@ import pytest
 
 from services.outbound.model.changes import Change
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.idnumber_swaps import decide_releases, list_swaps
+from services.outbound.rules.accounts.idnumber_swaps import decide_releases, list_swaps
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.writer_port import Account
 

@@ -9,10 +9,10 @@ from msgspec import structs
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.idnumbers import IdnumberConvention, IdnumberPattern
-from services.outbound.rules.accounts import decide_account
-from services.outbound.rules.idnumber_convention import IdnumberTally
-from services.outbound.rules.idnumbers import decide_idnumber, observe_idnumber
-from services.outbound.rules.unused_accounts import is_unused_copy
+from services.outbound.rules.accounts.account_changes import decide_account
+from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
+from services.outbound.rules.accounts.idnumbers import decide_idnumber, observe_idnumber
+from services.outbound.rules.accounts.unused_accounts import is_unused_copy
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import Account, Candidate

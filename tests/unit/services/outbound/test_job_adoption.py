@@ -4,8 +4,8 @@ import pytest
 
 from services.outbound.model.changes import Change
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.descriptions import describe_job
-from services.outbound.rules.job_adoption import pair_existing_jobs
+from services.outbound.rules.go_live.descriptions import describe_job
+from services.outbound.rules.jobs.job_adoption import pair_existing_jobs
 from shared.events import Job, Person
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import JobAssignment

@@ -3,7 +3,7 @@
 import pytest
 
 from services.outbound.model.jobs import JobsRow
-from services.outbound.rules.jobs import list_desired_jobs
+from services.outbound.rules.jobs.job_changes import list_desired_jobs
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import JobAssignment

@@ -6,9 +6,9 @@ from random import Random
 
 import pytest
 
-from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.rules.announced_leavers import UNANNOUNCED, compute_leaver_allowances
-from services.outbound.rules.batches import compute_limits_after
+from services.outbound.rules.holds.admission import compute_suspension_limit
+from services.outbound.rules.holds.announced_leavers import UNANNOUNCED, compute_leaver_allowances
+from services.outbound.rules.holds.batches import compute_limits_after
 from shared.config.accounts import AccountPolicy
 
 MONDAY = date(2026, 1, 5)

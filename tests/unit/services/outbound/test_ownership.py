@@ -6,9 +6,9 @@ from datetime import date
 import pytest
 
 from services.outbound.model.accounts import AccountRow
-from services.outbound.rules.idnumbers import decide_idnumber
-from services.outbound.rules.ownership import PARTS, keep_lms_values, list_lms_owned
-from services.outbound.rules.reversal import AccountReversal, build_restored, decide_reversal
+from services.outbound.rules.accounts.idnumbers import decide_idnumber
+from services.outbound.rules.accounts.ownership import PARTS, keep_lms_values, list_lms_owned
+from services.outbound.rules.accounts.reversal import AccountReversal, build_restored, decide_reversal
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.linking_port import IdnumberChange

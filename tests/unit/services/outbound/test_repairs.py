@@ -7,8 +7,8 @@ import pytest
 
 from services.outbound.model.drift import DifferenceCode as Code
 from services.outbound.model.drift import Drift, EditedValue
-from services.outbound.rules.repairs import decide_repair, decide_undo
-from services.outbound.rules.reversal import list_replaced_values
+from services.outbound.rules.accounts.reversal import list_replaced_values
+from services.outbound.rules.reconciliation.repairs import decide_repair, decide_undo
 from shared.lms.linking_port import AccountLink, ExistingJob
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence, JobAssignment
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from services.outbound.model.drift import Difference, DifferenceCode, Drift, EditedValue, join_names
-from services.outbound.rules.tracking import track
+from services.outbound.rules.reconciliation.tracking import track
 
 NOW = datetime(2026, 3, 3, 2, tzinfo=UTC)
 PENDING = Drift("1", DifferenceCode.ACCOUNT_PENDING)

@@ -10,7 +10,7 @@ import pytest
 from services.outbound.model.completions import DesiredCompletion, EsrInterface, EsrKnowledge
 from services.outbound.model.esr_holdings import EsrFeed, SentCompletion
 from services.outbound.model.esr_records import CompletionContent, ItemContext
-from services.outbound.rules.completions import decide_next_step
+from services.outbound.rules.to_esr.completions import decide_next_step
 from shared.config import CompletionPolicy
 from shared.esr.abilities import Abilities
 from shared.events import EsrRecord

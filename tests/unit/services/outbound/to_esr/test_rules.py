@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from services.outbound.model.completions import DesiredCompletion, NextStep, PersonSummary
 from services.outbound.model.esr_records import CompletionContent
 from services.outbound.model.esr_state import CompletionItem, count_unconfirmed_sends, loaded_references
-from services.outbound.rules.completions import decide_next_step
+from services.outbound.rules.to_esr.completions import decide_next_step
 from shared.config import CompletionPolicy
 from tests.support.outbound.esr_items import DAY, FERN, FIRE, LATER, item, overdue, rejected
 

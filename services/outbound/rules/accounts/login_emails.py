@@ -4,10 +4,14 @@ from datetime import date
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
-from services.outbound.rules.account_values import is_work_address_from_esr, list_owned_by_lms, uses_shared_address
-from services.outbound.rules.dependencies import is_reviewed
-from services.outbound.rules.ownership import is_working_address
-from services.outbound.rules.surges import is_starter
+from services.outbound.rules.accounts.account_values import (
+    is_work_address_from_esr,
+    list_owned_by_lms,
+    uses_shared_address,
+)
+from services.outbound.rules.accounts.ownership import is_working_address
+from services.outbound.rules.holds.dependencies import is_reviewed
+from services.outbound.rules.holds.surges import is_starter
 from shared.config import TrustConfig
 from shared.config.defaults import NEW_INVITATIONS
 from shared.lms.writer_port import Account, Candidate

@@ -21,10 +21,10 @@ from services.outbound.model.drift import (
     join_names,
 )
 from services.outbound.model.drift import DifferenceCode as Code
-from services.outbound.rules.account_values import is_work_address_from_esr, list_owned_by_lms
-from services.outbound.rules.accounts import AccountDecision, decide_account
-from services.outbound.rules.idnumbers import find_idnumber_edit
-from services.outbound.rules.training_drift import TrainingComparison
+from services.outbound.rules.accounts.account_changes import AccountDecision, decide_account
+from services.outbound.rules.accounts.account_values import is_work_address_from_esr, list_owned_by_lms
+from services.outbound.rules.accounts.idnumbers import find_idnumber_edit
+from services.outbound.rules.reconciliation.training_drift import TrainingComparison
 from services.outbound.rules.unknown_values import forget_hierarchies
 from shared.config import TrustConfig
 from shared.lms.linking_port import ExistingJob

@@ -14,8 +14,8 @@ from services.outbound.model.holds import make_digest
 from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address, make_unlinked_idnumber
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.account_values import list_owned_by_lms
-from services.outbound.rules.ownership import Part
+from services.outbound.rules.accounts.account_values import list_owned_by_lms
+from services.outbound.rules.accounts.ownership import Part
 from services.outbound.rules.unknown_values import mark_cleared_account, mark_cleared_job
 from shared.config import TrustConfig
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange

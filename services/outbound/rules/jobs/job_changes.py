@@ -23,17 +23,17 @@ from services.outbound.model.jobs import (
     set_job_values,
 )
 from services.outbound.model.limits import Limit, NoLimit, limit_by
-from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
 from services.outbound.rules.desired_state import desired_jobs, ended_jobs
-from services.outbound.rules.drift import find_job_edits
-from services.outbound.rules.job_questions import (
+from services.outbound.rules.holds.dependencies import depend_on_leaver, depend_on_updates
+from services.outbound.rules.holds.job_questions import (
     depend_on_questions,
     describe_adoption,
     describe_loss,
     list_replacements,
 )
+from services.outbound.rules.holds.updates import JOB_FIELDS, describe_job_removal, is_on_hold, list_job_updates
+from services.outbound.rules.reconciliation.drift import find_job_edits
 from services.outbound.rules.unknown_values import mark_cleared_job
-from services.outbound.rules.updates import JOB_FIELDS, describe_job_removal, is_on_hold, list_job_updates
 from shared.config import TrustConfig
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import JobAssignment

@@ -10,8 +10,8 @@ from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import NoLimit
 from services.outbound.rules.desired_state import desired_jobs
-from services.outbound.rules.job_questions import describe_adoption
-from services.outbound.rules.updates import is_on_hold
+from services.outbound.rules.holds.job_questions import describe_adoption
+from services.outbound.rules.holds.updates import is_on_hold
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.linking_port import ExistingJob

@@ -7,11 +7,11 @@ from services.outbound.model.accounts import list_values
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
 from services.outbound.model.jobs import set_job_values
 from services.outbound.model.keys import make_idnumber
-from services.outbound.rules.accounts import AccountDecision
-from services.outbound.rules.idnumber_convention import IdnumberTally
-from services.outbound.rules.idnumbers import build_site_idnumber
-from services.outbound.rules.job_questions import show_value
-from services.outbound.rules.training import TrainingChange, get_written_kind
+from services.outbound.rules.accounts.account_changes import AccountDecision
+from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
+from services.outbound.rules.accounts.idnumbers import build_site_idnumber
+from services.outbound.rules.holds.job_questions import show_value
+from services.outbound.rules.to_lms.training import TrainingChange, get_written_kind
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.config.defaults import SITE_IDNUMBERS

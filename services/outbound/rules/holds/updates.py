@@ -11,7 +11,7 @@ from services.outbound.model.accounts import AccountRow, list_values, set_values
 from services.outbound.model.holds import HeldChange, make_digest
 from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import is_stand_in_address
-from services.outbound.rules.job_questions import QUESTION_GROUPS
+from services.outbound.rules.holds.job_questions import QUESTION_GROUPS
 from shared.config.surges import SurgePolicy
 from shared.lms.writer_port import Account, JobAssignment
 

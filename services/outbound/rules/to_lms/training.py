@@ -21,7 +21,7 @@ from services.outbound.model.copies import (
 )
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import Limit, NoLimit
-from services.outbound.rules.dependencies import depend_on_certification, depend_on_withdrawal
+from services.outbound.rules.holds.dependencies import depend_on_certification, depend_on_withdrawal
 from shared.events import TrainingCopy
 from shared.lms.writer_port import Certification, Evidence, OperationResult
 

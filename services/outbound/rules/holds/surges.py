@@ -9,7 +9,7 @@ from typing import Final
 
 from services.outbound.model.completions import CompletionCase, CompletionHistory
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldState, Limits
-from services.outbound.rules.batches import ORDINARY_SHARE, Allowance
+from services.outbound.rules.holds.batches import ORDINARY_SHARE, Allowance
 from shared.config.surges import SurgePolicy
 from shared.events import Person
 

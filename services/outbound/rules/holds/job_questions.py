@@ -10,7 +10,7 @@ from typing import Final
 
 from services.outbound.model.holds import Dependency, HeldChange, HoldKind, make_digest
 from services.outbound.model.jobs import JobsRow
-from services.outbound.rules.dependencies import depend_on_updates
+from services.outbound.rules.holds.dependencies import depend_on_updates
 from services.outbound.rules.unknown_values import HIERARCHIES
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import JobAssignment

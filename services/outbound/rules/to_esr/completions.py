@@ -29,7 +29,7 @@ from services.outbound.model.esr_state import (
     possibly_loaded,
     possibly_removed,
 )
-from services.outbound.rules.esr_limits import LimitedEsrPlan
+from services.outbound.rules.to_esr.esr_limits import LimitedEsrPlan
 from shared.config import CompletionPolicy
 from shared.contracts.completions.confirmation_codes.remedies import get_remedy
 

@@ -11,9 +11,15 @@ from typing import Final
 
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification, Tally
 from services.outbound.model.holds import HeldChange
-from services.outbound.rules.admission import apply_limits, count_by_group
-from services.outbound.rules.batches import WEEK, Allowance, compute_todays_limits, count_recently_held, list_todays
-from services.outbound.rules.surges import compute_completion_allowances, compute_completion_limits
+from services.outbound.rules.holds.admission import apply_limits, count_by_group
+from services.outbound.rules.holds.batches import (
+    WEEK,
+    Allowance,
+    compute_todays_limits,
+    count_recently_held,
+    list_todays,
+)
+from services.outbound.rules.holds.surges import compute_completion_allowances, compute_completion_limits
 from shared.config.surges import SurgePolicy
 
 MONTH: Final = timedelta(days=31)

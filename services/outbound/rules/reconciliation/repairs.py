@@ -18,8 +18,8 @@ from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.jobs import set_job_values
 from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.model.limits import Limit, NoLimit
-from services.outbound.rules.reversal import merge_observed
-from services.outbound.rules.training import build_withdrawal
+from services.outbound.rules.accounts.reversal import merge_observed
+from services.outbound.rules.to_lms.training import build_withdrawal
 from services.outbound.rules.unknown_values import forget_unknown_values
 from shared.lms.linking_port import AccountLink, IdnumberChange
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Final
 
-from services.outbound.rules.batches import Allowance
+from services.outbound.rules.holds.batches import Allowance
 
 MIN_NOTICE_DAYS: Final = 5
 """A week, less a weekend without a file."""

@@ -12,7 +12,7 @@ from math import ceil
 from typing import Final, Self
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits
-from services.outbound.rules.admission import count_by_group
+from services.outbound.rules.holds.admission import count_by_group
 
 WEEK: Final = timedelta(days=7)
 FOUR_WEEKS: Final = 4 * WEEK

@@ -13,12 +13,12 @@ from services.outbound.model.accounts import AccountRow, Suspension, list_values
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.model.limits import Limit
+from services.outbound.rules.accounts.idnumbers import awaits_idnumber
+from services.outbound.rules.accounts.ownership import Part, keep_lms_values, list_lms_owned
 from services.outbound.rules.desired_state import desired_account
-from services.outbound.rules.idnumbers import awaits_idnumber
-from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
-from services.outbound.rules.surges import is_starter
+from services.outbound.rules.holds.surges import is_starter
+from services.outbound.rules.holds.updates import NO_NAME, keep_held_account_values
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
-from services.outbound.rules.updates import NO_NAME, keep_held_account_values
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.config.defaults import RETURNERS, SITE_IDNUMBERS

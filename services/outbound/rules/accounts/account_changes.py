@@ -25,22 +25,22 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import make_stand_in_address
 from services.outbound.model.limits import NoLimit, limit_by
 from services.outbound.model.matches import StoredMatch
-from services.outbound.rules.account_values import (
+from services.outbound.rules.accounts.account_values import (
     build_desired_account,
     build_update,
     is_suspended_by_lms,
     list_owned_by_lms,
 )
-from services.outbound.rules.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates
-from services.outbound.rules.desired_state import needs_directory_lookup
-from services.outbound.rules.idnumbers import apply_idnumber_change, decide_idnumber
-from services.outbound.rules.login_emails import list_emails
-from services.outbound.rules.ownership import (
+from services.outbound.rules.accounts.idnumbers import apply_idnumber_change, decide_idnumber
+from services.outbound.rules.accounts.login_emails import list_emails
+from services.outbound.rules.accounts.ownership import (
     keeps_idnumber,
     list_lms_owned,
 )
-from services.outbound.rules.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VALUE_REFUSED, list_claims
-from services.outbound.rules.updates import list_account_updates
+from services.outbound.rules.accounts.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VALUE_REFUSED, list_claims
+from services.outbound.rules.desired_state import needs_directory_lookup
+from services.outbound.rules.holds.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates
+from services.outbound.rules.holds.updates import list_account_updates
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.lms.linking_port import AccountLink, IdnumberChange

@@ -10,7 +10,7 @@ from typing import Any
 from services.outbound.model.changes import Change
 from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.reversal import build_retired
+from services.outbound.rules.accounts.reversal import build_retired
 from shared.formats.names import normalise_name
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange
 from shared.lms.writer_port import Account, Candidate

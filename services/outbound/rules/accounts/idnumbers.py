@@ -9,8 +9,8 @@ from services.outbound.model.changes import Change
 from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.limits import NoLimit
-from services.outbound.rules.ownership import is_working_address, keeps_idnumber, list_lms_owned
-from services.outbound.rules.updates import describe_renumbering, is_on_hold
+from services.outbound.rules.accounts.ownership import is_working_address, keeps_idnumber, list_lms_owned
+from services.outbound.rules.holds.updates import describe_renumbering, is_on_hold
 from shared.config import TrustConfig
 from shared.config.defaults import RETURNERS, SITE_IDNUMBERS
 from shared.lms.linking_port import IdnumberChange

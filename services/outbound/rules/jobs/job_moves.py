@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from services.outbound.model.jobs import JobHolder, JobMove, JobsRow
-from services.outbound.rules.jobs import list_desired_jobs
+from services.outbound.rules.jobs.job_changes import list_desired_jobs
 from shared.config import TrustConfig
 
 Claims = Mapping[str, Sequence[JobsRow]]

@@ -1,0 +1,1 @@
+"""What a person's account should show, and who owns each of its fields."""

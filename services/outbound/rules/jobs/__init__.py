@@ -1,0 +1,1 @@
+"""Job assignments, managers, organisations and positions."""

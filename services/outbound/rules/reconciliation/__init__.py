@@ -1,0 +1,1 @@
+"""How the LMS differs from what it should hold, and what repairs that."""

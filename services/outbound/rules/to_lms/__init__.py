@@ -1,0 +1,1 @@
+"""Training for the LMS, and when a process has room to write it."""
