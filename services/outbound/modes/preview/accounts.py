@@ -19,7 +19,7 @@ from services.outbound.rules.accounts.account_changes import (
     decide_with_taken_values,
 )
 from services.outbound.rules.accounts.account_values import build_first_written, build_linked_account, list_owned_by_lms
-from services.outbound.rules.accounts.idnumbers import build_site_idnumber
+from services.outbound.rules.accounts.idnumbers import build_site_idnumber, gives_site_idnumber
 from services.outbound.rules.accounts.unique_values import (
     UniqueValue,
     has_unique_values,
@@ -104,7 +104,7 @@ class AccountPreview(SyncWorker):
         """Whether the site's idnumber is due, and another account has it."""
         change = decision.idnumber
         is_created = decision.row.seen is None and decision.steps and decision.desired.awaits_idnumber
-        is_filled = change and change.key and not (change.depends_on or change.before.own_idnumber)
+        is_filled = change and gives_site_idnumber(change) and not (change.depends_on or change.before.own_idnumber)
         idnumber = build_site_idnumber(self._trust, decision.row)
         return bool(idnumber and (is_created or is_filled)) and idnumber in self._idnumbers
 

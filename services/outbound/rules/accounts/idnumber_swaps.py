@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from msgspec import structs
 
 from services.outbound.model.changes import Change
+from services.outbound.rules.accounts.idnumbers import gives_site_idnumber
 from shared.lms.linking_port import IdnumberChange
 
 Renumbering = Change[IdnumberChange]
@@ -12,7 +13,7 @@ Renumbering = Change[IdnumberChange]
 
 def list_swaps(refused: Sequence[Renumbering], written: Sequence[Renumbering]) -> list[Renumbering]:
     """Return the refused changes whose idnumber has been given up since, or would be if they were all made."""
-    swaps = [change for change in refused if change.key]
+    swaps = [change for change in refused if gives_site_idnumber(change)]
     while True:
         released = {change.before.lms_idnumber for change in (*swaps, *written)}
         possible = [change for change in swaps if change.after.idnumber in released]

@@ -33,6 +33,14 @@ def decide_idnumber(trust: TrustConfig, row: AccountRow, day: date) -> Change[Id
     return _follow_convention(trust, row, current)
 
 
+def gives_site_idnumber(change: Change[IdnumberChange]) -> bool:
+    """Whether a change follows the site's convention. Otherwise it takes the account over for the bridge.
+
+    Only the first kind has a ``key``, because the account must be linked by its key before it shows another idnumber.
+    """
+    return bool(change.key)
+
+
 def apply_idnumber_change(current: Account, change: IdnumberChange) -> Account:
     """Return the account after the change."""
     own_idnumber = None if change.idnumber == current.idnumber else change.idnumber
