@@ -124,16 +124,17 @@ async def prune(connection: AsyncConnection, now: datetime, served: Collection[s
         await connection.execute(delete(table).where(has_left))
 
 
-_REPORTED: Final = "unnest(CAST(:vpd AS text[]), CAST(:what AS text[]), CAST(:code AS text[])"
-
-_DELETE_ENDED: Final = text(f"""
+_DELETE_ENDED: Final = text("""
 DELETE FROM console.matters m WHERE m.service = :service
-    AND (m.vpd, m.what, m.code) NOT IN (SELECT * FROM {_REPORTED}) AS t)
+    AND (m.vpd, m.what, m.code) NOT IN (
+        SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:what AS text[]), CAST(:code AS text[])) AS t
+    )
 """)
 
-_UPSERT: Final = text(f"""
+_UPSERT: Final = text("""
 INSERT INTO console.matters AS held (vpd, service, what, code, number, found_at)
 SELECT t.vpd, :service, t.what, t.code, t.number, CAST(:now AS timestamptz)
-FROM {_REPORTED}, CAST(:number AS int[])) AS t(vpd, what, code, number) ORDER BY 1, 3, 4
+FROM unnest(CAST(:vpd AS text[]), CAST(:what AS text[]), CAST(:code AS text[]), CAST(:number AS int[]))
+    AS t(vpd, what, code, number) ORDER BY 1, 3, 4
 ON CONFLICT (vpd, service, what, code) DO UPDATE SET number = excluded.number
 """)

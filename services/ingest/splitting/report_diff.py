@@ -70,12 +70,13 @@ async def record_rows(
     uow: UnitOfWork, lease: SplitLease, report: SnapshotReport, sent: RecordChunk, *, done: bool
 ) -> None:
     """Record the rows sent and seen. At the end of a current-state report, publish the removed rows."""
-    sent_rows = sorted(sent.digests.items(), key=lambda item: _identity(item[0]))
-    if sent_rows:
-        values = {"digest": [digest for _, digest in sent_rows]}
-        await uow.connection.execute(_UPSERT_DIGESTS, _columns(lease, report, [key for key, _ in sent_rows]) | values)
+    if sent.digests:
+        keys = sorted(sent.digests, key=_identity)
+        digests = [sent.digests[key] for key in keys]
+        await uow.connection.execute(_UPSERT_DIGESTS, _columns(lease, report, keys) | {"digest": digests})
     if report.current and sent.seen:
-        await uow.connection.execute(_MARK_SEEN, _columns(lease, report, sorted(set(sent.seen), key=_identity)))
+        keys = sorted(set(sent.seen), key=_identity)
+        await uow.connection.execute(_MARK_SEEN, _columns(lease, report, keys))
     if report.current and done:
         for key in await _delete_removed(uow.connection, lease, report):
             uow.messages.append(_removal_message(lease, report, key, uow.timestamp))
@@ -138,42 +139,52 @@ def _columns(lease: SplitLease, report: SnapshotReport, keys: Sequence[ReportRow
     }
 
 
-_ARRAYS: Final = (
-    "unnest(CAST(:user_idnumber AS text[]), CAST(:certification_idnumber AS text[]), CAST(:moment AS text[])"
-)
-_NAMES: Final = "user_idnumber, certification_idnumber, moment"
-_ROWS: Final = f"{_ARRAYS}) AS t({_NAMES})"
+_KEYS: Final = """unnest(
+    CAST(:user_idnumber AS text[]), CAST(:certification_idnumber AS text[]), CAST(:moment AS text[])
+) AS t(user_idnumber, certification_idnumber, moment)"""
 _IN_REPORT: Final = "r.vpd = :vpd AND r.report = :report"
-
-_DIGESTS: Final = text(
-    f"SELECT {_NAMES}, h.digest FROM {_ROWS} CROSS JOIN LATERAL (SELECT r.digest, r.sent_by "  # noqa: S608
-    f"FROM ingest.reported r WHERE {_IN_REPORT} AND (r.user_idnumber, r.certification_idnumber, r.moment) = "
-    "(t.user_idnumber, t.certification_idnumber, t.moment) LIMIT 1) h WHERE h.sent_by <> :number"
+_SAME_KEY: Final = (
+    "(r.user_idnumber, r.certification_idnumber, r.moment) = (t.user_idnumber, t.certification_idnumber, t.moment)"
 )
+
+_DIGESTS: Final = text(f"""
+SELECT user_idnumber, certification_idnumber, moment, h.digest
+FROM {_KEYS}
+CROSS JOIN LATERAL (SELECT r.digest, r.sent_by FROM ingest.reported r WHERE {_IN_REPORT} AND {_SAME_KEY} LIMIT 1) h
+WHERE h.sent_by <> :number
+""")  # noqa: S608
 """Looks up row by row by key. Until a new table is analysed, the planner would scan it for every chunk."""
 
-_UPSERT_DIGESTS: Final = text(
-    f"INSERT INTO ingest.reported AS r (vpd, report, {_NAMES}, digest, sent_by, seen_in, missed) "  # noqa: S608
-    f"SELECT :vpd, :report, {_NAMES}, digest, CAST(:number AS bigint), CAST(:number AS bigint), false "
-    f"FROM {_ARRAYS}, CAST(:digest AS bytea[])) AS t({_NAMES}, digest) "
-    f"ON CONFLICT (vpd, report, {_NAMES}) DO UPDATE SET digest = excluded.digest, sent_by = excluded.sent_by, "
-    "seen_in = excluded.seen_in, missed = false"
-)
+_UPSERT_DIGESTS: Final = text("""
+INSERT INTO ingest.reported AS r
+    (vpd, report, user_idnumber, certification_idnumber, moment, digest, sent_by, seen_in, missed)
+SELECT :vpd, :report, user_idnumber, certification_idnumber, moment, digest,
+    CAST(:number AS bigint), CAST(:number AS bigint), false
+FROM unnest(
+    CAST(:user_idnumber AS text[]), CAST(:certification_idnumber AS text[]), CAST(:moment AS text[]),
+    CAST(:digest AS bytea[])
+) AS t(user_idnumber, certification_idnumber, moment, digest)
+ON CONFLICT (vpd, report, user_idnumber, certification_idnumber, moment) DO UPDATE
+SET digest = excluded.digest, sent_by = excluded.sent_by, seen_in = excluded.seen_in, missed = false
+""")
 
-_MARK_SEEN: Final = text(
-    f"UPDATE ingest.reported r SET seen_in = :number, missed = false FROM {_ROWS} "  # noqa: S608
-    f"WHERE {_IN_REPORT} AND (r.user_idnumber, r.certification_idnumber, r.moment) = "
-    "(t.user_idnumber, t.certification_idnumber, t.moment) AND r.seen_in < :number"
-)
+_MARK_SEEN: Final = text(f"""
+UPDATE ingest.reported r SET seen_in = :number, missed = false
+FROM {_KEYS}
+WHERE {_IN_REPORT} AND {_SAME_KEY} AND r.seen_in < :number
+""")  # noqa: S608
 
-_COUNT: Final = text(
-    "SELECT count(*) AS rows, count(*) FILTER (WHERE r.seen_in < :number) AS missing "  # noqa: S608
-    f"FROM ingest.reported r WHERE {_IN_REPORT}"
-)
+_COUNT: Final = text(f"""
+SELECT count(*) AS rows, count(*) FILTER (WHERE r.seen_in < :number) AS missing
+FROM ingest.reported r WHERE {_IN_REPORT}
+""")  # noqa: S608
 
-_DELETE_REMOVED: Final = text(
-    f"DELETE FROM ingest.reported r WHERE {_IN_REPORT} AND r.seen_in < :number "  # noqa: S608
-    f"AND (r.missed OR CAST(:all AS boolean)) RETURNING {_NAMES}"
-)
+_DELETE_REMOVED: Final = text(f"""
+DELETE FROM ingest.reported r
+WHERE {_IN_REPORT} AND r.seen_in < :number AND (r.missed OR CAST(:all AS boolean))
+RETURNING user_idnumber, certification_idnumber, moment
+""")  # noqa: S608
 
-_MARK_MISSED: Final = text(f"UPDATE ingest.reported r SET missed = true WHERE {_IN_REPORT} AND r.seen_in < :number")  # noqa: S608
+_MARK_MISSED: Final = text(f"""
+UPDATE ingest.reported r SET missed = true WHERE {_IN_REPORT} AND r.seen_in < :number
+""")  # noqa: S608

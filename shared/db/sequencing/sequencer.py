@@ -128,12 +128,12 @@ def _apply_numbers(messages: Sequence[Message], last: dict[FileNumber, tuple[int
 
 _OWN_SHARD: Final = f"pg_backend_pid() % {SHARDS}"
 
-_FILES: Final = "unnest(CAST(:vpd AS text[]), CAST(:stream AS text[]), CAST(:file_no AS bigint[])"
-
 _NUMBER: Final = f"""
 WITH said AS MATERIALIZED (
-    SELECT * FROM {_FILES}, CAST(:file AS text[]), CAST(:events AS int[]), CAST(:settled AS boolean[]))
-        AS t(vpd, stream, file_no, file, events, settled)
+    SELECT * FROM unnest(
+        CAST(:vpd AS text[]), CAST(:stream AS text[]), CAST(:file_no AS bigint[]),
+        CAST(:file AS text[]), CAST(:events AS int[]), CAST(:settled AS boolean[])
+    ) AS t(vpd, stream, file_no, file, events, settled)
 ), mine AS (
     INSERT INTO {{schema}}.told AS held (vpd, stream, file_no, shard, file, count)
     SELECT vpd, stream, file_no, {_OWN_SHARD}, file, events FROM said WHERE events > 0 ORDER BY 1, 2, 3

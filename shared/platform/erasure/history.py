@@ -79,22 +79,23 @@ async def merge(
 
 _DIGEST: Final = build_digest("e")
 _CHOSEN: Final = "e.vpd = :vpd AND e.person_id = ANY(CAST(:people AS text[]))"
-_INSERT: Final = "INSERT INTO settings.erasures AS h (vpd, digest, erased_on, state"
 _ERASED: Final = f"""
-{_INSERT}) SELECT DISTINCT ON (2) e.vpd, {_DIGEST}, e.erased_on, 'erased' FROM settings.erased_people e WHERE {{}}
+INSERT INTO settings.erasures AS h (vpd, digest, erased_on, state)
+SELECT DISTINCT ON (2) e.vpd, {_DIGEST}, e.erased_on, 'erased' FROM settings.erased_people e WHERE {{people}}
 ORDER BY 2 ON CONFLICT (vpd, digest) DO UPDATE SET state = 'erased', erased_on = excluded.erased_on, finished_on = NULL,
     returned_in = NULL, changed_at = greatest(now(), h.changed_at + interval '1 microsecond'), is_recorded = false
 WHERE h.state <> 'erased' OR h.erased_on <> excluded.erased_on
 """
-_RECORD_ERASED: Final = text(_ERASED.format(_CHOSEN))
-_ADOPT_REGISTER: Final = text(_ERASED.format("e.vpd = :vpd"))
+_RECORD_ERASED: Final = text(_ERASED.format(people=_CHOSEN))
+_ADOPT_REGISTER: Final = text(_ERASED.format(people="e.vpd = :vpd"))
 _RECORD_FINISHED: Final = text(f"""
 UPDATE settings.erasures SET finished_on = :day WHERE vpd = :vpd AND digest IN (
     SELECT digest FROM settings.erasures WHERE vpd = :vpd
         AND digest IN (SELECT {_DIGEST} FROM settings.erased_people e WHERE {_CHOSEN}) ORDER BY digest FOR UPDATE)
 """)
 _RECORD_RETURN: Final = text(f"""
-{_INSERT}, returned_in) SELECT DISTINCT ON (2) e.vpd, {_DIGEST}, e.erased_on, CAST(:state AS text),
+INSERT INTO settings.erasures AS h (vpd, digest, erased_on, state, returned_in)
+SELECT DISTINCT ON (2) e.vpd, {_DIGEST}, e.erased_on, CAST(:state AS text),
     CASE WHEN e.person_id NOT LIKE 'N-%' THEN CAST(:file_no AS bigint) END
 FROM settings.erased_people e WHERE {_CHOSEN} ORDER BY 2
 ON CONFLICT (vpd, digest) DO UPDATE SET state = excluded.state, is_recorded = false,
@@ -104,17 +105,18 @@ ON CONFLICT (vpd, digest) DO UPDATE SET state = excluded.state, is_recorded = fa
 """ESR has no history of non-staff."""
 _LOCK: Final = text("SELECT FROM settings.erasures WHERE vpd = :vpd ORDER BY digest FOR UPDATE")
 _DROP_REJECTED: Final = text("DELETE FROM settings.erasures WHERE vpd = :vpd AND state = 'rejected'")
-_FROM_FILE: Final = f"""
-{_INSERT}, changed_at, is_recorded) SELECT :vpd, digest, erased_on, {{}}, changed_at, true
+_FROM_FILE: Final = """
+INSERT INTO settings.erasures AS h (vpd, digest, erased_on, state, changed_at, is_recorded)
+SELECT :vpd, digest, erased_on, {state}, changed_at, true
 FROM unnest(CAST(:digest AS text[]), CAST(:erased_on AS date[]), CAST(:has_returned AS boolean[]),
     CAST(:changed_at AS timestamptz[])) AS t(digest, erased_on, has_returned, changed_at) ON CONFLICT (vpd, digest)
 """
 _MERGE: Final = text(
-    _FROM_FILE.format("CASE WHEN has_returned THEN 'returned' ELSE 'restored' END")
+    _FROM_FILE.format(state="CASE WHEN has_returned THEN 'returned' ELSE 'restored' END")
     + "DO UPDATE SET state = excluded.state, erased_on = excluded.erased_on, changed_at = excluded.changed_at "
     "WHERE h.changed_at < excluded.changed_at"
 )
-_ADD_REJECTED: Final = text(_FROM_FILE.format("'rejected'") + "DO NOTHING")
+_ADD_REJECTED: Final = text(_FROM_FILE.format(state="'rejected'") + "DO NOTHING")
 _MARK_AND_LIST: Final = text("""
 WITH marked AS (UPDATE settings.erasures SET is_recorded = true WHERE vpd = :vpd AND NOT is_recorded)
 SELECT digest, erased_on, state = 'returned', changed_at FROM settings.erasures
