@@ -1,7 +1,7 @@
 """The text of notifications. It never includes a person's name or number; the link leads to those."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import astuple, dataclass
+from dataclasses import dataclass
 from datetime import date
 from typing import NamedTuple
 
@@ -202,14 +202,24 @@ def _has_no_file(night: NightStats) -> bool:
 
 def _add_stats(nights: Sequence[NightStats]) -> NightStats:
     """Sum the statistics, omitting any total with missing data because a partial sum would be misleading."""
-    files = [astuple(night.files) for night in nights if night.files]
-    sent = [astuple(night.sent) for night in nights if night.sent]
+    files = [night.files for night in nights if night.files]
+    sent = [night.sent for night in nights if night.sent]
     total_files = total_sent = None
     if 0 < len(files) == len(nights):
-        total_files = FileStats(*map(sum, zip(*files, strict=True)))
+        total_files = FileStats(
+            files=sum(stats.files for stats in files),
+            complete=sum(stats.complete for stats in files),
+            records=sum(stats.records for stats in files),
+            applied=sum(stats.applied for stats in files),
+            failed=sum(stats.failed for stats in files),
+        )
     if 0 < len(sent) == len(nights):
-        total_sent = SentStats(*map(sum, zip(*sent, strict=True)))
-    return NightStats(total_files, total_sent)
+        total_sent = SentStats(
+            sent=sum(stats.sent for stats in sent),
+            confirmed=sum(stats.confirmed for stats in sent),
+            refused=sum(stats.refused for stats in sent),
+        )
+    return NightStats(files=total_files, sent=total_sent)
 
 
 def _outline_stats(night: NightStats) -> str:

@@ -48,7 +48,7 @@ async def load_history(connection: Connection, vpd: str, scope: ComplianceScope,
     stored = map(decode, rows)
     definitions = await load_definitions(connection, vpd, load_built_in())  # each month reads them by its own framework
     summaries = await asyncio.to_thread(list, summarise_months(stored, scope, definitions))
-    months = {month.day: month for month, _ in summaries}
+    months = {summary.month.day: summary.month for summary in summaries}
     imported = [
         month
         for month in await load_months(connection, vpd)
@@ -72,8 +72,9 @@ async def load_history(connection: Connection, vpd: str, scope: ComplianceScope,
         notes.append(f"Imported months were not counted by the bridge, and may follow other rules. Source: {sources}.")
     elif imported:
         notes.append("Imported months are for the whole trust, so they are not shown here.")
-    starters = [item for _, item in summaries if item]
-    return History([months[day] for day in sorted(months)], starters, notes, own_notes)
+    starters = [summary.starters for summary in summaries if summary.starters]
+    in_order = [months[day] for day in sorted(months)]
+    return History(months=in_order, starters=starters, notes=notes, own_notes=own_notes)
 
 
 def _find_first_day(day: date) -> date:
@@ -87,4 +88,5 @@ def _find_first_day(day: date) -> date:
 
 def _convert(month: ImportedMonth) -> Month:
     figures = {key: MonthFigure(percent) for key, percent in month.percents.items()}
-    return Month(month.day, "imported", figures, [OVERALL] * month.requirements_changed)
+    changed = [OVERALL] if month.requirements_changed else []
+    return Month(day=month.day, basis="imported", figures=figures, changed=changed)

@@ -5,8 +5,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from typing import NamedTuple
 
-import msgspec
-
 from services.competency.reporting.board.changes import Coverage, find_changed_charts
 from services.competency.reporting.board.series import Month, MonthFigure
 from services.competency.reporting.requirements.organisations import OrganisationTree
@@ -14,8 +12,8 @@ from services.competency.reporting.statistics.figures import (
     Counts,
     Figures,
     Group,
-    StarterCounts,
     add_counts,
+    add_starter_counts,
     compute_percent,
     compute_share,
     select_groups,
@@ -34,26 +32,32 @@ class StoredMonth(NamedTuple):
     settings: ComplianceSettings
 
 
+class MonthSummary(NamedTuple):
+    """A month end, reduced to one scope."""
+
+    month: Month
+    starters: StarterMonth | None
+
+
 def summarise_months(
     stored: Iterable[StoredMonth], scope: ComplianceScope, definitions: Mapping[str, Definition]
-) -> Iterator[tuple[Month, StarterMonth | None]]:
+) -> Iterator[MonthSummary]:
     """Yield each month's figures and starters. ``stored`` is in order, and at most two are held at a time."""
     names = {name: item.competence_name for item in definitions.values() for name in item.earlier_names}
     before: Coverage | None = None
     for month in stored:
         groups = select_groups(month.figures, OrganisationTree(month.figures.organisations), scope)
         totals = _add_by_key(groups, names)
-        coverage = Coverage(month.figures, month.settings, groups, totals, names)
+        coverage = Coverage(figures=month.figures, settings=month.settings, groups=groups, totals=totals, names=names)
         changed = find_changed_charts(before, coverage, definitions) if before else set()
-        figures = {
-            key: MonthFigure(compute_percent(counts.valid, counts.required), counts.valid, counts.required)
-            for key, counts in totals.items()
-            if counts.required
-        }
+        figures = {key: _build_figure(counts) for key, counts in totals.items() if counts.required}
         # A competence's key is its name, and a pack asks for the one of its own month.
         figures |= {old: figures[new] for old, new in names.items() if new in figures}
         changed |= {old for old, new in names.items() if new in changed}
-        yield Month(month.day, "stored", figures, changed), total_starters(month.figures, scope, month.day)
+        yield MonthSummary(
+            month=Month(day=month.day, basis="stored", figures=figures, changed=changed),
+            starters=total_starters(month.figures, scope, month.day),
+        )
         before = coverage
 
 
@@ -62,12 +66,12 @@ def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> Start
     if figures.starters is None:
         return None
     tree = OrganisationTree(figures.organisations)
-    rows = [
-        msgspec.structs.astuple(group.counts)
+    in_scope = [
+        group.counts
         for group in figures.starters
         if scope.includes(tree, group.organisation_id, group.organisation_ids, group.staff_group)
     ]
-    total = StarterCounts(*map(sum, zip(*rows, strict=True)))
+    total = add_starter_counts(in_scope)
     minutes = total.minutes_saved + total.minutes_assumed
     return StarterMonth(
         day=day,
@@ -81,6 +85,11 @@ def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> Start
         hours_assumed=round(total.minutes_assumed / 60, 1),
         without_duration=total.without_duration,
     )
+
+
+def _build_figure(counts: Counts) -> MonthFigure:
+    percent = compute_percent(counts.valid, counts.required)
+    return MonthFigure(percent=percent, valid=counts.valid, required=counts.required)
 
 
 def _add_by_key(groups: Iterable[Group], names: Mapping[str, str]) -> dict[str, Counts]:

@@ -137,15 +137,16 @@ def count_groups(assessments: Iterable[Assessment]) -> list[StarterGroup]:
 def _count_group(assessments: Sequence[Assessment]) -> StarterCounts:
     figures = compute_figures(assessments, None)
     minutes = [need.saved_minutes for item in assessments for need in item.needs]
+    without_duration = minutes.count(None)
     return StarterCounts(
-        figures.starters,
-        figures.with_requirements,
-        figures.fully_trained,
-        figures.records_transferred,
-        figures.repeated,
-        sum(filter(None, minutes)),
-        minutes.count(None),
-        minutes.count(None) * ASSUMED_MINUTES,
+        starters=figures.starters,
+        with_requirements=figures.with_requirements,
+        fully_trained=figures.fully_trained,
+        records_transferred=figures.records_transferred,
+        repeated=figures.repeated,
+        minutes_saved=sum(filter(None, minutes)),
+        without_duration=without_duration,
+        minutes_assumed=without_duration * ASSUMED_MINUTES,
     )
 
 

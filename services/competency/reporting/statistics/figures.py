@@ -151,12 +151,12 @@ def extract_rules(requirements: Requirements) -> ReportRules:
     """Return what a report states about its rules."""
     settings = requirements.settings
     return ReportRules(
-        settings.exclude_absent,
-        settings.starter_grace_days,
-        settings.target_percent,
-        settings.esr_requirements,
-        settings.higher_levels,
-        len(find_unresolved_esr_requirements(requirements)),
+        exclude_absent=settings.exclude_absent,
+        starter_grace_days=settings.starter_grace_days,
+        target_percent=settings.target_percent,
+        esr_requirements=settings.esr_requirements,
+        higher_levels=settings.higher_levels,
+        unresolved_esr_requirements=len(find_unresolved_esr_requirements(requirements)),
         targets=resolve_targets(requirements),
         source=settings.source or "rules",
         is_assumed=settings.is_assumed,
@@ -166,7 +166,22 @@ def extract_rules(requirements: Requirements) -> ReportRules:
 
 def add_counts(counts: Iterable[Counts]) -> Counts:
     """Return the sum."""
-    return Counts(*map(sum, zip(*map(msgspec.structs.astuple, counts), strict=True)))
+    totals = _add_fields(counts, Counts.__struct_fields__)
+    return Counts(**totals)
+
+
+def add_starter_counts(counts: Iterable[StarterCounts]) -> StarterCounts:
+    """Return the sum."""
+    totals = _add_fields(counts, StarterCounts.__struct_fields__)
+    return StarterCounts(**totals)
+
+
+def _add_fields(items: Iterable[msgspec.Struct], names: Iterable[str]) -> dict[str, int]:
+    """Return each field's total, or nothing without items. Summing columns is faster than reading each attribute."""
+    rows = map(msgspec.structs.astuple, items)
+    columns = zip(*rows, strict=True)
+    totals = map(sum, columns)
+    return dict(zip(names, totals, strict=False))
 
 
 def compute_percent(valid: int, required: int) -> float:

@@ -26,4 +26,5 @@ def compute_leaver_allowances(limit: int, accounts: int) -> dict[str, Allowance]
     ceiling = compute_ceiling(limit, accounts)
     unannounced = replace(Allowance.from_limit(limit), four_weekly=limit * _LIMITS_IN_FOUR_WEEKS)
     month_end = min(limit, 2 * unannounced.ordinary)
-    return {ANNOUNCED: Allowance(ceiling, ceiling, month_end), UNANNOUNCED: unannounced}
+    announced = Allowance(daily=ceiling, weekly=ceiling, ordinary=month_end)
+    return {ANNOUNCED: announced, UNANNOUNCED: unannounced}

@@ -33,7 +33,7 @@ class Allowance:
     @classmethod
     def from_limit(cls, limit: int, ordinary_share: float = ORDINARY_SHARE) -> Self:
         """Return the allowance of changes so rare that an ordinary week's fit in one day's limit."""
-        return cls(limit, limit, ceil(limit * ordinary_share))
+        return cls(daily=limit, weekly=limit, ordinary=ceil(limit * ordinary_share))
 
 
 def list_todays(undecided: Iterable[HeldChange], today: date) -> list[HeldChange]:

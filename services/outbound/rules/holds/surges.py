@@ -87,7 +87,7 @@ def compute_completion_allowances(
         weekly = int(history.staff * _WEEKLY_SHARE)
         if group == ALL_GROUPS:
             weekly *= TRUST_MULTIPLE
-        allowances[group] = Allowance(daily, max(weekly, daily), ordinary[group])
+        allowances[group] = Allowance(daily=daily, weekly=max(weekly, daily), ordinary=ordinary[group])
     return allowances
 
 
