@@ -3,6 +3,7 @@
 import asyncio
 import json
 import shlex
+import textwrap
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -232,9 +233,19 @@ async def _fetch_doubts(session: Session) -> FeedDoubts:
 
 async def _print_json_with_items(summary: dict[str, object], fetch_page: FetchPage) -> None:
     """Print one JSON object, without holding its ``items`` in memory."""
-    typer.echo(json.dumps(summary, indent=2).removesuffix("\n}") + ',\n  "items": [', nl=False)
+    typer.echo("{")
+    for key, value in summary.items():
+        member = f"{json.dumps(key)}: {json.dumps(value, indent=2)},"
+        typer.echo(textwrap.indent(member, "  "))
+    await _print_items_member(fetch_page)
+    typer.echo("}")
+
+
+async def _print_items_member(fetch_page: FetchPage) -> None:
+    """Print the key ``items`` and its array, with an item on each line."""
+    typer.echo('  "items": [', nl=False)
     separator = ""
     async for item in iterate_items(fetch_page):
         typer.echo(f"{separator}\n    {item.model_dump_json()}", nl=False)
         separator = ","
-    typer.echo("\n  ]\n}")
+    typer.echo("\n  ]")
