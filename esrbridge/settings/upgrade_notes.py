@@ -1,6 +1,6 @@
 """What an upgrade changes, whom each change concerns, and what to do about it.
 
-A note's SQL runs on the tables of ``LAST_RELEASE`` and later ones, and must also work after the migration.
+A note's SQL runs on the tables of ``OLDEST_COVERED_RELEASE`` and later ones, and must also work after the migration.
 """
 
 from collections.abc import Callable, Iterable
@@ -13,8 +13,11 @@ from shared.esr.profile import list_profiles
 from shared.lms.product import Capability, Driver
 from shared.lms.registry import list_drivers
 
-LAST_RELEASE: Final = "0.2.0"
-LAST_RELEASE_REVISION: Final = "outbound_0035"
+OLDEST_COVERED_RELEASE: Final = "0.2.0"
+"""The notes cover an upgrade from this release or any later one, so a new release does not raise it."""
+LAST_RELEASE: Final = OLDEST_COVERED_RELEASE  # the name that tests/integration/db/test_releases.py uses
+OLDEST_COVERED_REVISION: Final = "outbound_0035"
+"""The revision of the ``outbound`` schema in that release."""
 FIRST_NEW_REVISION: Final = "outbound_0039"
 """The revision of the ``outbound`` schema in 0.3.0."""
 PROFILES_REVISION: Final = "outbound_0041"
@@ -79,8 +82,8 @@ MAPPING_CODES: Final = {SUBJECTS_DIFFER: MappingCode.MW10, LEVELS_DIFFER: Mappin
 
 FROM_FIRST_RELEASE: Final = UpgradeNote(
     "skips-a-release",
-    f"the database is from before {LAST_RELEASE}, so that release's changes apply too",
-    f"Read the Upgrading section of {LAST_RELEASE} in CHANGELOG.md.",
+    f"the database is from before {OLDEST_COVERED_RELEASE}, so that release's changes apply too",
+    f"Read the Upgrading section of {OLDEST_COVERED_RELEASE} in CHANGELOG.md.",
 )
 
 TRUST_NOTES: Final = (

@@ -73,13 +73,24 @@ def preview_upgrade(reading: LoadedSettings, *, is_requested: bool) -> list[Upgr
         state = StoredState(problem=error.sentence if isinstance(error, BridgeError) else get_error_code(error))
     if state.problem and not is_requested:
         return []
-    general = [_describe_unread(state.problem)] if state.problem else []
-    general += [notes.FROM_FIRST_RELEASE] if state.revision and state.revision < notes.LAST_RELEASE_REVISION else []
+    changes = [UpgradeChange(vpd="", note=note) for note in _list_general_notes(reading, state, is_folder=is_folder)]
+    for trust in trusts:
+        changes += _select_notes(trust, state)
+    return changes
+
+
+def _list_general_notes(reading: LoadedSettings, state: StoredState, *, is_folder: bool) -> list[UpgradeNote]:
+    """Return the notes for the installation as a whole."""
+    general = []
+    if state.problem:
+        general.append(_describe_unread(state.problem))
+    if state.revision and state.revision < notes.OLDEST_COVERED_REVISION:
+        general.append(notes.FROM_FIRST_RELEASE)
     if not is_folder:
         general += notes.SERVICE_NOTES
-        general += [notes.CONSOLE_TOKENS] if reading.console and reading.console.tokens else []
-    by_trust = (change for trust in trusts for change in _select_notes(trust, state))
-    return [*(UpgradeChange("", note) for note in general if state.revision < note.revision), *by_trust]
+        if reading.console and reading.console.tokens:
+            general.append(notes.CONSOLE_TOKENS)
+    return [note for note in general if state.revision < note.revision]
 
 
 def _list_notes(trust: TrustConfig, revision: str) -> list[UpgradeNote]:
@@ -90,11 +101,13 @@ def _select_notes(trust: TrustConfig, state: StoredState) -> Iterator[UpgradeCha
     for note in _list_notes(trust, state.revision):
         count = state.counts.get((trust.vpd, note.code))
         if note in notes.MAPPING_CODES and count is None:  # the settings' own names often show it
-            count = _count_findings(
-                note, check_names(Catalogue({}, trust.mappings, framework=trust.base_framework), ())
-            )
-        if count != 0:
-            yield UpgradeChange(trust.vpd, note, count if note.counts else None, count is not None or not note.rows)
+            catalogue = Catalogue({}, trust.mappings, framework=trust.base_framework)
+            count = _count_findings(note, check_names(catalogue, ()))
+        if count == 0:
+            continue
+        shown_count = count if note.counts else None
+        is_certain = count is not None or not note.rows
+        yield UpgradeChange(vpd=trust.vpd, note=note, count=shown_count, is_certain=is_certain)
 
 
 def _count_findings(note: UpgradeNote, findings: Iterable[MappingFinding]) -> int:
@@ -151,6 +164,6 @@ async def _count_affected(
                 elif note.rows:
                     query = text(f"SELECT count(*) FROM {note.rows}")  # noqa: S608 - made of constants
                     counts[trust.vpd, note.code] = await connection.scalar(query, {"vpd": trust.vpd})
-            except ProgrammingError:  # a release before the last one lacks some of the tables
+            except ProgrammingError:  # a release before OLDEST_COVERED_RELEASE lacks some of the tables
                 continue
     return counts
