@@ -5,14 +5,13 @@ A better default belongs to a version, so it needs no switch of its own, and an 
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Final, Literal, get_args
+from typing import Annotated, Final, Literal, Protocol, get_args
 
-from pydantic import BeforeValidator
+from pydantic import BaseModel, BeforeValidator
 
+from shared.config.accounts import AccountPolicy
+from shared.config.lms import LmsSettings
 from shared.lms.product import Capability
-
-if TYPE_CHECKING:
-    from shared.config.bridge import TrustConfig
 
 Version = Literal["0.4", "0.5"]
 VERSIONS: Final[tuple[Version, ...]] = get_args(Version)
@@ -27,6 +26,30 @@ def _format_number(value: object) -> object:
 VersionSetting = Annotated[Version, BeforeValidator(_format_number)]
 
 
+class TrustSettings(Protocol):
+    """What the defaults read of a ``TrustConfig``, whose module imports this one."""
+
+    @property
+    def defaults(self) -> Version:
+        """The trust's version of the defaults."""
+
+    @property
+    def lms(self) -> LmsSettings:
+        """The section ``lms``."""
+
+    @property
+    def accounts(self) -> AccountPolicy:
+        """The section ``accounts``."""
+
+    @property
+    def calendar(self) -> BaseModel:
+        """The section ``calendar``. Only which of its keys are set matters here."""
+
+    @property
+    def sets_on_removal(self) -> bool:
+        """Whether ``on_removal`` was given."""
+
+
 @dataclass(frozen=True, slots=True)
 class ChangedDefault:
     """A behaviour that a trust gets from one version of the defaults onwards."""
@@ -35,7 +58,7 @@ class ChangedDefault:
     since: Version
     text: str
     """What is different, for ``esrbridge check``."""
-    concerns: Callable[["TrustConfig"], object] = lambda _: True
+    concerns: Callable[[TrustSettings], object] = lambda _: True
     """Whether it makes a difference with a trust's other settings."""
 
     def is_in(self, version: Version) -> bool:
@@ -178,6 +201,6 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
 )
 
 
-def list_missed_defaults(trust: "TrustConfig") -> list[ChangedDefault]:
+def list_missed_defaults(trust: TrustSettings) -> list[ChangedDefault]:
     """Return what the latest version would change for a trust."""
-    return [change for change in CHANGED_DEFAULTS if not trust.has_default(change) and change.concerns(trust)]
+    return [change for change in CHANGED_DEFAULTS if not change.is_in(trust.defaults) and change.concerns(trust)]
