@@ -14,6 +14,7 @@ from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
 from esrbridge.setup.answers import Answers
 from shared.config import load_config
+from shared.config.defaults import VERSIONS
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
 from shared.errors import ConfigurationError
 
@@ -85,6 +86,7 @@ def _render_settings(answers: Answers, mappings: Sequence[Mapping[str, str]]) ->
         answers=answers,
         mappings=mappings,
         schema=SCHEMA,
+        defaults=VERSIONS[-1],
         lms_secret_file=answers.lms_secret_file.absolute() if answers.lms_secret_file else _LMS_SECRET,
         esr_password_file=answers.esr_password_file.absolute() if answers.esr_password_file else _ESR_PASSWORD,
     )
