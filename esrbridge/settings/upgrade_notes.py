@@ -15,7 +15,6 @@ from shared.lms.registry import list_drivers
 
 OLDEST_COVERED_RELEASE: Final = "0.2.0"
 """The notes cover an upgrade from this release or any later one, so a new release does not raise it."""
-LAST_RELEASE: Final = OLDEST_COVERED_RELEASE  # the name that tests/integration/db/test_releases.py uses
 OLDEST_COVERED_REVISION: Final = "outbound_0035"
 """The revision of the ``outbound`` schema in that release."""
 FIRST_NEW_REVISION: Final = "outbound_0039"
