@@ -8,13 +8,13 @@ from contextlib import ExitStack
 from copy import deepcopy
 from itertools import count
 
-import yaml
 from greenlet import getcurrent, greenlet
 
 from esrbridge.reports.report import needs_attention
 from shared.config import load_config
 from tests.acceptance.trust import CURRENT_VPD, VPD, Trust, run_command
 from tests.support.embedded import reuse_database
+from tests.support.trust_settings import format_settings
 
 
 class SharingTrust(Trust):
@@ -72,4 +72,4 @@ def run_stories(folder, open_site, stories):
 
 def _write_settings(folder, trusts):
     sections = [section for trust in trusts for section in trust.sections]
-    (folder / "bridge.yaml").write_text(yaml.dump({"trusts": sections}, Dumper=yaml.CSafeDumper), encoding="utf-8")
+    (folder / "bridge.yaml").write_text(format_settings({"trusts": sections}), encoding="utf-8")

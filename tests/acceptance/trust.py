@@ -20,6 +20,7 @@ from tests.acceptance.sites import Site, open_simulated_site, open_site, wants_r
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
 from tests.support.serving import UNTHROTTLED
+from tests.support.trust_settings import format_settings
 
 VPD = "901"
 CURRENT_VPD = ContextVar("vpd", default=VPD)
@@ -198,7 +199,7 @@ class Trust:
 
     def _save_settings(self, sections: list[dict[str, object]]) -> None:
         settings = {"trusts": sections} | ({"console": self.console_settings} if self.console_settings else {})
-        (self.folder / "bridge.yaml").write_text(yaml.dump(settings, Dumper=yaml.CSafeDumper), encoding="utf-8")
+        (self.folder / "bridge.yaml").write_text(format_settings(settings), encoding="utf-8")
 
     def _run_bridge(self):
         return self.run("once", "--json", code=None)

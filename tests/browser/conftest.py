@@ -22,10 +22,11 @@ from playwright.sync_api import Browser, expect, sync_playwright
 
 from esrbridge.local.processes import free_ports
 from services.console.web.access.oidc import create_identity_provider
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.prerequisites import require_program
+from tests.support.trust_settings import build_trust_config
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 HERE: Final = Path(__file__).parent
@@ -137,7 +138,7 @@ def serve_console(
 
     async def serve() -> None:
         console = settings(url)
-        trusts = (TrustConfig(vpd="991"), TrustConfig(vpd="992"))
+        trusts = (build_trust_config(vpd="991"), build_trust_config(vpd="992"))
         provider = create_identity_provider(BridgeConfig(trusts=trusts, console=console))
         async with open_console_rig(database, password, demo=demo, console=console, provider=provider) as site:
             config = uvicorn.Config(site.pages, host="127.0.0.1", port=port, log_config=None, lifespan="off")

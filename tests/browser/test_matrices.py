@@ -11,11 +11,11 @@ from fastapi import APIRouter, FastAPI
 from playwright.sync_api import Browser, expect
 
 from services.competency.reporting.compliance.api import add_compliance_routes
-from shared.config import BridgeConfig
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.competency.compliance_rig import VPD, running_rig
 from tests.support.competency.hospital import seed_hospital
+from tests.support.trust_settings import build_bridge_config
 
 PAGE = f"/trusts/{VPD}/compliance"
 
@@ -26,9 +26,7 @@ async def open_service(database: str, passwords: Mapping[str, str]) -> AsyncIter
     async with running_rig(database, passwords) as rig:
         await seed_hospital(rig)
         app, router = FastAPI(), APIRouter()
-        add_compliance_routes(
-            router, rig.reader, BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]}), rig.work.clock
-        )
+        add_compliance_routes(router, rig.reader, build_bridge_config({"trusts": [{"vpd": VPD}]}), rig.work.clock)
         app.include_router(router)
         async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://competency") as client:
             yield client

@@ -11,9 +11,9 @@ from playwright.sync_api import expect
 
 from services.competency.reporting.month_closing.api import add_month_routes
 from services.competency.reporting.month_closing.store.open_months import open_month
-from shared.config import BridgeConfig
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.competency.compliance_rig import VPD, running_rig
+from tests.support.trust_settings import build_bridge_config
 
 
 @asynccontextmanager
@@ -21,7 +21,7 @@ async def attach_months(site, database, passwords):
     async with running_rig(database, passwords, None) as rig:
         async with rig.work.engine.begin() as connection:
             await open_month(connection, VPD, date(2026, 1, 31), {"waits": ["The LMS had not been read."]})
-        config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]})
+        config = build_bridge_config({"trusts": [{"vpd": VPD}]})
         router, app = APIRouter(), FastAPI()
         add_month_routes(router, SimpleNamespace(work=rig.work, reader=rig.reader, clock=rig.work.clock, config=config))
         app.include_router(router)

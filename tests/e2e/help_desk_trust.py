@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import uvicorn
-import yaml
 
 from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge
@@ -26,6 +25,7 @@ from shared.contracts.training import mappings
 from tests.e2e import feed, story
 from tests.e2e.story import FIRE, RESUSCITATION
 from tests.e2e.trusts import open_folder
+from tests.support.trust_settings import format_settings
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 VPD, PASSWORD = "991", "a password"
@@ -138,7 +138,7 @@ def write_config(folder: Path) -> None:
     for key in ("FIRE", "BLS"):
         lms.add_certification(key, MAPPED[key])
     path = folder / "bridge.yaml"
-    path.write_text(yaml.safe_dump({"trusts": [trust], "console": {"grants": [grant]}}))
+    path.write_text(format_settings({"trusts": [trust], "console": {"grants": [grant]}}))
 
 
 async def load_help_desk_trust(folder: Path) -> None:

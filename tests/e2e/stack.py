@@ -15,7 +15,6 @@ from types import MappingProxyType
 from typing import Any
 
 import httpx2
-import yaml
 
 from esrbridge.embedded import as_role
 from esrbridge.folder import STATE
@@ -26,6 +25,7 @@ from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.launcher import ForkedProcess, Launcher
+from tests.support.trust_settings import format_settings
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 ROOT = Path(__file__).parents[2]
@@ -209,7 +209,7 @@ def running_stack(
         lms = {"driver": "sandbox", "url": f"http://127.0.0.1:{ports[f'lms-{vpd}']}", "token_file": "lms-token"}
         trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)} | sections | own_settings.get(vpd, {}))
     peers = {name: f"http://127.0.0.1:{ports[name]}" for name in SERVICES if name in ports and name != "console"}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts, "console": {"services": peers}}))
+    (folder / "bridge.yaml").write_text(format_settings({"trusts": trusts, "console": {"services": peers}}))
     cluster = cluster / STATE / "postgres"  # where a database starts as a copy of the migrated one
     with postgres(cluster, prefer_wheel=True) as server:
         asyncio.run(migrate_at(server.url, passwords))

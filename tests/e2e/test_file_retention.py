@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 from zipfile import ZipFile
 
 import pytest
-import yaml
 
 from tests.e2e import story
 from tests.support.cli import run_cli
+from tests.support.trust_settings import format_settings
 
 VPD = "999"
 
@@ -27,7 +27,7 @@ def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(t
     )
 
     def run_night(now, **settings):
-        (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust | settings]}))
+        (folder / "bridge.yaml").write_text(format_settings({"trusts": [trust | settings]}))
         report = json.loads(run_cli("once", folder, "--now", now, "--json", code=None).stdout)
         assert all(file["adds_up"] for file in report["trusts"][VPD]["files"])
         return {path.parent.name for path in (folder / VPD).glob("*-*/*") if path.is_file() and path.suffix != ".json"}

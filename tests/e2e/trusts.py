@@ -11,7 +11,6 @@ from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-import yaml
 from pydantic_core import to_jsonable_python
 from sqlalchemy import select
 
@@ -35,6 +34,7 @@ from shared.db.ledger import OutcomeLedger
 from shared.messaging.memory import Chaos
 from tests.e2e import feed, story
 from tests.support.serving import UNTHROTTLED
+from tests.support.trust_settings import format_settings
 
 DAY = date(2026, 3, 2)
 """The day of the first full file. The story's clock is set to the following evening."""
@@ -116,7 +116,7 @@ def write_settings(folder: Path, settings: dict[str, dict[str, Any]], **sections
         trusts[-1]["lms"] = UNTHROTTLED | trusts[-1]["lms"]
         if "lms" not in own:
             open_lms(folder, vpd)
-    (folder / CONFIG).write_text(yaml.safe_dump(to_jsonable_python({"trusts": trusts} | sections)), "utf-8")
+    (folder / CONFIG).write_text(format_settings(to_jsonable_python({"trusts": trusts} | sections)), "utf-8")
     return folder
 
 

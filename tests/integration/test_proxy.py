@@ -11,13 +11,13 @@ from cryptography import x509
 from esrbridge.targets.target import Target
 from services.outbound.lms.drivers import create_drivers
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.contracts.administration.common import LIST_ALL_ISSUES
 from shared.contracts.staff.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
 from shared.network.service_client import ServiceClient
 from tests.integration.network.transport.servers import make_authority
 from tests.support.tls_site import TOKEN, serve_tls_site
+from tests.support.trust_settings import build_trust_config
 
 
 @pytest.fixture(autouse=True)
@@ -71,7 +71,7 @@ async def test_throttled_lms_calls_follow_the_proxy_variables(tmp_path, monkeypa
     async with serve_tls_site(certificate) as (local_url, received), proxy(monkeypatch) as (requests, _):
         url = local_url.replace("127.0.0.1", "lms.example")
         settings = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token"}
-        trust = TrustConfig.model_validate({"vpd": "999", "lms": settings})
+        trust = build_trust_config({"vpd": "999", "lms": settings})
         site = await create_drivers(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), None)
         with suppress(BridgeError):  # the site is not a Moodle; only the route to it matters
             await site.accounts.check()

@@ -14,12 +14,13 @@ from fastapi import FastAPI
 from sqlalchemy.engine import make_url
 
 from shared.common.structured_logging import configure_logging
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.db.migrate import login
 from shared.platform.service.runtime import make_app
 from shared.settings.environment import Settings
 from tests.support.cli import run_cli, run_cli_process
 from tests.support.serving import open_listener
+from tests.support.trust_settings import build_trust_config
 from tests.support.waiting import eventually
 
 TOKEN = "a token for tests"
@@ -79,7 +80,7 @@ async def running(
         public_port=public_port,
     )
     if not follows:
-        config = config or BridgeConfig(trusts=tuple(TrustConfig(vpd=vpd) for vpd in TRUSTS))
+        config = config or BridgeConfig(trusts=tuple(build_trust_config(vpd=vpd) for vpd in TRUSTS))
     app = make_app(service, import_module(f"services.{service}.main").build, settings, config)
     transport = httpx2.ASGITransport(app, raise_app_exceptions=False)
     async with (

@@ -7,12 +7,12 @@ import json
 import pytest
 
 from shared.common.credentials import SHARED_TOKEN, SIGN_IN, use_credential
-from shared.config import BridgeConfig
 from shared.contracts.feeds.ingest import REQUEST_FULL_FILE
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import open_console_rig
 from tests.service.harness import TOKEN, bearer, running
 from tests.support.cli import run_cli
+from tests.support.trust_settings import build_bridge_config, format_settings
 
 MACHINE_TOKEN = "a-machine-token-for-tests"
 
@@ -23,7 +23,7 @@ async def test_the_console_records_which_token_was_used(module_database, passwor
     unreachable = dict.fromkeys(("ingest", "people", "competency", "outbound", "confirmations"), "http://127.0.0.1:9")
     settings = {"trusts": [{"vpd": "991"}], "console": {"tokens": [machine], "services": unreachable}}
     login = {"database": module_database, "password": passwords["console"], "broker": rabbitmq_url}
-    async with running("console", **login, files=tmp_path, config=BridgeConfig.model_validate(settings)) as console:
+    async with running("console", **login, files=tmp_path, config=build_bridge_config(settings)) as console:
         for token in (TOKEN, MACHINE_TOKEN):
             body = {"who": "anna", "why": "a test"}
             await console.anonymous.post("/v1/trusts/991/retelling", json=body, headers=bearer(token))
@@ -55,7 +55,7 @@ async def test_a_service_records_whether_the_console_verified_the_name(serve, cr
 
 @pytest.mark.usefixtures("reused_database")
 def test_the_login_name_of_a_command_is_marked_as_self_declared(tmp_path, monkeypatch):
-    (tmp_path / "bridge.yaml").write_text('trusts: [{vpd: "999"}]\n')
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "999"}]}))
     monkeypatch.setenv("LOGNAME", "somebody-else")
     run_cli("once", tmp_path, code=None)
     run_cli("files", "request", tmp_path, "--why", "a test", code=0)

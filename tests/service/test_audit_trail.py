@@ -20,7 +20,6 @@ from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock
 from shared.common.credentials import FOLDER, use_credential
-from shared.config import BridgeConfig
 from shared.contracts.administration import common, console
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts
@@ -31,8 +30,9 @@ from tests.service.console.web.rig import NOON
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
 from tests.support.responses import OPERATIONS
+from tests.support.trust_settings import build_bridge_config, format_settings
 
-CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
+CONFIG = build_bridge_config({"trusts": [{"vpd": "991"}]})
 REASON = {"who": "anna", "why": "ticket 7"}
 UNAUDITED_POSTS = {
     "requirements.ACCEPT_CHANGES",  # the console audits the acknowledgement
@@ -164,7 +164,9 @@ async def test_claiming_to_be_the_console_hides_nothing(tmp_path):
 
 
 def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_path):
-    (tmp_path / "bridge.yaml").write_text('trusts: [{vpd: "991"}, {vpd: "992"}]', encoding="utf-8")
+    (tmp_path / "bridge.yaml").write_text(
+        format_settings({"trusts": [{"vpd": "991"}, {"vpd": "992"}]}), encoding="utf-8"
+    )
 
     def run(*options, code=0):
         return run_cli("audit", tmp_path, "--trust", "991", *options, code=code)

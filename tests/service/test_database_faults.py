@@ -16,7 +16,6 @@ from esrbridge.cli import app
 from esrbridge.embedded import as_role
 from services.people.handlers import PeopleHandlers
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.consumer import Consumer
@@ -26,6 +25,7 @@ from tests.integration.db.pgbouncer import pgbouncer
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, record
 from tests.support.service_apis import parse_metrics
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 
@@ -65,7 +65,7 @@ async def running_people(
     admin = make_engine(database, name="admin", pool=2)
     engine = make_engine(service_url or as_role(database, "people", passwords["people"]), name="test")
     work = UnitOfWorkFactory("people", engine, broker, FixedClock(NOON))
-    handlers = PeopleHandlers(work, BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]}))
+    handlers = PeopleHandlers(work, build_bridge_config({"trusts": [{"vpd": VPD}]}))
     consumer = Consumer(broker, QUEUE, handlers.on_records, work.dead_letter)
     running = asyncio.create_task(consumer.run())
     try:

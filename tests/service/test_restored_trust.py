@@ -11,6 +11,7 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import RECORDS
 from shared.settings import pauses
 from tests.service.harness import running
+from tests.support.trust_settings import format_settings
 from tests.support.waiting import eventually
 
 
@@ -39,7 +40,7 @@ async def test_only_messages_from_before_the_end_of_an_import_are_dropped(databa
         )
         for name, (vpd, at) in cases.items()
     ]
-    (tmp_path / "bridge.yaml").write_text("trusts: [{vpd: 991}, {vpd: 992}, {vpd: 993}, {vpd: 994}]")
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": vpd} for vpd in range(991, 995)]}))
     admin, broker = make_engine(database, name="test"), RabbitBroker(rabbitmq_url)
 
     async def list_handled():

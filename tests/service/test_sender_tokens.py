@@ -9,7 +9,6 @@ import pytest
 import uvicorn
 
 from esrbridge.local.processes import free_ports
-from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
 from shared.platform.features.declaration import load_service
@@ -19,6 +18,7 @@ from tests.support.cli import run_cli
 from tests.support.ingest.completions import item
 from tests.support.service_apis import api_routes
 from tests.support.settings_files import write_settings
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import eventually
 
 SENDER_ROUTES = load_service("ingest").sender_routes
@@ -33,7 +33,7 @@ def start(module_database, passwords, rabbitmq_url, tmp_path):
 
     def start_service(service, **options):
         trusts = [trust("991", tmp_path / "old"), trust("992", tmp_path / "other")]
-        config = None if options.get("follows") else BridgeConfig.model_validate({"trusts": trusts})
+        config = None if options.get("follows") else build_bridge_config({"trusts": trusts})
         login = {"database": module_database, "password": passwords[service], "broker": rabbitmq_url}
         return running(service, **login, files=tmp_path, config=config, **options)
 

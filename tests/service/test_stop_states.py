@@ -16,7 +16,6 @@ from services.console.issues.acknowledgements import acknowledge, load_all, spli
 from services.outbound.model.completions import CompletionState
 from services.outbound.store.to_esr import case_store
 from shared.accounting import GROUPS
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.choices import DeadLetterState, FileStatus
 from shared.db.conditions import check_conditions
@@ -28,11 +27,12 @@ from shared.platform.features.issues import IssueFinder
 from shared.settings.schema import ERASED_PEOPLE, ERASURE_TASKS, MARKS
 from tests.service.stop_states import STOP_STATES
 from tests.support.tables import TABLES, sample_row
+from tests.support.trust_settings import build_trust_config
 
 VPD = "991"
 NOW = datetime(2026, 3, 20, 11, tzinfo=UTC)
 LAST_WEEK = NOW - timedelta(days=7)
-MAPPED = TrustConfig(vpd=VPD, mappings=[{"competence_id": "1", "certification": "FIRE"}])
+MAPPED = build_trust_config(vpd=VPD, mappings=[{"competence_id": "1", "certification": "FIRE"}])
 
 # The states in the code, except those in which processing has finished or moved on.
 STATES = {
@@ -397,14 +397,14 @@ async def test_state_needs_attention_as_documented_until_acknowledged(store: Sto
 
 
 async def test_the_lms_as_a_source_in_the_settings_needs_attention_until_it_is_read(store: Store) -> None:
-    trust = TrustConfig(vpd=VPD, compliance={"source": "lms"})
+    trust = build_trust_config(vpd=VPD, compliance={"source": "lms"})
     assert await store.list_kinds(trust=trust) == [IssueKind.ASSIGNMENTS_UNREAD]
     assert await store.list_kinds(assignments_read(NOW - timedelta(days=1)), trust=trust) == []
 
 
 async def test_a_trust_without_mappings_needs_attention_once_training_arrives(store: Store) -> None:
-    assert await store.list_kinds(trust=TrustConfig(vpd=VPD)) == []
-    assert await store.list_kinds(decision("evidence"), trust=TrustConfig(vpd=VPD)) == [IssueKind.NOTHING_MAPPED]
+    assert await store.list_kinds(trust=build_trust_config(vpd=VPD)) == []
+    assert await store.list_kinds(decision("evidence"), trust=build_trust_config(vpd=VPD)) == [IssueKind.NOTHING_MAPPED]
 
 
 @pytest.mark.parametrize("status", ["quarantined", "refused", "discarded"])

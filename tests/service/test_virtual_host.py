@@ -15,6 +15,7 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import INSTALLATION
 from tests.service.harness import running
 from tests.support.databases import copied_database, execute_sql
+from tests.support.trust_settings import format_settings
 from tests.support.waiting import eventually, retry_while
 
 pytestmark = [pytest.mark.system, pytest.mark.fresh_sessions]
@@ -22,7 +23,7 @@ pytestmark = [pytest.mark.system, pytest.mark.fresh_sessions]
 
 @pytest.fixture
 def start(passwords, rabbitmq_url, tmp_path):
-    (tmp_path / "bridge.yaml").write_text("trusts:\n  - vpd: '991'\n")
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "991"}]}))
 
     def start_service(database, service="people", broker=rabbitmq_url):
         return running(

@@ -11,7 +11,7 @@ from openpyxl import load_workbook
 
 from sandbox.lms.operations import EnsureAccount
 from sandbox.lms.site import SandboxLms
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from tests.e2e import feed, story
 from tests.e2e.trusts import (
     open_lms,
@@ -20,6 +20,7 @@ from tests.e2e.trusts import (
 from tests.service.harness import running
 from tests.support.e2e.commands import run
 from tests.support.embedded import copied_bridge, keep_database_running
+from tests.support.trust_settings import build_trust_config
 
 VPD = "999"
 NOW = ("--now", "2026-03-03T18:30")
@@ -131,7 +132,7 @@ def test_unknown_person_is_refused_with_a_message(folder: Path) -> None:
 async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
     database: str, passwords: Mapping[str, str], rabbitmq_url: str, tmp_path: Path
 ) -> None:
-    config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
+    config = BridgeConfig(trusts=(build_trust_config(vpd=VPD),))
     async with running(
         "outbound", database=database, password=passwords["outbound"], broker=rabbitmq_url, files=tmp_path,
         config=config,

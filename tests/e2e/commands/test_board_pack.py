@@ -6,7 +6,6 @@ import json
 from datetime import date
 
 import pytest
-import yaml
 
 from esrbridge.lms import IN_PROCESS
 from tests.e2e import feed, story
@@ -14,6 +13,7 @@ from tests.support.board_pack import find_missing_numbers, list_cells, read_text
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training
 from tests.support.embedded import reuse_database
+from tests.support.trust_settings import format_settings
 
 VPD, FIRST_DAY, NOW = "999", date(2026, 3, 2), ("--now", "12/05/2026 06:00")
 STAYER, MOVER, LEAVER, BACKDATED, ON_LEAVE, SHORT_STAY, APRIL_HIRE = range(1, 8)
@@ -60,7 +60,7 @@ def folder(tmp_path_factory):
             "duration_minutes": {"fire_safety": 90},
         },
     }
-    (path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    (path / "bridge.yaml").write_text(format_settings({"trusts": [trust]}))
     (path / "rules.yaml").write_text("rules: [{subject: fire_safety}, {subject: information_governance}]")
     (path / "earlier.csv").write_text(EARLIER)
     march = ("--now", "02/03/2026 06:00")

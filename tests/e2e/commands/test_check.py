@@ -5,10 +5,10 @@ import socket
 from pathlib import Path
 
 import pytest
-import yaml
 from typer.testing import Result
 
 from tests.support.cli import run_cli
+from tests.support.trust_settings import format_settings
 
 SETTINGS = """\
 trusts:
@@ -119,7 +119,7 @@ def test_sites_and_agreements_that_do_not_fit_are_warnings(tmp_path, url, first,
         for vpd, other, site, half in (("991", "992", SITE, first), ("992", "991", url, second))
     ]
     (tmp_path / "bridge.yaml").write_text(
-        yaml.safe_dump({"trusts": trusts, "console": {"shared_token_may_decide": False}}, sort_keys=False)
+        format_settings({"trusts": trusts, "console": {"shared_token_may_decide": False}}, sort_keys=False)
     )
     result = check(tmp_path, "--no-secrets")
     *warnings, totals = result.stdout.splitlines()
@@ -133,7 +133,7 @@ def test_sites_and_agreements_that_do_not_fit_are_warnings(tmp_path, url, first,
 @pytest.mark.parametrize(("choice", "warnings"), [({}, 1), ({"esr_requirements": "first"}, 0)])
 def test_rules_that_esr_may_replace_are_a_warning_until_the_trust_has_chosen(tmp_path, choice, warnings):
     trust = {"vpd": "991", "compliance": {"rules": [{"subject": "fire_safety"}], **choice}}
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [trust]}))
     result = check(tmp_path)
     assert (result.exit_code, result.stdout.count("compliance.rules: these rules do not apply")) == (0, warnings)
 
@@ -147,7 +147,7 @@ def test_rules_that_esr_may_replace_are_a_warning_until_the_trust_has_chosen(tmp
     ],
 )
 def test_a_mistyped_target_is_reported(tmp_path, compliance, is_valid, words):
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [{"vpd": "991", "compliance": compliance}]}))
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "991", "compliance": compliance}]}))
     result = check(tmp_path)
     assert (result.exit_code == 0, words in result.output) == (is_valid, True)
 

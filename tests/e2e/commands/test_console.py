@@ -10,11 +10,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import httpx2
-import yaml
 
 from esrbridge.local.processes import free_ports
 from tests.e2e import story
 from tests.support.cli import run_cli
+from tests.support.trust_settings import format_settings
 from tests.support.waiting import eventually_sync
 
 REQUEST_TIMEOUT_SECONDS = 120
@@ -22,7 +22,7 @@ TRUST = story.trust("999", {"driver": "files"})
 
 
 def write_settings(folder: Path, **changed: object) -> None:
-    (folder / "new.yaml").write_text(yaml.safe_dump({"trusts": [TRUST | changed]}), "utf-8")
+    (folder / "new.yaml").write_text(format_settings({"trusts": [TRUST | changed]}), "utf-8")
     (folder / "new.yaml").replace(folder / "bridge.yaml")
 
 

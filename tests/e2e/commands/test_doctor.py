@@ -3,7 +3,6 @@
 import json
 
 import pytest
-import yaml
 from fastapi import FastAPI, Request
 from joserfc.jwk import ECKey
 
@@ -18,12 +17,13 @@ from tests.support.cli import run_cli
 from tests.support.disks import full_disk
 from tests.support.notifications import run_mail_server
 from tests.support.serving import serve_app
+from tests.support.trust_settings import format_settings
 
 
 def run_doctor(folder, code, console=None, **trust):
     """Return the results by name, and check that no file in the folder was touched."""
     settings = {"trusts": [{"vpd": "999", **trust}], "console": console or {}}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump(json.loads(json.dumps(settings, default=str))))
+    (folder / "bridge.yaml").write_text(format_settings(json.loads(json.dumps(settings, default=str))))
     before = sorted(folder.rglob("*"))
     results = json.loads(run_cli("doctor", folder, "--json", code=code).stdout)["trusts"]["999"]
     assert sorted(folder.rglob("*")) == before

@@ -6,12 +6,13 @@ from datetime import date
 import openpyxl
 import pytest
 
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from tests.e2e import feed, story
 from tests.e2e.trusts import open_lms, write_settings
 from tests.service.harness import listening, running
 from tests.support.e2e.commands import run
 from tests.support.embedded import keep_database_running
+from tests.support.trust_settings import build_trust_config
 
 pytestmark = pytest.mark.usefixtures("reused_database")
 
@@ -106,7 +107,7 @@ def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_an
 
 
 async def test_commands_wait_for_a_running_service(database, passwords, rabbitmq_url, tmp_path):
-    config = BridgeConfig(trusts=(TrustConfig(vpd=VPD, mode="plan"),))
+    config = BridgeConfig(trusts=(build_trust_config(vpd=VPD, mode="plan"),))
     options = {"database": database, "password": passwords["outbound"], "broker": rabbitmq_url, "files": tmp_path}
     async with running("outbound", config=config, **options) as service, listening(service) as address:
         result = json.loads(await address.run("plan", "--trust", VPD, "--json"))

@@ -8,12 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from tests.e2e import feed, story
 from tests.e2e.trusts import LMS, open_lms, write_settings
 from tests.service.harness import listening, running
 from tests.support.e2e.commands import run
 from tests.support.embedded import copied_bridge, keep_database_running
+from tests.support.trust_settings import build_trust_config
 
 VPD = "999"
 PEOPLE = range(9_000_001, 9_000_006)
@@ -110,7 +111,7 @@ def test_unreadable_lms_is_a_failure_and_changes_nothing(folder: Path) -> None:
 
 
 async def test_command_waits_for_a_running_service(database, passwords, rabbitmq_url, tmp_path) -> None:
-    config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
+    config = BridgeConfig(trusts=(build_trust_config(vpd=VPD),))
     options = {"database": database, "password": passwords["outbound"], "broker": rabbitmq_url, "files": tmp_path}
     async with running("outbound", config=config, **options) as service, listening(service) as address:
         result = json.loads(await address.run("reconcile", "--trust", VPD, "--json"))

@@ -3,12 +3,11 @@
 import json
 from datetime import date
 
-import yaml
-
 from tests.e2e import feed, story
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, organisation, training
 from tests.support.embedded import reuse_database
+from tests.support.trust_settings import format_settings
 
 VPD, NOW = "999", ("--now", "2026-03-03T06:00")
 REQUIRED = ("CMA", training(1, IG, "2026-01-10")[1] | {"competency_type": "REQUIREMENT", "person_id": ""})
@@ -26,7 +25,7 @@ def put_full_file(folder, number, ward, *more):
 def test_nothing_is_lost_and_the_empty_file_needs_attention_until_it_is_accepted(tmp_path):
     compliance = {"esr_requirements": "added", "rules": [{"subject": "fire_safety", "organisations": ["Elm Ward"]}]}
     trust = {"vpd": VPD, "lms": {"driver": "files"}, "compliance": compliance}
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [trust]}))
     put_full_file(tmp_path, 1, "Elm Ward", REQUIRED)
     with reuse_database(tmp_path):
         run_cli("once", tmp_path, "--now", "2026-03-02T06:00")

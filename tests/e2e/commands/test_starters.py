@@ -5,13 +5,13 @@ import json
 from datetime import date
 
 import pytest
-import yaml
 
 from esrbridge.lms import IN_PROCESS
 from tests.e2e import feed, story
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training
 from tests.support.embedded import reuse_database
+from tests.support.trust_settings import format_settings
 
 VPD, TODAY, NOW = "999", date(2026, 3, 2), ("--now", "02/03/2026 18:00")
 MANAGER, APPLICANT, FUTURE_HIRE, UNDATED, OVERDUE, REPEATER, LEAVER, VANISHED, POSTPONED, REHIRED = range(1, 11)
@@ -63,7 +63,7 @@ def folder(tmp_path_factory):
             "duration_minutes": {"fire_safety": 90},
         },
     }
-    (path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    (path / "bridge.yaml").write_text(format_settings({"trusts": [trust]}))
     story.put(path, VPD, feed.name(VPD, TODAY, 1, full=True), feed.feed(VPD, TODAY, 1, RECORDS, full=True))
     (path / VPD / "from-trust").mkdir()
     (path / VPD / "from-trust" / "people.csv").write_text(NON_STAFF)

@@ -5,7 +5,6 @@ import json
 from pathlib import Path
 
 import pytest
-import yaml
 from sqlalchemy import select
 
 from esrbridge.tables import with_tables
@@ -13,6 +12,7 @@ from services.console.schema import AUDIT_EVENTS
 from shared.common.clock import SystemClock
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
+from tests.support.trust_settings import format_settings
 
 PEOPLE = (
     "reference,kind,first_name,last_name,birth_date,start\n"
@@ -24,7 +24,7 @@ SETTINGS = {"trusts": [{"vpd": "999"}]}
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("targets")
-    (folder / "bridge.yaml").write_text(yaml.safe_dump(SETTINGS))
+    (folder / "bridge.yaml").write_text(format_settings(SETTINGS))
     (folder / "999" / "from-trust").mkdir(parents=True)
     (folder / "999" / "from-trust" / "list.csv").write_text(PEOPLE)
     with reuse_database(folder):
@@ -55,8 +55,8 @@ def test_reveals_and_actions_are_audited_with_the_login_name(folder, monkeypatch
 def test_a_read_needs_none_of_the_consoles_secrets(folder):
     sign_in = {"issuer": "https://id.example", "client_id": "bridge", "client_secret_file": "missing"}
     console = {"address": "https://bridge.example", "sign_in": sign_in}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump(SETTINGS | {"console": console}))
+    (folder / "bridge.yaml").write_text(format_settings(SETTINGS | {"console": console}))
     try:
         assert run_cli("dead", "list", folder, code=0).stdout.endswith("1 open\n")
     finally:
-        (folder / "bridge.yaml").write_text(yaml.safe_dump(SETTINGS))
+        (folder / "bridge.yaml").write_text(format_settings(SETTINGS))

@@ -8,11 +8,11 @@ from sqlalchemy import insert, select
 from services.competency.schema import OPEN_MONTHS
 from services.ingest.schema import FILES, PROGRESS
 from shared.common.clock import SystemClock
-from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from tests.e2e import feed
 from tests.e2e.months.trust import SETTINGS, STRUCTURE, VPD, MonthTrust, training
 from tests.service.harness import running
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import eventually
 
 
@@ -21,7 +21,7 @@ async def test_a_backlog_pauses_at_the_month_end_and_then_goes_on(database, pass
     trust = MonthTrust(tmp_path)
     trust.send_esr(last_day, [*STRUCTURE, *feed.staff(range(1, 5)), training(1, last_day)])
     engine = make_engine(database, name="test")
-    config = BridgeConfig.model_validate({"trusts": [SETTINGS]})
+    config = build_bridge_config({"trusts": [SETTINGS]})
 
     async def read(column):
         async with engine.connect() as connection:

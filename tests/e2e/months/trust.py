@@ -6,12 +6,12 @@ from datetime import date, datetime, timedelta
 from esrbridge.embedded import open_bridge
 from esrbridge.targets.local import FolderSession
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.contracts.lms import approvals
 from shared.contracts.reporting import board, months
 from shared.esr.writer import write_file
 from tests.e2e import feed, story
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_bridge_config
 
 VPD = "999"
 LAST_DAY = date(2026, 9, 30)
@@ -114,7 +114,7 @@ class MonthTrust:
 
     @asynccontextmanager
     async def running(self, at, **options):
-        config = BridgeConfig.model_validate({"trusts": [self.settings]})
+        config = build_bridge_config({"trusts": [self.settings]})
         async with open_bridge(config, self.folder, FixedClock(at), **options) as bridge:
             self.session = FolderSession(bridge, VPD, "sam")
             await bridge.until_idle()

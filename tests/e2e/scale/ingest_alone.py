@@ -12,7 +12,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import asyncpg
-import yaml
 
 from esrbridge.embedded import as_role
 from shared.accounting import Fate, LineFate
@@ -22,6 +21,7 @@ from shared.messaging.message import Message, derived_id
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import OUTCOMES, RECORDS
 from tests.e2e.stack import free_ports
+from tests.support.trust_settings import format_settings
 from tests.support.waiting import eventually
 
 QUEUE = "people.records"
@@ -40,7 +40,7 @@ class IngestProcess:
     process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
-        (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [{"vpd": self.vpd}]}))
+        (self.folder / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": self.vpd}]}))
         (port,) = free_ports(1)
         environment = os.environ | {
             "ESRBRIDGE_DATABASE_URL": as_role(self.database, "ingest", self.password),

@@ -19,9 +19,10 @@ from sqlalchemy import text
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.reports.report import collect_report
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig, FileCalendar, TrustConfig
+from shared.config import BridgeConfig, FileCalendar
 from shared.esr.faults import FileCode
 from tests.e2e.scale.faulty_files import FAULTS, HARMLESS, QUARANTINED, RECORD_FAULTS, ROUNDS, START, Delivery, series
+from tests.support.trust_settings import build_trust_config
 
 FILES = int(os.environ.get("ESRBRIDGE_TEST_FAULTY_FILES", "200"))
 SEED = int(os.environ.get("ESRBRIDGE_TEST_SEED", "7"))
@@ -60,7 +61,7 @@ async def _run(folder: Path) -> Outcome:
     vpds = [str(100 + number) for number in range(TRUSTS)]
     deliveries = [delivery for vpd in vpds for delivery in series(vpd, FILES_PER_TRUST, SEED)]
     calendar = FileCalendar(full_files_a_week=0)
-    config = BridgeConfig(trusts=tuple(TrustConfig(vpd=vpd, calendar=calendar) for vpd in vpds))
+    config = BridgeConfig(trusts=tuple(build_trust_config(vpd=vpd, calendar=calendar) for vpd in vpds))
     now = FixedClock(datetime.combine(START + timedelta(days=FILES_PER_TRUST), datetime.min.time()))
     async with open_bridge(config, folder, now) as bridge:
         _split_a_file_of_every_trust(bridge)

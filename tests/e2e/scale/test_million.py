@@ -15,8 +15,9 @@ from esrbridge.reports.report import collect_report
 from services.console import store as console
 from shared.accounting import Fate
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from tests.e2e.scale.files import NOW, full_name, location, put_full
+from tests.support.trust_settings import build_trust_config
 
 VPD = "999"
 RECORDS = int(os.environ.get("ESRBRIDGE_TEST_RECORDS", "20000"))
@@ -35,7 +36,7 @@ async def test_poison_record_is_dead_lettered_and_all_others_are_applied(
             yield location(number, last_update="20260231 091200" if number == poison else "20251103 091200")
 
     put_full(tmp_path, VPD, records())
-    config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
+    config = BridgeConfig(trusts=(build_trust_config(vpd=VPD),))
     async with open_bridge(config, tmp_path, FixedClock(datetime.fromisoformat(NOW))) as bridge:
         await bridge.until_idle()
         report = await collect_report(bridge)

@@ -5,15 +5,15 @@ from datetime import UTC, datetime, timedelta
 from sqlalchemy import text
 
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.platform.progress.store import WorkReader
 from shared.platform.service import marks
 from shared.platform.service.component import BackgroundTask, Component
 from tests.support.tables import engine_of
+from tests.support.trust_settings import build_trust_config
 
-TRUSTS = [TrustConfig(vpd="991"), TrustConfig(vpd="992")]
+TRUSTS = [build_trust_config(vpd="991"), build_trust_config(vpd="992")]
 
 
 async def test_a_replica_that_skips_the_work_does_not_clear_the_failure_of_another(database, monkeypatch):

@@ -130,7 +130,7 @@ async def test_notes_after_0_3_are_only_for_the_trusts_concerned(empty_database,
 
 
 async def test_every_upgrade_note_can_count_before_and_after_the_migration(empty_database: str, database: str) -> None:
-    await load(empty_database, upgrade_notes.LAST_RELEASE)
+    await load(empty_database, upgrade_notes.OLDEST_COVERED_RELEASE)
     for url in (empty_database, database):
         for note in filter(lambda note: note.rows, upgrade_notes.TRUST_NOTES):
             await rows_of(url, f"SELECT count(*) FROM {note.rows}".replace(":vpd", "'901'"))

@@ -15,7 +15,6 @@ from services.competency.reporting.compliance import reports
 from services.competency.reporting.compliance.reports import ComplianceScope
 from shared import events, records
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.choices import ComplianceGrouping, ComplianceStatus
 from shared.db.engine import TrustReader, make_engine
@@ -23,6 +22,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
+from tests.support.trust_settings import build_bridge_config
 
 VPD = "991"
 DAY = date(2026, 3, 3)
@@ -169,9 +169,7 @@ async def running_rig(
     mappings: Sequence[Any] = MAPPINGS,
 ) -> AsyncIterator[ComplianceRig]:
     """Start the service with four competence definitions loaded."""
-    config = BridgeConfig.model_validate(
-        {"trusts": [{"vpd": VPD, "mappings": mappings, "compliance": compliance or {}}]}
-    )
+    config = build_bridge_config({"trusts": [{"vpd": VPD, "mappings": mappings, "compliance": compliance or {}}]})
     engine = make_engine(as_role(database, "competency", passwords["competency"]), name="test", pool=6)
     published: list[events.Event] = []
 

@@ -13,9 +13,9 @@ from services.competency.reporting.lms_differences.api import add_comparison_rou
 from services.competency.reporting.requirement_editing.api import add_requirement_routes
 from services.competency.reporting.starters.api import add_starter_routes
 from services.competency.reporting.training_record.api import add_training_record_route
-from shared.config import BridgeConfig
 from tests.service.competency.compliance_rig import MAPPINGS, VPD, ComplianceRig, running_rig
 from tests.support.lms_assignments import save_read
+from tests.support.trust_settings import build_bridge_config
 
 
 @dataclass
@@ -47,7 +47,7 @@ class RequirementsApi:
 
 @asynccontextmanager
 async def serve_requirements(database, passwords, mappings=MAPPINGS, **compliance):
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "mappings": mappings, "compliance": compliance}]})
+    config = build_bridge_config({"trusts": [{"vpd": VPD, "mappings": mappings, "compliance": compliance}]})
     async with running_rig(database, passwords, compliance, mappings) as rig:
         router, app, clock = APIRouter(), FastAPI(), rig.work.clock
         for add_routes in (add_compliance_routes, add_comparison_route, add_starter_routes, add_training_record_route):

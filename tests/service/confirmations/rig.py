@@ -18,7 +18,6 @@ from services.confirmations.subject_access import PERSONAL_DATA, erase
 from shared import events, records
 from shared.accounting import Fate
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.ledger import OutcomeLedger
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -28,6 +27,7 @@ from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, RECORDS
 from shared.platform.erasure.eraser import Eraser
 from shared.platform.subject_access import DataSubject
+from tests.support.trust_settings import build_trust_config
 
 VPD = "991"
 SENT = "CS_991_CST_CMP_20260303_00000001.DAT"
@@ -212,7 +212,7 @@ async def running_rigs(
     now: str = "2026-03-03T18:01",
 ) -> AsyncIterator[list[ConfirmationsRig]]:
     """Start replicas of the service on a database that is emptied first."""
-    config = TrustConfig.model_validate({"vpd": VPD, **(trust or {})})
+    config = build_trust_config({"vpd": VPD, **(trust or {})})
     engine = make_engine(as_role(database, "confirmations", passwords["confirmations"]), name="test", pool=4 * replicas)
     published: list[events.Event] = []
     dead_letters: list[Message] = []

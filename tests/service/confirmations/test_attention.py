@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 
 from services.confirmations.ledger import attention
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from tests.service.confirmations.rig import (
     VPD,
@@ -14,12 +13,13 @@ from tests.service.confirmations.rig import (
     file_header,
     running_rigs,
 )
+from tests.support.trust_settings import build_trust_config
 
 
 async def list_issues(rig: ConfirmationsRig) -> set[tuple[str, IssueKind, int]]:
     async with rig.work.engine.connect() as connection:
         issues = await attention.find_issues(
-            connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now()
+            connection, [build_trust_config(vpd=VPD), build_trust_config(vpd="992")], rig.clock.now()
         )
     return {(issue.vpd, issue.what, issue.number) for issue in issues if issue.number}
 

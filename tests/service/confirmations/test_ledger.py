@@ -9,7 +9,6 @@ import pytest
 from services.confirmations import stats, store
 from services.confirmations.ledger.completions import load_ledger
 from shared import events
-from shared.config import TrustConfig
 from tests.service.confirmations.rig import (
     OTHER,
     SECOND,
@@ -25,6 +24,7 @@ from tests.service.confirmations.rig import (
     rejection_line,
     running_rigs,
 )
+from tests.support.trust_settings import build_trust_config
 
 NO_CAUSE = events.Cause("", "", 0)
 LATER = "2026-03-04T18:00:00+00:00"
@@ -62,7 +62,7 @@ def withdrawn(revision: int = 2) -> Any:
 
 
 async def ledger_page(rig: ConfirmationsRig, after: str = "", limit: int = 50, **filters: str) -> dict[str, Any]:
-    trust = TrustConfig.model_validate({"vpd": VPD})
+    trust = build_trust_config({"vpd": VPD})
     result: dict[str, Any] = await rig.read(
         lambda connection: load_ledger(connection, VPD, filters, trust, after, limit)
     )

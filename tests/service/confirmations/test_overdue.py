@@ -10,7 +10,6 @@ import pytest
 from services.confirmations import store
 from services.confirmations.monitor import ConfirmationMonitor
 from shared import events
-from shared.config import TrustConfig
 from shared.messaging.message import Message
 from tests.service.confirmations.rig import (
     OTHER,
@@ -24,6 +23,7 @@ from tests.service.confirmations.rig import (
     file_header,
     running_rigs,
 )
+from tests.support.trust_settings import build_trust_config
 
 WEEKDAY_CALENDAR = {"calendar": {"days": ["mon", "tue", "wed", "thu", "fri"], "latest": "09:30"}}
 
@@ -109,11 +109,11 @@ async def test_changed_calendar_applies_at_once_and_reports_nothing_twice(
     async with running_rigs(module_database, passwords) as (rig,):
         await rig.deliver(completion_sent("R1"), completion_sent("R2", file=OTHER, sent_at="2026-03-04T18:00:00+00:00"))
         assert await overdue_count_at(rig, "2026-03-04T10:00") == 1
-        slower = TrustConfig.model_validate({"vpd": VPD, "completions": {"answer_days": 5}})
+        slower = build_trust_config({"vpd": VPD, "completions": {"answer_days": 5}})
         rig.monitor = ConfirmationMonitor(rig.work, [slower])
         assert await overdue_count_at(rig, "2026-03-09T09:59") == 1
         assert await overdue_count_at(rig, "2026-03-09T10:00") == 2
-        rig.monitor = ConfirmationMonitor(rig.work, [TrustConfig.model_validate({"vpd": VPD})])
+        rig.monitor = ConfirmationMonitor(rig.work, [build_trust_config({"vpd": VPD})])
         assert await overdue_count_at(rig, "2026-03-09T10:00") == 2
 
 

@@ -13,13 +13,13 @@ from services.console.audit_trail import AuditFilter
 from services.console.web.access.rights import ROLES, Caller
 from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.platform.service.authentication import create_token_guard
 from shared.platform.service.component import Context
 from shared.platform.service.web import add_api_routes
 from tests.service.console.web.rig import NOON
 from tests.service.harness import bearer
 from tests.support.requests import SAMPLES, make_sample
+from tests.support.trust_settings import build_bridge_config
 
 SHARED = "the token that the services share"
 RELAY_KEY = "the key in the database"
@@ -76,9 +76,7 @@ async def open_guarded_bridge(folder, *, shared_token_may_decide=True, **trust_s
         grant = {"trust": "991", "roles": [role], "organisations": [WARD] if role == "manager" else []}
         tokens.append({"name": get_holder(role), "token_file": folder / role, "grants": [grant]})
     console = {"tokens": tokens, "shared_token_may_decide": shared_token_may_decide}
-    config = BridgeConfig.model_validate(
-        {"trusts": [{"vpd": "991"} | trust_settings, {"vpd": "992"}], "console": console}
-    )
+    config = build_bridge_config({"trusts": [{"vpd": "991"} | trust_settings, {"vpd": "992"}], "console": console})
     async with open_bridge(config, folder, FixedClock(NOON)) as bridge:
         guarded = GuardedBridge(bridge, {})
         context = Context(

@@ -19,6 +19,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.network.service_client import ServiceClient
 from tests.support.responses import fill
+from tests.support.trust_settings import build_bridge_config
 
 MORNING = datetime(2026, 3, 4, 8, tzinfo=LONDON)
 
@@ -43,7 +44,7 @@ class NotifierRig:
         """Set the channels of trust 991, the other trusts, and the ``console`` section."""
         trusts = [{"vpd": "991", "name": name, "notify": notify}, *others]
         console = {"address": "https://bridge.example"} | console
-        self.config = BridgeConfig.model_validate({"trusts": trusts, "console": console})
+        self.config = build_bridge_config({"trusts": trusts, "console": console})
         self.notifier = self.create_replica()
 
     def create_replica(self):

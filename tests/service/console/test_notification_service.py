@@ -3,9 +3,9 @@
 import json
 
 from services.console.peers import SERVICES as PEERS
-from shared.config import BridgeConfig
 from tests.service.harness import listening, running
 from tests.support.notifications import run_mail_server, run_receiver
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import eventually
 
 GOOD, BAD, HOST = "colleague@trust.example", "gone@trust.example", "ops@host.example"
@@ -27,7 +27,7 @@ async def test_failing_channels_are_metrics_and_issues_until_a_test_succeeds(
             "services": dict.fromkeys(PEERS, f"http://{other_services.host}"),
         }
         trusts = [{"vpd": "991", "notify": [{"mail": [GOOD, BAD], "summary": "00:00"}]}, {"vpd": "992"}]
-        config = BridgeConfig.model_validate({"trusts": trusts, "console": console})
+        config = build_bridge_config({"trusts": trusts, "console": console})
         servers = {"database": module_database, "password": passwords["console"], "broker": rabbitmq_url}
         async with running("console", **servers, files=tmp_path, config=config) as service, listening(service) as url:
 

@@ -11,16 +11,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from esrbridge.embedded import as_role
 from services.ingest import metrics
 from shared.common.metrics.snapshot import FILES, LINES, TRUSTS
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.db.engine import make_engine
 from shared.platform.features.declaration import load_service
 from shared.platform.progress.store import WorkReader
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 NOW = datetime.now(UTC)
 TODAY, YESTERDAY = NOW.strftime("%Y%m%d"), (NOW - timedelta(days=1)).strftime("%Y%m%d")
-TRUSTS_SERVED = (TrustConfig(vpd="991", name="Fern Valley"), TrustConfig(vpd="992"))
+TRUSTS_SERVED = (build_trust_config(vpd="991", name="Fern Valley"), build_trust_config(vpd="992"))
 
 
 @pytest.fixture

@@ -20,7 +20,6 @@ from services.competency.training.store import people as competency
 from services.ingest.lms.api import MAX_BODY_BYTES
 from services.ingest.lms.batch import MAX_BATCH_RECORDS
 from services.ingest.schema import FILES
-from shared.config import BridgeConfig
 from tests.service.harness import RunningService, running
 from tests.support.ingest.completions import item
 from tests.support.ingest.completions_api import (
@@ -32,12 +31,13 @@ from tests.support.ingest.completions_api import (
     post,
     wait_for_outcomes,
 )
+from tests.support.trust_settings import build_bridge_config
 
 pytestmark = [pytest.mark.fresh_sessions, pytest.mark.asyncio(loop_scope="module")]
 
 SPARE_TRUSTS = [str(vpd) for vpd in range(940, 951)]
 """One for each test that takes the fixture ``vpd``."""
-CONFIG = BridgeConfig.model_validate(
+CONFIG = build_bridge_config(
     {
         "trusts": [{"vpd": vpd} | MAPPED for vpd in ("910", "911", "991", *SPARE_TRUSTS)]
         + [

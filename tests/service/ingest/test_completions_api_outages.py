@@ -16,7 +16,6 @@ from sqlalchemy import insert
 from services.ingest.lms.batch import MAX_BATCH_RECORDS
 from services.ingest.schema import LINE_CODES
 from shared.accounting import Fate
-from shared.config import BridgeConfig
 from shared.db.ledger import OutcomeLedger
 from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
@@ -31,11 +30,12 @@ from tests.support.ingest.completions_api import (
     post,
     wait_for_outcomes,
 )
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.fresh_sessions
 
-CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": vpd} | MAPPED for vpd in ("910", "911")]})
+CONFIG = build_bridge_config({"trusts": [{"vpd": vpd} | MAPPED for vpd in ("910", "911")]})
 
 
 @pytest.fixture
@@ -133,7 +133,7 @@ CRASH_SCRIPT = """
         os.kill(os.getpid(), signal.SIGKILL)
 
     async def main():
-        config = BridgeConfig.model_validate({"trusts": [{"vpd": "910"}, {"vpd": "911"}]})
+        config = build_bridge_config({"trusts": [{"vpd": "910"}, {"vpd": "911"}]})
         service = running(
             "ingest", database=database, password=password, broker=broker, files=Path(files), config=config
         )

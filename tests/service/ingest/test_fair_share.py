@@ -16,12 +16,12 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.checking import roster
 from services.ingest.esr.files import EsrFileSource
 from shared.common.clock import SystemClock
-from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.formats.parsing import workbooks
 from shared.messaging.memory import MemoryBroker
 from shared.platform.service.component import Context
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import eventually
 from tests.support.workbooks import write_large_list
 
@@ -76,7 +76,7 @@ def running(database, passwords, tmp_path, gate):
         engine = make_engine(as_role(database, "ingest", passwords["ingest"]), name="test")
         broker, clock = MemoryBroker(), SystemClock()
         await broker.start()
-        config = BridgeConfig.model_validate({"trusts": [{"vpd": vpd} for vpd in (SMALL_TRUST, *LARGE_TRUSTS)]})
+        config = build_bridge_config({"trusts": [{"vpd": vpd} for vpd in (SMALL_TRUST, *LARGE_TRUSTS)]})
         work, reader = UnitOfWorkFactory("ingest", engine, broker, clock), TrustReader(engine, "ingest")
         context = Context(config, work, broker, clock, reader, tmp_path, tmp_path / "archive", embedded=False)
 

@@ -13,7 +13,6 @@ from sandbox.moodle.site import TOKEN, SandboxMoodle
 from services.ingest.lms.readers import FeedPoller
 from shared import events
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.products.moodle.product import Moodle
@@ -21,6 +20,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.network.transport.poller import PollSettings
 from tests.service.console.web.rig import NOON
+from tests.support.trust_settings import build_trust_config
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ async def test_competencies_are_listed_except_the_evidence_competency(
         "driver": "moodle-rest", "url": "https://moodle.example", "token_file": str(tmp_path / "token"),
         "moodle": {"framework": framework, "evidence_competency": "PRIOR", "known_user": "x"},
     }  # fmt: skip
-    trust, seconds = TrustConfig.model_validate({"vpd": "999", "lms": lms}), [0.0]
+    trust, seconds = build_trust_config({"vpd": "999", "lms": lms}), [0.0]
     transport = httpx2.ASGITransport(create_app(site))
     reader = FeedPoller(
         work[0],

@@ -12,11 +12,11 @@ from esrbridge.embedded import as_role
 from services.ingest import main as ingest
 from services.ingest.arrival.unread import MAX_WAIT_SECONDS, UnreadFiles
 from shared.common.clock import LONDON, FixedClock
-from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.platform.service.component import Component, Context
+from tests.support.trust_settings import build_bridge_config
 
 SAMPLES = Path(__file__).parents[2] / "samples"
 FULL, CONFIRMATION = "CS_999_CST_CSF_20260302_00000001.DAT", "CS_999_CST_CMC_20260304_00000015.DAT"
@@ -49,7 +49,7 @@ async def service(database: str, passwords: Mapping[str, str], tmp_path: Path) -
     await broker.start()
     clock = FixedClock(datetime(2026, 3, 2, 6, tzinfo=LONDON))
     trust = {"vpd": "999", "calendar": {"latest": "10:00"}, "completions": {"cut_off": "18:00"}}
-    config, work = BridgeConfig.model_validate({"trusts": [trust]}), UnitOfWorkFactory("ingest", engine, broker, clock)
+    config, work = build_bridge_config({"trusts": [trust]}), UnitOfWorkFactory("ingest", engine, broker, clock)
     reader, inbox = TrustReader(engine, "ingest"), tmp_path / "999" / "from-esr"
     inbox.mkdir(parents=True)
     context = Context(config, work, broker, clock, reader, tmp_path, tmp_path / "archive", embedded=False)

@@ -36,6 +36,7 @@ from shared.lms.writer_port import Learning
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
+from tests.support.trust_settings import build_trust_config
 
 VPD = "999"
 FILE = 7
@@ -184,7 +185,7 @@ async def outbound_bench(
 ) -> AsyncIterator[OutboundBench]:
     """Open a bench for trust 999. ``accounts``, ``lms`` and any further keywords are sections of ``bridge.yaml``."""
     settings = {"driver": "sandbox", "url": "http://lms"} | dict(lms or {})
-    trust = TrustConfig.model_validate({"vpd": VPD, "lms": settings, "accounts": dict(accounts or {})} | sections)
+    trust = build_trust_config({"vpd": VPD, "lms": settings, "accounts": dict(accounts or {})} | sections)
     url = make_url(database).set(username=login("outbound"), password=passwords["outbound"])
     engine = make_engine(url.render_as_string(hide_password=False), name="tests", pool=6)
     published: list[Event] = []

@@ -28,6 +28,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
 from tests.service.outbound.bench import _EVENT_BY_STATE, NOON, advance_site_time, make_person
+from tests.support.trust_settings import build_trust_config
 
 LEASE_SECONDS = 15.0
 
@@ -135,7 +136,7 @@ class TrustLmsSet:
     """A simple LMS for each trust."""
 
     def __init__(self, folder: Path, *vpds: str) -> None:
-        self.trusts = [TrustConfig.model_validate({"vpd": vpd}) for vpd in vpds]
+        self.trusts = [build_trust_config({"vpd": vpd}) for vpd in vpds]
         self.sites = {vpd: SandboxLms(folder / f"{vpd}.sqlite", vpd) for vpd in vpds}
         self.transports = {vpd: BlockableTransport(create_app(site, token="token")) for vpd, site in self.sites.items()}
 

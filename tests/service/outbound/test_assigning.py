@@ -3,17 +3,17 @@
 import pytest
 
 from services.outbound.sync.assignments import apply_earlier_default
-from shared.config import TrustConfig
 from tests.service.outbound.bench import VPD
 from tests.support.features import find_issues
 from tests.support.outbound.corrections import EARLY, achieved, set_up
+from tests.support.trust_settings import build_trust_config
 
 SITE = {"url": "https://lms.trust.example", "graphql": {"client_id": "bridge", "client_secret_file": "secret"}}
 
 
 def configure(learning="totara-plugin", assign=None):
     lms = SITE | {"driver": "totara-graphql", "routes": {"learning": learning}, "plugin": {"assign": assign}}
-    return TrustConfig.model_validate({"vpd": VPD, "lms": lms})
+    return build_trust_config({"vpd": VPD, "lms": lms})
 
 
 async def record_training(outbound):

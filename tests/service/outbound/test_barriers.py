@@ -28,7 +28,6 @@ from services.people.schema import METADATA as PEOPLE
 from shared import events
 from shared.accounting import Fate
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -39,6 +38,7 @@ from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, OUTCOMES, RECORDS
 from shared.platform.republish.republisher import StateRepublisher
 from tests.service.outbound.bench import NOON
+from tests.support.trust_settings import build_trust_config
 
 EXAMPLES = max(8, settings.default.max_examples // 10)  # type: ignore[union-attr]
 PHASES = tuple(Phase) if os.environ.get("ESRBRIDGE_TEST_SHRINK", "1") == "1" else (Phase.generate,)
@@ -85,7 +85,7 @@ class BarrierMachine(RuleBasedStateMachine):
         self.consumers = [
             Consumer(broker, QUEUE, handlers.on_events, handlers.dead_letter_event) for handlers in self.outbound
         ]
-        trusts = [TrustConfig(vpd=self.vpd)]
+        trusts = [build_trust_config(vpd=self.vpd)]
         self.republishers = {
             "people": StateRepublisher(self.work, broker, trusts, {"people": self._republish_page}, PEOPLE),
             "ingest": StateRepublisher(factories["ingest"], broker, trusts, {"files": publish_files}, INGEST),

@@ -15,11 +15,11 @@ from esrbridge.embedded import as_role
 from services.outbound.lms.circuit import MISCONFIGURED_BACKOFF_SECONDS
 from services.outbound.lms.drivers import create_drivers
 from services.outbound.store.to_lms.site_store import DriverStateStorage, DriverStore
-from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.outbound.bench import advance_site_time, make_person
 from tests.service.outbound.replicas import Replica, replicas
 from tests.support.lms.totara import RELEASED
+from tests.support.trust_settings import build_trust_config
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite
 
 FERN = make_person()
@@ -41,7 +41,7 @@ async def hr_import_replicas(
     }
     hr_import = {"connection": connection_settings, "log": "hr-import-log*.csv"}
     lms = {"driver": "totara-hr-import", "hr_import": hr_import}
-    trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": dict(accounts)})
+    trust = build_trust_config({"vpd": "999", "lms": lms, "accounts": dict(accounts)})
     async with replicas(database, passwords, [trust]) as started:
         for number, process in enumerate(started):
             records, files = DriverStore(process.work.engine, "999"), folder / f"machine-{number}"

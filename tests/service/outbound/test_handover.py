@@ -24,6 +24,7 @@ from tests.service.outbound.replicas import (
     replicas,
     revised,
 )
+from tests.support.trust_settings import build_trust_config
 from tests.unit.shared.lms.conformance import rig_moodle, rig_totara
 
 
@@ -91,7 +92,7 @@ async def test_stale_totara_cache_is_not_used_after_a_handover(
             TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=transport), None, None
         )
 
-    trust = TrustConfig.model_validate({"vpd": "901"})
+    trust = build_trust_config({"vpd": "901"})
     async with replicas(database, passwords, [trust], make) as [first, other]:
         await first.send_people("901", FERN, ROWAN)
         await first.reconcile()
@@ -118,7 +119,7 @@ async def test_stale_moodle_cache_is_not_used_after_a_handover(
         (account,) = [row for row in site.accounts() if row["idnumber"] == "901-9000001"]
         return account["middlename"]
 
-    trust = TrustConfig.model_validate({"vpd": "901"})
+    trust = build_trust_config({"vpd": "901"})
     async with replicas(database, passwords, [trust], make) as [first, other]:
         await first.send_people("901", revised(FERN, 1, middle_names="Ann"))
         await first.reconcile()

@@ -9,9 +9,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store.to_lms import delivery_store
 from services.outbound.store.to_lms.delivery_store import _PENDING
-from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
+from tests.support.trust_settings import build_trust_config
 
 pytestmark = pytest.mark.fresh_sessions
 
@@ -54,5 +54,5 @@ async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, k
 
 
 async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
-    rows = await delivery_store.load_pending_deliveries(outbound, TrustConfig(vpd="999", lms={"batch": 5}), NOW)
+    rows = await delivery_store.load_pending_deliveries(outbound, build_trust_config(vpd="999", lms={"batch": 5}), NOW)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("1", "3"), ("1", "1"), ("10", "2"), ("10", "3")]

@@ -5,14 +5,14 @@ from functools import partial
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
 from services.outbound.rules.to_lms import capacity
-from shared.config import TrustConfig
 from tests.service.outbound.replicas import FERN, ROWAN, TrustLmsSet, replicas
+from tests.support.trust_settings import build_trust_config
 
 
 def make_sites(folder, count):
     lms = TrustLmsSet(folder, *(str(901 + number) for number in range(count)))
     lms.trusts = [
-        TrustConfig.model_validate({"vpd": vpd, "lms": {"driver": "sandbox", "url": f"https://{vpd}.example"}})
+        build_trust_config({"vpd": vpd, "lms": {"driver": "sandbox", "url": f"https://{vpd}.example"}})
         for vpd in lms.sites
     ]
     return lms

@@ -24,6 +24,7 @@ from tests.service.outbound.replicas import (
     replicas,
     revised,
 )
+from tests.support.trust_settings import build_trust_config
 from tests.unit.shared.lms.conformance import rig_totara
 
 PEOPLE = [make_person(str(9_000_100 + number)) for number in range(20)]
@@ -82,7 +83,7 @@ async def test_replica_finishes_a_crashed_sync_without_duplicates(
             TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=transport), None, None
         )
 
-    async with replicas(database, passwords, [TrustConfig.model_validate({"vpd": "901"})], make) as [first, other]:
+    async with replicas(database, passwords, [build_trust_config({"vpd": "901"})], make) as [first, other]:
         await first.send_people("901", *PEOPLE)
         run = asyncio.create_task(first.reconcile())
         await silent.hung.wait()

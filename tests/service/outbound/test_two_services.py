@@ -10,13 +10,13 @@ import pytest
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from shared.config import TrustConfig
 from shared.events import Person
 from tests.service.harness import RunningService, running
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.replicas import replicas, revised
 from tests.support.serving import serve_app
 from tests.support.settings_files import write_settings
+from tests.support.trust_settings import build_trust_config
 from tests.support.waiting import eventually
 
 TOKEN = "the-right-token"
@@ -63,7 +63,7 @@ class TwoInstanceRig:
 
     async def send_people(self, vpd: str, *people: Person, file_no: int = 7) -> None:
         """Handle events in a third process that does nothing else; in production either instance would."""
-        trusts = [TrustConfig(vpd=vpd) for vpd in self.lms]
+        trusts = [build_trust_config(vpd=vpd) for vpd in self.lms]
         async with replicas(self._service_args["database"], self._passwords, trusts, number=1) as [handler]:
             await handler.send_people(vpd, *people, file_no=file_no)
 

@@ -33,6 +33,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
 from tests.service.people import history_learning
+from tests.support.trust_settings import build_trust_config
 
 LMS_TYPES: Final = ("completion.", "certification.")
 LEARNING_TYPES: Final = (*LMS_TYPES, "compet")
@@ -190,7 +191,7 @@ def _non_empty(columns: Mapping[str, str]) -> dict[str, str]:
 def trust_config(vpd: str) -> TrustConfig:
     """Return the settings of a trust in these histories."""
     lms = {"driver": "sandbox", "url": "http://lms"}
-    return TrustConfig.model_validate({"vpd": vpd, "lms": lms, "accounts": POLICY})
+    return build_trust_config({"vpd": vpd, "lms": lms, "accounts": POLICY})
 
 
 @dataclass

@@ -15,13 +15,13 @@ from services.people.commands import PeopleCommands
 from services.people.handlers import PeopleHandlers
 from shared import records
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import DuplicatePersonSuspected, Event, HierarchyChanged, Person, PersonEvent, decode
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, LMS, RECORDS
+from tests.support.trust_settings import build_bridge_config
 
 VPD = "991"
 TODAY = date(2026, 3, 3)
@@ -121,7 +121,7 @@ async def people_rigs(
     database: str, passwords: Mapping[str, str], trust: Mapping[str, Any] | None = None, *, replicas: int = 1
 ) -> AsyncIterator[list[PeopleRig]]:
     """Start replicas of the service on a database."""
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, **(trust or {})}, {"vpd": "992"}]})
+    config = build_bridge_config({"trusts": [{"vpd": VPD, **(trust or {})}, {"vpd": "992"}]})
     engine = make_engine(as_role(database, "people", passwords["people"]), name="test", pool=4 * replicas)
     published: list[Event] = []
     dead: list[Message] = []

@@ -3,17 +3,17 @@
 from collections.abc import Mapping
 from typing import Any
 
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from tests.service.people.rig import VPD, PeopleRig, assignment, people_rigs, person
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 IDENTITY = {"last_name": "Mockford", "date_of_birth": "1990-01-15", "ni_number": "QQ123456C"}
 BANK: Mapping[str, Any] = {"exclude": {"payrolls": ["Bank"]}}
 
 
 async def current_issues(rig: PeopleRig, people: Mapping[str, Any]) -> set[tuple[str, IssueKind, int]]:
-    trusts = [TrustConfig.model_validate({"vpd": VPD, "people": people}), TrustConfig(vpd="992")]
+    trusts = [build_trust_config({"vpd": VPD, "people": people}), build_trust_config(vpd="992")]
     async with rig.work.engine.connect() as connection:
         issues = await find_issues("people", connection, trusts, rig.clock.now())
     return {(issue.vpd, issue.what, issue.number) for issue in issues}

@@ -15,6 +15,8 @@ from tests.service.conftest import Serve
 from tests.service.harness import RunningService
 from tests.support.cli import run_cli
 from tests.support.embedded import copied_bridge
+from tests.support.settings_files import write_settings
+from tests.support.trust_settings import format_settings
 
 VPD = "999"
 WHO = {"who": "sam", "why": "checked"}
@@ -32,7 +34,7 @@ def run(*arguments: str | Path, code: int | None = 0) -> Any:
 @pytest.fixture(scope="module")
 def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("people")
-    (folder / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}"}}]\n')
+    (folder / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": VPD}]}))
     (folder / VPD / "from-trust").mkdir(parents=True)
     (folder / VPD / "from-trust" / "list.csv").write_text(NON_STAFF_CSV)
     result = run_cli("once", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
@@ -77,7 +79,7 @@ def test_a_restriction_is_shown_and_applied(folder: Path) -> None:
     assert run("restriction", "show", folder)["waiting"] is None
     assert run("due", folder) == []
     assert "no restriction change to apply" in run("restriction", "apply", folder, "--why", "x", code=2)
-    (folder / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}", people: {{exclude: {{payrolls: [Bank]}}}}}}]\n')
+    write_settings(folder, {"vpd": VPD, "people": {"exclude": {"payrolls": ["Bank"]}}})
     assert run("restriction", "show", folder)["waiting"] == {"exclude": {"payrolls": ["Bank"]}}
     assert run("restriction", "apply", folder, "--why", "bank staff learn elsewhere")["people"] == 2
     assert run("restriction", "show", folder)["waiting"] is None
@@ -176,7 +178,7 @@ def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> N
 def test_record_of_another_trust_is_decided_only_under_an_agreement(tmp_path: Path) -> None:
     halves = {VPD: "992", "992": VPD}
     trusts = [{"vpd": vpd, "agreements": [{"trust": other, "purpose": "shared-site"}]} for vpd, other in halves.items()]
-    (tmp_path / "bridge.yaml").write_text(json.dumps({"trusts": trusts}))
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": trusts}))
     header, *rows = NON_STAFF_CSV.splitlines()
     for vpd, row in zip(halves, rows, strict=True):
         (tmp_path / vpd / "from-trust").mkdir(parents=True)

@@ -8,7 +8,6 @@ import pytest
 from sqlalchemy import text
 
 from services.people.duplicates import pairs
-from shared.config import TrustConfig
 from shared.errors import DecisionError
 from shared.events import DuplicatePersonSuspected, PersonEvent
 from tests.service.people.rig import (
@@ -23,6 +22,7 @@ from tests.service.people.rig import (
 )
 from tests.support.features import find_issues
 from tests.support.people.duplicates import WHO, same_person
+from tests.support.trust_settings import build_trust_config
 
 
 @pytest.fixture
@@ -188,7 +188,7 @@ async def test_latest_hire_is_the_primary_of_three_records(rig: PeopleRig) -> No
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["22", "22", ""]
     async with rig.work.reading() as connection:  # 20 and 22 need no decision of their own
         assert await pairs.list_pairs(connection, VPD, "open", 10) == []
-        assert await find_issues("people", connection, [TrustConfig(vpd=VPD)], rig.work.clock.now()) == []
+        assert await find_issues("people", connection, [build_trust_config(vpd=VPD)], rig.work.clock.now()) == []
     await rig.commands.decide_duplicate(VPD, "21", "22", "undo", **WHO)
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["21", "", ""]
 

@@ -21,6 +21,7 @@ from shared.events import PersonEvent, RecordLink
 from tests.service.people.rig import PeopleRig, RawRecord, deletion, non_staff_record, people_rigs, person
 from tests.support.features import find_issues
 from tests.support.people.duplicates import WHO, same_person
+from tests.support.trust_settings import build_bridge_config
 
 OURS, THEIRS, THIRD = "991", "992", "993"
 SHARED_SITE = {OURS: {"trust": THEIRS, "purpose": "shared-site"}, THEIRS: {"trust": OURS, "purpose": "shared-site"}}
@@ -33,7 +34,7 @@ DOCTOR = same_person("7", employee_number="12345678")
 
 def build_config(halves: Mapping[str, Any], vpds: tuple[str, ...] = (OURS, THEIRS, THIRD)) -> BridgeConfig:
     trusts = [{"vpd": vpd, "agreements": [halves[vpd]] if vpd in halves else []} for vpd in vpds]
-    return BridgeConfig.model_validate({"trusts": trusts})
+    return build_bridge_config({"trusts": trusts})
 
 
 async def configure(rig: PeopleRig, halves: Mapping[str, Any]) -> None:

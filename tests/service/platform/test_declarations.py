@@ -8,7 +8,7 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from shared.common.clock import SystemClock
 from shared.common.feature_lists import SERVICE_NAMES, read_feature_list
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
@@ -17,8 +17,9 @@ from shared.messaging.memory import MemoryBroker
 from shared.platform.features.declaration import IssueQuery
 from shared.platform.features.issues import collect_parameters
 from shared.platform.service.component import Context
+from tests.support.trust_settings import build_trust_config
 
-CONFIG = BridgeConfig(trusts=(TrustConfig(vpd="991"),))
+CONFIG = BridgeConfig(trusts=(build_trust_config(vpd="991"),))
 LISTED = [(service, module) for service in SERVICE_NAMES for module in read_feature_list(service).features]
 
 

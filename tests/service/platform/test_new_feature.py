@@ -12,6 +12,7 @@ from tests.samples.headcount import contract
 from tests.service.console.web.rig import open_console_rig
 from tests.support.cli import run_cli
 from tests.support.console.completions import get_page, use_real_services
+from tests.support.trust_settings import format_settings
 
 KINDS = ["no-employees", "no-applicants"]
 
@@ -29,7 +30,7 @@ def test_a_folder_runs_its_step_and_reports_its_issues(tmp_path):
     def read_report(command, now, code):
         return json.loads(run_cli(command, tmp_path, "--json", "--now", now, code=code).stdout)["trusts"]["991"]
 
-    (tmp_path / "bridge.yaml").write_text("trusts: [{vpd: '991'}]")
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "991"}]}))
     report = read_report("once", "2026-03-02T01:00", 1)
     assert [issue["what"] for issue in report["needs_somebody"]] == KINDS
     run_cli("acknowledge", tmp_path, "no-applicants", "--why", "we have none", "--now", "2026-03-02T01:00")

@@ -13,13 +13,13 @@ from esrbridge.embedded import as_role
 from services.competency.handlers import CompetencyHandlers
 from shared import events, records
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.config.mappings import mappings_from_json
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
+from tests.support.trust_settings import build_bridge_config
 
 VPD = "991"
 FIRE, SAFE, COOKING = "100", "200", "900"
@@ -104,7 +104,7 @@ class MappingRig:
 @asynccontextmanager
 async def running_rig(database: str, passwords: Mapping[str, str], lms: Any = None) -> AsyncIterator[MappingRig]:
     """Start the service on a database, with three people who hold fire safety; one has done safeguarding too."""
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "mappings": CONFIGURED, "lms": lms or {}}]})
+    config = build_bridge_config({"trusts": [{"vpd": VPD, "mappings": CONFIGURED, "lms": lms or {}}]})
     engine = make_engine(as_role(database, "competency", passwords["competency"]), name="test", pool=6)
     published: list[events.Event] = []
 

@@ -13,10 +13,10 @@ from sandbox.totara.site import SandboxTotara
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.lms.products.totara.product import Totara
 from shared.network.transport.poller import PollSettings
 from tests.support.ingest.report_rig import ReportRig
+from tests.support.trust_settings import build_trust_config
 
 TODAY = date(2026, 3, 2)
 
@@ -39,7 +39,7 @@ class TotaraRig:
             "url": "https://totara.example",
             "graphql": {"client_id": self.totara.settings.client_id, "client_secret_file": str(folder / "secret")},
         }
-        self.trust = TrustConfig.model_validate({"vpd": "999", "lms": lms})
+        self.trust = build_trust_config({"vpd": "999", "lms": lms})
         self.archive = folder / "archive"
         self.archive.mkdir()
 

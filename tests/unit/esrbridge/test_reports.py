@@ -15,12 +15,13 @@ from esrbridge.reports.next_steps import next_step
 from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_service_report
 from esrbridge.targets.target import Target
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.contracts.administration.console import GET_ATTENTION
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import IssueKind
 from shared.errors import ConfigurationError
 from tests.support.file_reports import FILE, NAME, printed, with_issue
+from tests.support.trust_settings import build_trust_config
 
 
 @pytest.mark.parametrize("what", [kind for kind in list_kinds() if kind.declaration.command])
@@ -91,7 +92,7 @@ def test_records_that_are_not_listed_are_counted() -> None:
 
 
 def test_missing_or_unknown_trust_lists_the_configured_ones() -> None:
-    config = BridgeConfig(trusts=tuple(TrustConfig(vpd=str(vpd)) for vpd in range(951, 973)))
+    config = BridgeConfig(trusts=tuple(build_trust_config(vpd=str(vpd)) for vpd in range(951, 973)))
     assert select_single_vpd(config, "960") == "960"
     assert len(select_trusts(config, "")) == 22
     with pytest.raises(

@@ -7,9 +7,10 @@ import pytest
 
 from esrbridge import wait_for_uploads
 from esrbridge.wait_for_uploads import wait_for_writers
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
+from tests.support.trust_settings import build_trust_config
 
-CONFIG = BridgeConfig(trusts=(TrustConfig(vpd="999"),))
+CONFIG = BridgeConfig(trusts=(build_trust_config(vpd="999"),))
 
 
 def write_file(folder: Path, name: str) -> Path:

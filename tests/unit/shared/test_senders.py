@@ -1,10 +1,10 @@
 """``esrbridge check`` finds sender tokens that are unusable or grant too much access."""
 
 import pytest
-import yaml
 
 from shared.config.loading import read_settings
 from shared.settings.secrets import check_secrets
+from tests.support.trust_settings import format_settings
 
 TOKEN = "canary-token-of-a-sender"
 
@@ -26,7 +26,7 @@ def test_each_unusable_token_is_an_error_of_its_trust(tmp_path, monkeypatch, con
     if content:
         (tmp_path / "992").write_text(content)
     trusts = [{"vpd": vpd, "senders": [{"name": "lms", "token_file": vpd}]} for vpd in ("991", "992")]
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": trusts}))
     sections = check_secrets(read_settings(tmp_path / "bridge.yaml").sections, tmp_path)
     errors = [(section.vpd, str(error)) for section in sections for error in section.faults]
     assert [vpd for vpd, _ in errors] == list(expected)

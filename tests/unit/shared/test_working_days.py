@@ -7,7 +7,8 @@ import pytest
 from services.confirmations.deadlines import due_at
 from services.ingest.arrival.calendar import FeedArrival, find_alarms
 from shared.common.working_days import list_bank_holidays
-from shared.config import WEEKDAYS, TrustConfig
+from shared.config import WEEKDAYS
+from tests.support.trust_settings import build_trust_config
 
 MAUNDY_THURSDAY = date(2026, 4, 2)
 
@@ -36,7 +37,7 @@ def test_bank_holidays(year, days):
     ],
 )
 def test_easter_without_files(settings, morning, alarms, answer_day):
-    calendar = TrustConfig(vpd="991", **settings).file_calendar
+    calendar = build_trust_config(vpd="991", **settings).file_calendar
     received = datetime.combine(MAUNDY_THURSDAY, time(3))
     arrivals = [FeedArrival("last", 1, MAUNDY_THURSDAY, received)]
     found = find_alarms(calendar, arrivals, received, received.replace(day=morning, hour=6))

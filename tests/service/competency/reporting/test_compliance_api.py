@@ -10,7 +10,6 @@ from typing import Any
 
 import openpyxl
 import pytest
-import yaml
 from sqlalchemy import text
 
 from services.competency.reporting.compliance.export import MEDIA_TYPES, as_csv, as_xlsx
@@ -21,6 +20,7 @@ from tests.service.conftest import Serve
 from tests.service.harness import listening
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
+from tests.support.trust_settings import format_settings
 
 BASE = "/v1/trusts/991/compliance"
 NAME = '=HYPERLINK("http://x.example")'
@@ -136,7 +136,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     trust = story.trust("999", {"driver": "files"})
     rules = [{"subject": "fire_safety"}, {"subject": "safeguarding_adults"}]
     trust["compliance"] = {"esr_requirements": "ignored", "rules": rules}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    (folder / "bridge.yaml").write_text(format_settings({"trusts": [trust]}))
     story.put(folder, "999", story.FULL, story.sample("999", story.FULL))
     with reuse_database(folder):
         run_cli("once", folder, "--now", "2026-03-02T06:00")

@@ -23,7 +23,6 @@ from services.competency.schema import METADATA, MONTH_ENDS
 from services.competency.versioning.store import REQUIREMENTS
 from services.console.web.pages.compliance.pack_layout import render_file
 from shared import events
-from shared.config import BridgeConfig
 from shared.config.compliance import RequirementSet
 from shared.contracts.reporting.month_ends import Verification
 from shared.contracts.reporting.months import RestateRequest
@@ -32,10 +31,11 @@ from shared.events.terms import NO_CAUSE
 from shared.platform.scheduler.runner import Scheduler
 from tests.service.competency.compliance_rig import FIRE, VPD, ComplianceRig, achieved, person, running_rig
 from tests.support.board_pack import read_text
+from tests.support.trust_settings import build_bridge_config
 
 MONTH_END = date(2026, 3, 31)
 RULES = {"rules": [{"subject": "fire_safety"}], "target_percent": 90}
-CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "compliance": RULES}]})
+CONFIG = build_bridge_config({"trusts": [{"vpd": VPD, "compliance": RULES}]})
 
 
 @pytest.fixture

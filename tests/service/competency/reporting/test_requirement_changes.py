@@ -12,7 +12,6 @@ from services.competency.reporting.requirement_changes import store
 from services.competency.reporting.requirement_changes.watcher import RequirementWatcher
 from services.competency.reporting.requirement_editing.commands import RequirementCommands
 from shared import events
-from shared.config import BridgeConfig
 from shared.config.requirements import requirements_from_yaml
 from shared.contracts.attention.issues import IssueKind
 from shared.errors import DecisionError
@@ -28,6 +27,7 @@ from tests.service.competency.compliance_rig import (
     running_rig,
 )
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_bridge_config
 
 FIRE_RULE = {"subject": "fire_safety"}
 
@@ -38,7 +38,7 @@ class WatchedTrust:
 
     def configure(self, *rules):
         compliance = {"rules": rules, "esr_requirements": "added"}
-        self.config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "compliance": compliance}]})
+        self.config = build_bridge_config({"trusts": [{"vpd": VPD, "compliance": compliance}]})
         self.rig.settings = self.config.trusts[0].compliance
         self.commands = RequirementCommands(self.rig.work, self.config)
         self.watcher = RequirementWatcher(self.rig.work, self.config)

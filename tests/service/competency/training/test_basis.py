@@ -3,11 +3,11 @@
 from sqlalchemy import text
 
 from shared import events
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from tests.support.competency.confirmations import SECOND, confirmation, deliver_events
 from tests.support.competency.mapping_rig import VPD, running_rig
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 DAY, OTHER_DAY = "2026-03-02", "2026-03-01"
 
@@ -55,5 +55,5 @@ async def test_what_esr_got_before_it_was_found_to_be_unexplained_needs_attentio
             status(sent, basis="unknown"), status(unsent, basis="unknown"), status(explained, basis="attempt")
         )
         async with rig.work.reading() as connection:
-            issues = await find_issues("competency", connection, [TrustConfig(vpd=VPD)], rig.work.clock.now())
+            issues = await find_issues("competency", connection, [build_trust_config(vpd=VPD)], rig.work.clock.now())
         assert Issue(VPD, IssueKind.UNEXPLAINED_IN_ESR, 1) in issues

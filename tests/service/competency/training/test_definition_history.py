@@ -7,11 +7,11 @@ from sqlalchemy import text
 from services.competency.training.mappings.active import load_active
 from services.competency.training.store.definitions import load_definitions
 from services.ingest.rereading.comparison import _mark_misread_definition
-from shared.config import TrustConfig
 from shared.events import CompetenceAchieved
 from shared.facts import Fact, Version
 from shared.formats.framework.meanings import load_built_in
 from tests.service.competency.compliance_rig import FIRE, NAMES, VPD, achieved, definition, person, running_rig
+from tests.support.trust_settings import build_trust_config
 
 
 def define(key, name, years):
@@ -64,7 +64,7 @@ async def test_corrected_profile_leaves_nothing_of_the_misread_name_and_period(d
 
 async def test_preview_of_an_upgrade_does_not_read_the_history(database, passwords):
     async with running_rig(database, passwords) as rig, rig.reader.trust(VPD) as connection:
-        (active,) = await load_active(connection, [TrustConfig(vpd=VPD)], is_migrated=False)
+        (active,) = await load_active(connection, [build_trust_config(vpd=VPD)], is_migrated=False)
     fire = active.catalogue.definitions[FIRE]
     assert (fire.skill.subject, fire.names_in_order) == ("fire_safety", ())
 

@@ -7,13 +7,13 @@ from typing import Any
 from unittest.mock import ANY
 
 import pytest
-import yaml
 
 from shared.config import load_config
 from shared.config.mappings import mappings_from_config, mappings_from_yaml
 from tests.e2e import story
 from tests.service.conftest import Serve
 from tests.support.cli import run_cli
+from tests.support.trust_settings import format_settings
 
 REASON = {"who": "sam", "why": "safeguarding is trained in the LMS"}
 CONTENT = {"mappings": [{"competence_id": "100", "certification": "FIRE"}]}
@@ -66,7 +66,7 @@ def run(*arguments: str, code: int = 0) -> str:
 async def load_full_file(folder: Path) -> None:
     trust = story.trust("999", {"driver": "files"})
     trust["mappings"] = [entry for entry in trust["mappings"] if entry["certification"] == "FIRE"]
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    (folder / "bridge.yaml").write_text(format_settings({"trusts": [trust]}))
     story.put(folder, "999", story.FULL, story.sample("999", story.FULL))
     await asyncio.to_thread(run, "once", str(folder), "--now", "2026-03-02T06:00")
 

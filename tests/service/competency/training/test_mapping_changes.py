@@ -7,11 +7,12 @@ from sqlalchemy import text
 
 from services.competency.handlers import CompetencyHandlers
 from services.competency.training.recalls import store as recalls
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError
 from tests.support.competency.mapping_rig import FIRE, NAMES, SAFE, VPD, completed, definition, running_rig
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 ROW = {"competence_id": FIRE, "certification": "FIRE"}
 OTHER_LEVEL = {"competence_id": SAFE, "certification": "SGA-L3"}
@@ -28,7 +29,7 @@ async def rig(database, passwords):
 
 async def edit_settings(rig, *rows):
     """Return the kinds of issue after the edit."""
-    config = BridgeConfig(trusts=[TrustConfig(vpd=VPD, mappings=rows)])
+    config = BridgeConfig(trusts=[build_trust_config(vpd=VPD, mappings=rows)])
     rig.competency = CompetencyHandlers(rig.work, config)
     await rig.run_until_idle()
     return await list_issues(rig, *rows)
@@ -36,7 +37,9 @@ async def edit_settings(rig, *rows):
 
 async def list_issues(rig, *rows):
     async with rig.work.reading() as connection:
-        issues = await find_issues("competency", connection, [TrustConfig(vpd=VPD, mappings=rows)], rig.clock.now())
+        issues = await find_issues(
+            "competency", connection, [build_trust_config(vpd=VPD, mappings=rows)], rig.clock.now()
+        )
     return [issue.what for issue in issues]
 
 

@@ -12,7 +12,6 @@ from services.competency.training.store import queue, summary
 from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events
 from shared.common.upgrade import NO_UPGRADE, Upgrade
-from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.errors import DecisionError
 from shared.formats.framework.meanings import load_built_in
@@ -31,6 +30,7 @@ from tests.support.competency.mapping_rig import (
     definition,
     running_rig,
 )
+from tests.support.trust_settings import build_bridge_config
 
 DECISIONS_WITH_SAFEGUARDING = [
     "1 certification FIRE",
@@ -56,7 +56,7 @@ async def test_trust_without_versions_uses_bridge_yaml(database: str, passwords:
 
 def reconfigure(rig: MappingRig, *mappings: dict[str, str]) -> None:
     """Restart the handlers with other mappings in ``bridge.yaml``, as a settings reload does."""
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "mappings": mappings}]})
+    config = build_bridge_config({"trusts": [{"vpd": VPD, "mappings": mappings}]})
     rig.competency = CompetencyHandlers(rig.work, config)
 
 

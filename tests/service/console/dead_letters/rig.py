@@ -26,7 +26,6 @@ from services.console.schema import ITEMS, LETTERS
 from shared import records
 from shared.accounting import Block, Fate, LineFate, block_of
 from shared.common.clock import LONDON, FixedClock
-from shared.config import BridgeConfig
 from shared.contracts.feeds import outcomes
 from shared.db.engine import make_engine
 from shared.db.outbox import Outbox, PendingMessages
@@ -35,6 +34,7 @@ from shared.errors import BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, OUTCOMES
+from tests.support.trust_settings import build_bridge_config
 
 VPD = "991"
 QUEUE = "people.records"
@@ -303,7 +303,7 @@ async def running_rig(
     database: str, passwords: Mapping[str, str], *, replicas: int = 1, limits: DeadLetterLimits | None = None
 ) -> AsyncIterator[DeadLetterRig]:
     """Start replicas of ``console`` on a database that is emptied first."""
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD}, {"vpd": "992"}]})
+    config = build_bridge_config({"trusts": [{"vpd": VPD}, {"vpd": "992"}]})
     engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4 * replicas + 4)
     broker, clock = RecordingBroker(), FixedClock(NOON)
     limits = limits or DeadLetterLimits(per_second=1000)

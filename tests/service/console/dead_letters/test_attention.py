@@ -4,16 +4,16 @@ from collections.abc import Mapping
 from datetime import timedelta
 
 from services.console.dead_letters.search import Search, Selection
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from tests.service.console.dead_letters.rig import ALL_OPEN, NOON, VPD, DeadLetterRig, running_rig
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 
 async def list_issues(rig: DeadLetterRig) -> set[tuple[IssueKind, int, str]]:
     async with rig.engine.connect() as connection:
         issues = await find_issues(
-            "console", connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now()
+            "console", connection, [build_trust_config(vpd=VPD), build_trust_config(vpd="992")], rig.clock.now()
         )
     assert {issue.vpd for issue in issues} == {VPD}
     assert [issue.since for issue in issues if issue.what is IssueKind.DEAD_LETTERS] == [NOON]

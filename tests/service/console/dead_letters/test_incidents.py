@@ -20,7 +20,6 @@ from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.people.handlers import PeopleHandlers
 from shared import events
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.consumer import Consumer
@@ -39,6 +38,7 @@ from tests.service.console.dead_letters.rig import (
 )
 from tests.service.outbound.bench import VPD as VPD_OF_THE_LMS
 from tests.service.outbound.bench import make_person, outbound_bench
+from tests.support.trust_settings import build_bridge_config
 from tests.support.waiting import eventually
 
 ROOT = Path(__file__).parents[4]
@@ -169,7 +169,7 @@ async def test_incidents_4_and_15_database_outage_causes_no_dead_letters(
 
     After 15 minutes without a database, hundreds of dead letters were resubmitted by hand three hours later.
     """
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]})
+    config = build_bridge_config({"trusts": [{"vpd": VPD}]})
     broker = MemoryBroker()
     await broker.start()
     async with FaultyNetwork(as_role(database, "people", passwords["people"])) as network:

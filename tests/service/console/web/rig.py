@@ -25,7 +25,7 @@ from services.console.web.context import ConsoleContext
 from services.console.web.headers import SecurityHeaders
 from shared import records
 from shared.common.clock import LONDON, FixedClock
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings, RoleName
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -34,6 +34,7 @@ from shared.messaging.message import Message
 from shared.network.service_client import ServiceClient
 from tests.service.console.dead_letters.rig import clear_audit_tables
 from tests.support.responses import fill_response
+from tests.support.trust_settings import NEWEST_VERSION, build_trust_config
 
 ADDRESS = "https://console.example"
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
@@ -236,13 +237,13 @@ async def open_console_rig(
     provider: IdentityProvider | None = None,
     base: str = ADDRESS,
     mode: str = "live",
-    defaults: str = "0.4",
+    defaults: str = NEWEST_VERSION,
 ) -> AsyncIterator[ConsoleRig]:
     """Open the console on the module's database, and clear its tables afterwards."""
     engine = make_engine(as_role(database, "console", password), name="test", pool=6)
     trusts = (
-        TrustConfig(vpd="991", name="Example Hospital", mode=mode, defaults=defaults),
-        TrustConfig(vpd="992", name="Other Hospital"),
+        build_trust_config(vpd="991", name="Example Hospital", mode=mode, defaults=defaults),
+        build_trust_config(vpd="992", name="Other Hospital"),
     )
     config = BridgeConfig(trusts=trusts, console=console or ConsoleSettings(address=ADDRESS))
     clock, session_clock = FixedClock(NOON), SessionClock()

@@ -1,17 +1,17 @@
 """The settings page names the recipients that notifications do not reach."""
 
 from services.console.notifications.notifier import Notifier
-from shared.config import TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import ADDRESS, open_console_rig
 from tests.support.notifications import run_mail_server
+from tests.support.trust_settings import build_trust_config
 
 
 async def test_a_trust_sees_its_failing_recipient_but_no_address_of_the_hosting_team(module_database, passwords):
     with run_mail_server() as mailbox:
         mailbox.replies = {"gone@trust.example": "550 no such user", "ops@host.example": "451 later"}
         console = ConsoleSettings(address=ADDRESS, mail=mailbox.settings, notify=[{"mail": ["ops@host.example"]}])
-        trust = TrustConfig(vpd="991", notify=[{"mail": ["esr@trust.example", "gone@trust.example"]}])
+        trust = build_trust_config(vpd="991", notify=[{"mail": ["esr@trust.example", "gone@trust.example"]}])
         async with open_console_rig(module_database, passwords["console"], console=console) as pages:
             site = pages.site
             object.__setattr__(site, "config", site.config.model_copy(update={"trusts": (trust,)}))

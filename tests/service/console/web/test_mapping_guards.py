@@ -10,12 +10,12 @@ from fastapi import APIRouter, FastAPI
 from services.competency.reporting.requirement_editing.api import add_requirement_routes
 from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
 from services.competency.training.store.mapping_versions import save_configured
-from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_json
 from tests.service.console.web.rig import open_console_rig
 from tests.support.competency.mapping_rig import CONFIGURED, FIRE, INITIAL_DECISIONS, SAFE, VPD, running_rig
 from tests.support.console.mappings import DRAFT, FORM, LINE, MAPPINGS_PAGE, seen_hash
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 REASON = {"who": "sam", "why": "a test"}
 FIRE_AS_GOVERNANCE = {"competence_id": FIRE, "certification": "IG-1Y"}
@@ -157,7 +157,7 @@ async def test_a_drafter_sees_that_subjects_differ_but_cannot_confirm_it(site, a
 async def test_a_mismatch_in_the_settings_needs_attention_but_does_not_block_an_unrelated_edit(api, rig):
     async def list_kinds():
         async with rig.work.reading() as connection:
-            trust = TrustConfig(vpd=VPD, mappings=CONFIGURED)
+            trust = build_trust_config(vpd=VPD, mappings=CONFIGURED)
             return [issue.what for issue in await find_issues("competency", connection, [trust], rig.clock.now())]
 
     assert await list_kinds() == []

@@ -11,9 +11,9 @@ from sqlalchemy import select
 
 from services.console.schema import LETTERS
 from services.console.web.pages.oversight.settings import HIDDEN, group_settings
-from shared.config import BridgeConfig
 from tests.integration.faulty_network import FaultyNetwork
 from tests.service.console.web.rig import FIELDS, FILE, ConsoleRig, open_console_rig
+from tests.support.trust_settings import build_bridge_config
 
 LETTER_PAGE = "/trusts/991/dead-letters/letter-1"
 
@@ -372,7 +372,7 @@ async def test_invalid_annotation_shows_a_field_error(site: ConsoleRig, kind: st
 
 
 def displayed_settings(config: dict[str, Any]) -> dict[str, str]:
-    trust = BridgeConfig.model_validate({"trusts": [config]}).trusts[0]
+    trust = build_bridge_config({"trusts": [config]}).trusts[0]
     return {name: value for _, rows in group_settings(trust.model_dump(mode="json")) for name, value in rows}
 
 

@@ -6,10 +6,10 @@ import httpx2
 import pytest
 
 from services.console.web.pages.accounts.lms import secret_file_paths
-from shared.config import BridgeConfig
 from shared.config.lms import LmsSettings
 from tests.service.console.web.rig import HEALTHY_RESPONSES, ConsoleRig, open_console_rig
 from tests.support.console.completions import get_page
+from tests.support.trust_settings import build_bridge_config
 
 FILE = "CS_991_CST_CSC_20260304_00000005.DAT"
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]
@@ -84,7 +84,7 @@ async def test_records_rejected_by_a_working_lms_can_be_retried(site: ConsoleRig
 
 def test_only_lms_secret_files_are_listed() -> None:
     lms = {"driver": "moodle-rest", "url": "https://lms.example", "token_file": "/run/secrets/lms-991"}
-    (trust,) = BridgeConfig.model_validate({"trusts": [{"vpd": "991", "lms": lms}]}).trusts
+    (trust,) = build_bridge_config({"trusts": [{"vpd": "991", "lms": lms}]}).trusts
     assert secret_file_paths(trust) == ["/run/secrets/lms-991"]
     assert secret_file_paths(trust.model_copy(update={"lms": LmsSettings()})) == []
 

@@ -9,14 +9,14 @@ import pytest
 
 from services.competency.reporting.compliance.loading import load_requirements
 from services.competency.reporting.compliance.store.individuals import load_individuals
-from shared.config import BridgeConfig
 from shared.errors import DecisionError
 from tests.service.competency.compliance_rig import DAY, FIRE, LIFTING, NAMES, VPD
 from tests.service.console.web.requirements_rig import DRAFT, PAGE, attach_competency, deliver_organisations
 from tests.service.console.web.rig import open_console_rig
+from tests.support.trust_settings import build_bridge_config
 
 SETTINGS = {"rules": [{"subject": "safeguarding_adults"}]}
-CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "compliance": SETTINGS}]})
+CONFIG = build_bridge_config({"trusts": [{"vpd": VPD, "compliance": SETTINGS}]})
 ESR_FIRE = "Fire safety, level 1"
 LIFTING_RULE = {"training": json.dumps({"competence_id": LIFTING}), "applies_to": "some", "organisations.1": "D"}
 

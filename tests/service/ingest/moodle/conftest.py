@@ -15,7 +15,6 @@ from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from services.ingest.arrival.archive import Archive
 from services.ingest.lms.readers import FeedPoller
-from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -24,6 +23,7 @@ from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSetting
 from shared.messaging.memory import MemoryBroker
 from shared.network.transport.poller import PollSettings
 from tests.service.ingest.moodle.rig import BusinessClock, ManualClock, MoodleRig, add_learner
+from tests.support.trust_settings import build_trust_config
 
 
 @pytest.fixture(autouse=True)
@@ -64,7 +64,7 @@ def moodle_rig(engine: AsyncEngine, tmp_path: Path) -> MoodleRig:
             moodle=MoodleSettings(completions=settings),
         )
         trusts = [
-            TrustConfig(vpd="999", lms=lms).model_copy(update={"vpd": trust_vpd, "mode": mode})
+            build_trust_config(vpd="999", lms=lms).model_copy(update={"vpd": trust_vpd, "mode": mode})
             for trust_vpd in vpds or (vpd,)
         ]
         work = UnitOfWorkFactory("ingest", engine, MemoryBroker(), BusinessClock(now))

@@ -12,11 +12,11 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES, MOODLE_READS
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.lms.files import native_profile, read_completions, status_profile
 from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
 from tests.support.features import find_issues
+from tests.support.trust_settings import build_trust_config
 
 START = int(datetime(2026, 3, 3, 6, tzinfo=UTC).timestamp())
 HOUR, DAY = 3600, 86400
@@ -90,7 +90,7 @@ class MoodleRig:
     async def issue_codes(self, *, is_enabled: bool = True) -> list[str]:
         completions = MoodleCompletions(report=self.report if is_enabled else None)
         lms = LmsSettings().model_copy(update={"moodle": MoodleSettings(completions=completions)})
-        trust = TrustConfig(vpd="999").model_copy(update={"vpd": self.vpd, "lms": lms})
+        trust = build_trust_config(vpd="999").model_copy(update={"vpd": self.vpd, "lms": lms})
         async with self.engine.connect() as connection:
             issues = await find_issues("ingest", connection, [trust], datetime.fromtimestamp(self.now.seconds, UTC))
         return [issue.code for issue in issues if issue.what == "lms-waits"]

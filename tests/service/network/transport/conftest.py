@@ -23,13 +23,14 @@ from services.ingest.non_staff.files import NonStaffFileSource
 from services.outbound.delivery import FileDeliverer
 from shared.common.clock import FixedClock
 from shared.common.config_types.connections import Connection
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.network.transport.poller import PollSettings
 from tests.integration.network.transport.servers import SERVERS, Server, ftps, make_key, openssh
+from tests.support.trust_settings import build_trust_config
 
 CLOCK = FixedClock(datetime(2026, 3, 3, 6, tzinfo=UTC))
 
@@ -117,10 +118,10 @@ def config(connections: Mapping[str, Connection], folder: str = "esr") -> Bridge
     """Build a configuration with these connections. VPD validation is bypassed so that each test has unique ones."""
     trusts = []
     for vpd, connection in connections.items():
-        trust = TrustConfig(vpd="999").model_copy(update={"vpd": vpd})
+        trust = build_trust_config(vpd="999").model_copy(update={"vpd": vpd})
         update = {"esr": connection} if folder == "esr" else {"lms": LmsSettings(connection=connection)}
         trusts.append(trust.model_copy(update=update))
-    return BridgeConfig(trusts=(TrustConfig(vpd="998"),)).model_copy(update={"trusts": tuple(trusts)})
+    return BridgeConfig(trusts=(build_trust_config(vpd="998"),)).model_copy(update={"trusts": tuple(trusts)})
 
 
 def work(service: str, engine: AsyncEngine) -> UnitOfWorkFactory:

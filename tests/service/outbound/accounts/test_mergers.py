@@ -15,7 +15,6 @@ from services.outbound.modes.night import TrustSync
 from services.outbound.store.reconciliation import run_store
 from services.outbound.store.to_lms.site_store import DriverStore
 from shared import events
-from shared.config import BridgeConfig
 from shared.contracts.lms.mergers import NumberTable
 from shared.errors import DecisionError, LmsUnavailableError
 from shared.events import Job
@@ -25,6 +24,7 @@ from shared.messaging.message import Message
 from shared.messaging.topology import AUDIT, EVENTS
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.bench import FEED, AccountCommands, make_person, outbound_bench
+from tests.support.trust_settings import build_bridge_config
 
 OLD, OTHER, NEW = "901", "902", "903"
 LEFT = {"state": "leaver", "termination_date": "2026-03-01", "revision": 2}
@@ -43,7 +43,7 @@ class Merger:
         new_halves = [{"trust": vpd, "purpose": "merger", "role": "new"} for vpd in (OLD, OTHER)]
         shared = {"lms": self.site.lms_settings, "accounts": accounts}
         halves = {OLD: old_halves, OTHER: old_halves, NEW: new_halves}
-        config = BridgeConfig.model_validate(
+        config = build_bridge_config(
             {"trusts": [shared | {"vpd": vpd, "agreements": agreements} for vpd, agreements in halves.items()]}
         )
         await self.outbound.reconciler.stop()

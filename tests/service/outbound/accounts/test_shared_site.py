@@ -17,7 +17,6 @@ from services.outbound.store.reports import view_store
 from services.outbound.store.to_lms.site_store import DriverStore
 from shared import events
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -27,6 +26,7 @@ from shared.messaging.topology import EVENTS
 from tests.acceptance import simulated_totara
 from tests.acceptance.moodle import simulated_site as simulated_moodle
 from tests.service.outbound.bench import FEED, NOON, AccountCommands, make_person
+from tests.support.trust_settings import build_bridge_config
 
 OWNER, OTHER = "991", "992"
 SITES = {"totara": simulated_totara.open_simulated_site, "moodle": simulated_moodle.open_simulated_site}
@@ -95,7 +95,7 @@ def open_shared_site(database, passwords, tmp_path):
                 {"vpd": OTHER, "lms": settings | {"driver": other_driver}},
             ]
             work = UnitOfWorkFactory("outbound", engine, broker, clock)
-            shared = SharedSite(work, BridgeConfig.model_validate({"trusts": trusts}), site, tmp_path)
+            shared = SharedSite(work, build_bridge_config({"trusts": trusts}), site, tmp_path)
             try:
                 linked = site.add_account("EMP-17", "old.login", "Fern", "Placeholder", "p2@trust.example")
                 await shared.send(OWNER, make_person("1", last_name="Mockford"), make_person("2"))

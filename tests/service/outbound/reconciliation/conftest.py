@@ -17,7 +17,6 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
 from shared import events
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
 from shared.contracts.lms import reconciliation as contract
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -32,6 +31,7 @@ from tests.acceptance.sites import open_simulated_site
 from tests.service.outbound.bench import FEED, NOON, VPD, make_person
 from tests.support.features import find_issues
 from tests.support.serving import UNTHROTTLED
+from tests.support.trust_settings import build_bridge_config
 
 WHO = {"who": "a.nother", "why": "a test"}
 FERN, IDNUMBER = "9000001", "999-9000001"
@@ -157,7 +157,7 @@ async def start(module_database, passwords, tmp_path) -> AsyncIterator:
                 site, lms = None, {"driver": product}
             if site:
                 site.add_certification(*(("FIRE", "Fire", 12) if product == "sandbox" else ("FIRE",)))
-            config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "lms": lms} | sections]})
+            config = build_bridge_config({"trusts": [{"vpd": VPD, "lms": lms} | sections]})
             engine = make_engine(as_role(module_database, "outbound", passwords["outbound"]), name="tests", pool=6)
             stack.push_async_callback(engine.dispose)
             broker = MemoryBroker()

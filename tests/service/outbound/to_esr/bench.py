@@ -25,6 +25,7 @@ from shared.events import Cause, Event, Person, PersonState
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
+from tests.support.trust_settings import build_trust_config
 
 VPD = "999"
 FERN, ROWAN = "9000001", "9000002"
@@ -181,7 +182,7 @@ async def completion_bench(
     database: str, passwords: Mapping[str, str], folder: Path, **settings: Any
 ) -> AsyncIterator[CompletionBench]:
     """Open a bench for trust 999. ``settings``: of the trust's section of ``bridge.yaml``."""
-    trust = TrustConfig.model_validate({"vpd": VPD} | settings)
+    trust = build_trust_config({"vpd": VPD} | settings)
     url = make_url(database).set(username=login("outbound"), password=passwords["outbound"])
     engine = make_engine(url.render_as_string(hide_password=False), name="tests", pool=8)
     published: list[Event] = []

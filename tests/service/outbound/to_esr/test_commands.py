@@ -17,6 +17,7 @@ from shared.events import Event
 from tests.service.conftest import Serve
 from tests.service.outbound.to_esr.bench import FERN, LMS, ROWAN, VPD, CompletionBench, completion_bench
 from tests.support.cli import run_cli
+from tests.support.trust_settings import format_settings
 
 pytestmark = pytest.mark.usefixtures("reused_database")
 
@@ -196,7 +197,7 @@ async def test_api_rejects_impossible_decisions_and_invalid_requests(serve: Serv
 
 
 def test_cli_commands_work_on_a_folder(tmp_path: Path) -> None:
-    (tmp_path / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}"}}]\n')
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": VPD}]}))
 
     def run(*arguments: str, code: int = 0) -> Any:
         result = run_cli("completions", arguments[0], str(tmp_path), *arguments[1:], code=code)

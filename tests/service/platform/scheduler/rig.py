@@ -19,6 +19,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import IdleRule, ScheduledTask, StepRun
+from tests.support.trust_settings import build_trust_config
 
 VPD = "999"
 MORNING = "2026-03-02T06:00"
@@ -82,7 +83,7 @@ class SchedulerRig:
 
 
 def trust(vpd: str = VPD, cut_off: str = "18:00") -> TrustConfig:
-    return TrustConfig(vpd=vpd, completions=CompletionPolicy(cut_off=cut_off))
+    return build_trust_config(vpd=vpd, completions=CompletionPolicy(cut_off=cut_off))
 
 
 @asynccontextmanager

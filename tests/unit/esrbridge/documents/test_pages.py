@@ -14,6 +14,7 @@ from services.console.limits import DeadLetterLimits
 from shared.config import BridgeConfig
 from shared.messaging.topology import Topology
 from shared.settings.environment import Settings
+from tests.support.trust_settings import build_bridge_config
 
 ROOT = Path(__file__).parents[4]
 DOCS = ROOT / "docs"
@@ -107,6 +108,6 @@ def test_the_examples_of_bridge_yaml_are_valid():
         yaml.safe_load, re.findall(r"```yaml\n(.*?)```", read_page("reference/configuration.md"), re.DOTALL)
     )
 
-    config = BridgeConfig.model_validate({"trusts": [*whole["trusts"], trust]})
+    config = build_bridge_config({"trusts": [*whole["trusts"], trust]})
 
     assert [trust.vpd for trust in config.trusts] == ["999", "998"]

@@ -8,12 +8,12 @@ from services.console.notifications.digest_rules import DigestHistory, list_owne
 from services.console.notifications.recipients import list_channels
 from services.console.tasks.rules import TaskMark, TaskSources, build_tasks
 from shared.common.clock import LONDON
-from shared.config import BridgeConfig
 from shared.config.notifications import NotificationChannel
 from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.tasks import SetAside, TaskCause
+from tests.support.trust_settings import build_bridge_config
 
 NOW = datetime(2026, 3, 2, 8, tzinfo=LONDON)
 TODAY = NOW.date()
@@ -104,6 +104,6 @@ def test_a_digest_needs_news_or_something_due_and_what_is_due_does_not_wait(hour
 )
 def test_each_owner_has_a_channel(defaults, own, hosting, expected):
     trust = {"vpd": "991", "defaults": defaults, "notify": [MAIL | more for more in own]}
-    config = BridgeConfig.model_validate({"trusts": [trust], "console": {"notify": [MAIL | more for more in hosting]}})
+    config = build_bridge_config({"trusts": [trust], "console": {"notify": [MAIL | more for more in hosting]}})
     owners = [list_owners(channel, config.trusts[0], config) for channel in list_channels(config)]
     assert [" ".join(sorted(teams)) for teams in owners] == expected

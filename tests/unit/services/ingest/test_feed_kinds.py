@@ -8,8 +8,9 @@ import pytest
 from services.ingest.checking.admission import build_policy
 from services.ingest.domain import FEED_STREAM, StreamFile, decide_admissions, number_undated_file
 from services.ingest.esr.feed import build_feed_calendar, list_name_patterns
-from shared.config import FileCalendar, TrustConfig
+from shared.config import FileCalendar
 from tests.support.profiles import load_example, vary_example
+from tests.support.trust_settings import build_trust_config
 
 SPLIT = """
 records: {HDR: [record_type F(3) M, created T M]}
@@ -92,7 +93,7 @@ def test_every_extension_of_the_profile_is_collected():
 
 def test_no_file_is_due_from_an_esr_that_skips_quiet_nights(tmp_path):
     (tmp_path / "ours.yaml").write_text(vary_example("abilities: {skips_quiet_nights: true}"))
-    assert build_feed_calendar(TrustConfig(vpd="901", profile=str(tmp_path / "ours.yaml"))).days == ()
+    assert build_feed_calendar(build_trust_config(vpd="901", profile=str(tmp_path / "ours.yaml"))).days == ()
 
 
 UNDATED = """

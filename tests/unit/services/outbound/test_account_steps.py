@@ -16,14 +16,14 @@ from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.accounts.account_changes import decide_account, decide_with_taken_values
 from services.outbound.rules.accounts.account_values import build_update
 from services.outbound.rules.desired_state import desired_account
-from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
 from shared.lms.writer_port import Account
+from tests.support.trust_settings import build_trust_config
 
 DAY = date(2026, 3, 3)
 POLICY = AccountPolicy()
-TRUST = TrustConfig.model_validate(
+TRUST = build_trust_config(
     {"vpd": "999", "lms": {"driver": "moodle-rest", "url": "https://lms.example", "token_file": "token"}}
 )
 ZOE = Person(

@@ -10,9 +10,9 @@ from services.outbound.model.changes import SiteAbilities
 from services.outbound.rules.accounts.account_changes import decide_account
 from services.outbound.rules.accounts.reversal import build_restored
 from services.outbound.rules.go_live.descriptions import describe_account
-from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import Account
+from tests.support.trust_settings import build_trust_config
 
 WARD = "ward7@trust.example"
 LDAP = {
@@ -32,7 +32,7 @@ WAITING = Account("999-1", "999-1", "Fern", "Sampleton", WARD, "PERM", has_work_
 
 
 def describe(seen, lms=MOODLE, matched="new", owners=(), **row):
-    trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": LDAP | {"owners": dict(owners)}})
+    trust = build_trust_config({"vpd": "999", "lms": lms, "accounts": LDAP | {"owners": dict(owners)}})
     account_row = AccountRow("1", 1, FERN, seen, matched, **row)
     abilities = SiteAbilities(can_link=True, can_send=True)
     return list(describe_account(trust, decide_account(trust, account_row, abilities, date(2026, 3, 3)), abilities))
@@ -91,7 +91,7 @@ def test_rollback_restores_the_method_with_the_user_name():
 )
 def test_new_address_brings_an_invitation_to_an_account_with_a_password(settings, row, emails):
     lms = MOODLE | {"driver": "moodle-plugin"}
-    trust = TrustConfig.model_validate({"vpd": "999", "defaults": "0.5", "lms": lms} | settings)
+    trust = build_trust_config({"vpd": "999", "defaults": "0.5", "lms": lms} | settings)
     seen = replace(WAITING, username=FERN.employee_number, email="desk@agency.example", account_type="TEMP")
     decision = decide_account(trust, AccountRow("1", 1, FERN, seen, **row), SiteAbilities(), date(2026, 3, 3))
     assert [step.emails for step in decision.steps] == [emails]

@@ -9,10 +9,10 @@ import pytest
 from services.outbound.model.accounts import AccountRow, MatchState
 from services.outbound.model.drift import ExpectedTraining, PersonRecords
 from services.outbound.rules.reconciliation.drift import ObservedState, decide_drift
-from shared.config import TrustConfig
 from shared.events import Person, TrainingCopy
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import Account, Candidate, JobAssignment, ObservedTraining
+from tests.support.trust_settings import build_trust_config
 
 MOODLE = {"driver": "moodle-rest", "url": "https://lms.example", "token_file": "token"}
 TOTARA_API = {
@@ -30,7 +30,7 @@ COPY = ObservedTraining("999-1", "certification", "FIRE", "2026-01-05", "2030-01
 
 
 def compare(account=IN_LMS, row=ROW, lms=MOODLE, owners=(), job=JOB, deliveries=(), **observed):
-    trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": {"owners": dict(owners)}})
+    trust = build_trust_config({"vpd": "999", "lms": lms, "accounts": {"owners": dict(owners)}})
     lists = {"deliveries": list(deliveries), "completions": [], "removed": [], "observed_training": []}
     records = PersonRecords(is_disputed=False, jobs={job.idnumber: job}, observed_account=account, **lists)
     state = ObservedState(has_accounts=True, account=account, **observed)

@@ -13,9 +13,9 @@ from services.outbound.rules.accounts.account_changes import decide_account
 from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
 from services.outbound.rules.accounts.idnumbers import decide_idnumber, observe_idnumber
 from services.outbound.rules.accounts.unused_accounts import is_unused_copy
-from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import Account, Candidate
+from tests.support.trust_settings import build_trust_config
 
 LMS = {"driver": "moodle-plugin", "url": "https://moodle.example", "token_file": "token"}
 OURS = Account("999-9000001", "29000001", "Fern", "Placeholder", "fern@trust.example", "PERM", lms_id="17")
@@ -27,7 +27,7 @@ ROW = AccountRow("9000001", 1, FERN, OURS, convention=BY_NUMBER)
 
 
 def make_versioned_trust(defaults="0.5", **owners):
-    return TrustConfig.model_validate({"vpd": "999", "defaults": defaults, "lms": LMS, "accounts": {"owners": owners}})
+    return build_trust_config({"vpd": "999", "defaults": defaults, "lms": LMS, "accounts": {"owners": owners}})
 
 
 @pytest.mark.parametrize(

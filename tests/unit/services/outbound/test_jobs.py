@@ -4,16 +4,16 @@ import pytest
 
 from services.outbound.model.jobs import JobsRow
 from services.outbound.rules.jobs.job_changes import list_desired_jobs
-from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import JobAssignment
+from tests.support.trust_settings import build_trust_config
 
 LMS = {
     "driver": "totara-plugin",
     "url": "https://totara.example",
     "graphql": {"client_id": "bridge", "client_secret_file": "secret"},
 }
-TRUST = TrustConfig.model_validate({"vpd": "999", "lms": LMS, "accounts": {"jobs": True}})
+TRUST = build_trust_config({"vpd": "999", "lms": LMS, "accounts": {"jobs": True}})
 
 
 @pytest.mark.parametrize("is_closed", [False, True], ids=["as the night sees it", "as a plan sees it"])

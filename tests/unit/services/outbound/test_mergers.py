@@ -5,10 +5,10 @@ import pytest
 from services.outbound.matching.matcher import Claimant, match_people
 from services.outbound.model.copies import InheritedCopy
 from services.outbound.model.mergers import NO_MERGER, find_partners
-from shared.config import BridgeConfig
 from shared.events import Person
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate
+from tests.support.trust_settings import build_bridge_config
 
 FERN = {"first_name": "Fern", "last_name": "Placeholder", "birth_date": "1990-02-01"}
 ACCOUNT = Candidate("4", "901-1", "29900001", "Fern", "Placeholder", "fern@old.example", last_login="2026-03-01")
@@ -55,7 +55,7 @@ def test_partners_must_use_the_same_site(url, is_partner):
             ("902", url, {"trust": "901", "role": "new"}),
         )
     ]
-    config = BridgeConfig.model_validate({"trusts": trusts})
+    config = build_bridge_config({"trusts": trusts})
     assert [find_partners(config, vpd) != NO_MERGER for vpd in ("901", "902")] == [is_partner] * 2
 
 

@@ -13,10 +13,10 @@ from services.outbound.rules.outcomes.figures import count_verdicts
 from services.outbound.rules.outcomes.judge import judge_person
 from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.rules.outcomes.to_esr import judge_lms_training
-from shared.config import TrustConfig
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
 from shared.lms.writer_port import Candidate, ObservedTraining
+from tests.support.trust_settings import build_trust_config
 
 NOW = datetime(2026, 3, 3, 4, tzinfo=UTC)
 TODAY = NOW.date()
@@ -140,7 +140,7 @@ def test_uncounted_work_that_an_earlier_release_left_behind_ends_with_the_renewa
 
 
 def test_missing_account_explains_the_missing_training_even_if_nothing_explains_it():
-    tally = OutcomeTally(TrustConfig(vpd="999"), StoredInputs(), RunResult(), NOW, has_own_completions=True)
+    tally = OutcomeTally(build_trust_config(vpd="999"), StoredInputs(), RunResult(), NOW, has_own_completions=True)
     tally.add(ROW, build_records(None, deliveries=[FIRE]))
     causes = {miss.reason: miss.cause for miss in tally.conclude({}, uses_import=False).misses}
     assert causes == {"no-account": "", "not-in-lms": "outcome-missed"}
@@ -154,7 +154,7 @@ def judge_nights(*assigned_people):
         now = NOW + night * DAY
         read_on = None if people is None else now.date()
         stored = StoredInputs(last.memory, assigned=range(people or 0), assigned_on=read_on, misses=last.misses)
-        tally = OutcomeTally(TrustConfig(vpd="999"), stored, RunResult(), now, has_own_completions=True)
+        tally = OutcomeTally(build_trust_config(vpd="999"), stored, RunResult(), now, has_own_completions=True)
         for key in map(str, range(40)):
             tally.add(replace(ROW, person_id=key), build_records(replace(ACCOUNT, lms_id=key)))
         last = tally.conclude({}, uses_import=False)

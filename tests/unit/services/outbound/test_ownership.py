@@ -9,10 +9,10 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.rules.accounts.idnumbers import decide_idnumber
 from services.outbound.rules.accounts.ownership import PARTS, keep_lms_values, list_lms_owned
 from services.outbound.rules.accounts.reversal import AccountReversal, build_restored, decide_reversal
-from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.writer_port import Account, ProfileField
+from tests.support.trust_settings import build_trust_config
 
 LMS = {
     "driver": "totara-plugin",
@@ -26,7 +26,7 @@ STAND_IN, HOME, WORK = "999-9000001@no-mail.invalid", "fern@home.example", "f.pl
 
 
 def make_trust(**owners):
-    return TrustConfig.model_validate({"vpd": "999", "lms": LMS, "accounts": {"owners": owners}})
+    return build_trust_config({"vpd": "999", "lms": LMS, "accounts": {"owners": owners}})
 
 
 @pytest.mark.parametrize(

@@ -24,9 +24,9 @@ from services.console.dead_letters.validation import (
 from shared import records
 from shared.accounting import Fate
 from shared.codes import MessageCode
-from shared.config import BridgeConfig
 from shared.lms.files.field_error import MAX_FIELD_LENGTH
 from shared.messaging.message import Message
+from tests.support.trust_settings import build_bridge_config
 
 NOW = datetime(2026, 3, 9, 11, tzinfo=UTC)
 FINDING = RecordFinding("R103", "hire_date", "hire_date is not a valid date")
@@ -88,7 +88,7 @@ def test_service_rejections_are_not_format_errors() -> None:
 
 # --- format check edge cases ---
 
-SCHEMAS = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]}))
+SCHEMAS = RecordValidator(build_bridge_config({"trusts": [{"vpd": "991"}]}))
 COMPLETION = {
     "reference": "r",
     "user_idnumber": "991-1",
@@ -139,7 +139,7 @@ def test_fixed_profile_is_reloaded_after_clearing_the_cache(tmp_path: Path) -> N
     profile_text = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
     profile_path = tmp_path / "own.yaml"
     profile_path.write_text(profile_text.replace("user_person_type X(80)", "user_person_type X(5)"), "utf-8")
-    schemas = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991", "profile": str(profile_path)}]}))
+    schemas = RecordValidator(build_bridge_config({"trusts": [{"vpd": "991", "profile": str(profile_path)}]}))
     person = {
         "person_id": "1", "effective_start": "2026-03-01", "last_name": "Sample", "first_name": "Fern",
         "system_person_type": "EMP", "user_person_type": "Employee",

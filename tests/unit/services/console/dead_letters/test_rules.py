@@ -28,10 +28,10 @@ from services.console.domain import (
 )
 from services.console.search_hashes import compute_search_hashes, generate_key, hash_staff_number
 from shared import events, records
-from shared.config import BridgeConfig
 from shared.messaging.message import Message
+from tests.support.trust_settings import build_bridge_config
 
-CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
+CONFIG = build_bridge_config({"trusts": [{"vpd": "991"}]})
 SCHEMAS = RecordValidator(CONFIG)
 VALID_PERSON = {
     "person_id": "1",

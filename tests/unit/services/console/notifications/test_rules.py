@@ -10,11 +10,11 @@ from services.console.notifications.messages import MessageWriter
 from services.console.notifications.rules import IssueCause, Notification, TrackedIssue, plan_notifications
 from services.console.web.app import PAGES as ROUTES
 from shared.common.clock import LONDON
-from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
 from shared.config.notifications import URGENT_KINDS, NotificationChannel
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
+from tests.support.trust_settings import build_bridge_config
 
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
 SILENT = Issue("991", IssueKind.FEED_SILENT, 1)
@@ -111,7 +111,7 @@ def test_one_shot_runs_send_a_summary_a_day_whenever_they_are_scheduled(hours: l
 
 
 def test_notification_has_a_count_advice_and_a_link():
-    config = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
+    config = build_bridge_config({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
     text = MessageWriter(config, "991").write(Notification("alert", [LETTERS]), NOON.date(), {})
     assert text.title == "ESR Bridge, Trust 991: needs attention"
     expected = "A record could not be applied (212 affected). Fix the cause, then replay the record."

@@ -19,9 +19,10 @@ from services.console.web.access.rights import (
 )
 from services.console.web.app import PAGES
 from shared.catalogue import list_operations
-from shared.config import BridgeConfig, TrustConfig
+from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings, RoleName, SignIn, TokenGrant
 from shared.contracts.rights import Right
+from tests.support.trust_settings import build_trust_config
 
 RIGHTS = {route: page.right for route, page in PAGES.items()}
 API = {(operation.method, operation.path): operation.right for operation in list_operations()}
@@ -91,7 +92,7 @@ def test_wildcard_grant_covers_only_served_trusts() -> None:
 
 
 def test_a_demonstration_has_an_account_for_each_role() -> None:
-    accounts = DemoAccounts(BridgeConfig(trusts=(TrustConfig(vpd="991"),)))
+    accounts = DemoAccounts(BridgeConfig(trusts=(build_trust_config(vpd="991"),)))
     assert {roles[0] for roles in ACCOUNTS.values() if len(roles) == 1} == set(ROLES)
     caller = accounts.authenticate("viewer", accounts.password)
     assert caller is not None

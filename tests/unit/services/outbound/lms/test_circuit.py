@@ -19,10 +19,10 @@ from services.outbound.lms.circuit import (
 )
 from services.outbound.lms.drivers import create_drivers
 from shared.common.clock import FixedClock
-from shared.config import TrustConfig
 from shared.errors import LmsUnavailableError
 from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Account
+from tests.support.trust_settings import build_trust_config
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
 
@@ -107,7 +107,7 @@ async def test_all_drivers_of_a_site_share_its_limit(tmp_path: Path, monkeypatch
     (tmp_path / "secret").write_text("x")
     client = {"client_id": "esr-bridge", "client_secret_file": tmp_path / "secret"}
     lms = {"driver": "totara-plugin", "url": "https://lms.example", "graphql": client, "calls_per_minute": 600}
-    trust = TrustConfig.model_validate({"vpd": "999", "lms": lms})
+    trust = build_trust_config({"vpd": "999", "lms": lms})
     account = Account("999-1", "fern", "Fern", "Sampleton", "fern@trust.example", "PERM")
     site = await create_drivers(
         trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), FakeBridgeRecords(account)

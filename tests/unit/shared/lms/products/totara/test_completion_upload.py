@@ -18,7 +18,6 @@ from sandbox.totara.site import SandboxTotara
 from services.outbound.lms.drivers import create_drivers
 from shared.common.clock import LONDON, FixedClock
 from shared.common.config_types.connections import Connection
-from shared.config import TrustConfig
 from shared.config.lms import LmsSettings, Routes
 from shared.errors import ConfigurationError, LmsUnavailableError
 from shared.lms.driver_state import DriverState
@@ -29,6 +28,7 @@ from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, 
 from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account, Certification, Evidence, OperationResult
 from shared.network.transport.remote import make_remote
+from tests.support.trust_settings import build_trust_config
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords, MemoryDriverStorage
 
 AMY, BOB = "999-1", "999-2"
@@ -453,7 +453,7 @@ async def test_every_drop_folder_lists_pending_files_by_pattern(tmp_path: Path, 
 async def test_a_trust_may_name_it_for_learning_and_for_nothing_else(tmp_path: Path) -> None:
     lms = LmsSettings(routes=Routes(learning="totara-completion-upload"))
     records = FakeBridgeRecords(account(AMY, "user-999"))
-    site = await create_drivers(TrustConfig(vpd="999", lms=lms), tmp_path, FixedClock(NOON), records)
+    site = await create_drivers(build_trust_config(vpd="999", lms=lms), tmp_path, FixedClock(NOON), records)
     assert site.learning is not None
     assert await site.learning.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
     (file,) = (tmp_path / "999" / "completion-upload" / "ready").iterdir()

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from services.outbound.lms.drivers import create_drivers
-from shared.config import TrustConfig
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.writer_port import Account, DeferredResult, HierarchyItem, ProfileField
+from tests.support.trust_settings import build_trust_config
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, read_account
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
@@ -95,7 +95,7 @@ async def test_profile_fields_that_the_trust_fills_are_columns_of_every_file(
 ) -> None:
     lms = {"driver": "totara-hr-import", "hr_import": {"columns": ["city"]}}
     accounts = {"fields": [{"from": "birth_date", "to": "dob", "kind": "date"}]}
-    trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": accounts})
+    trust = build_trust_config({"vpd": "999", "lms": lms, "accounts": accounts})
     site = await create_drivers(trust, tmp_path, import_site.clock, FakeBridgeRecords(ZOE))
     assert await site.accounts.suspend(["999-1"]) == [ACCEPTED]
     (file,) = (tmp_path / "999" / "hr-import" / "ready").iterdir()
