@@ -228,7 +228,6 @@ def expected(vpd: str) -> dict[str, Any]:
         },
         "certifications": [
             (f"{vpd}-9000001", "FIRE", "2024-04-10"),
-            (f"{vpd}-9000001", "SGA1", "2024-04-10"),
             (f"{vpd}-9000002", "SGA1", "2024-06-11"),
             (f"{vpd}-9000099", "FIRE", "2026-03-02"),
         ],
