@@ -2,7 +2,14 @@
 
 from datetime import date
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person, read_birth_date, read_person
+from tests.acceptance.established import (
+    LINK_BY_NUMBER,
+    add_old_account,
+    edit_person,
+    read_birth_date,
+    read_number,
+    read_person,
+)
 from tests.acceptance.site_interface import Site, SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, account
 
@@ -46,12 +53,13 @@ def test_working_address_is_never_replaced_by_a_worse_one(trust):
     edit_person(trust, home_only, office_email="")
     edit_person(trust, created, office_email="", contact_email="")
     trust.run_nights()
-    trust.lms.edit_account(account(created), email="typed.in@trust.example")
+    users.append(trust.lms.account(read_number(trust, created)).id)
+    trust.lms.edit_account(users[-1], email="typed.in@trust.example")
     for person in people:
         edit_person(trust, person, last_name="Renamed")
     trust.run_nights()
 
-    accounts = [trust.lms.account(user) for user in (*users, account(created))]
+    accounts = [trust.lms.account(user) for user in users]
     assert {user.last_name for user in accounts} == {"Renamed"}
     assert [user.email for user in accounts] == [
         f"old{no_address}@trust.example",
@@ -73,8 +81,12 @@ def test_people_are_told_how_to_sign_in(trust):
     trust.esr.hire(applicant)
     trust.run_nights(2)
 
-    addresses = sorted(email.address for email in trust.lms.emails() if email not in earlier)
-    assert addresses == sorted(["at.last@trust.example", read_person(trust, applicant)["office_email"]])
+    sent = [email for email in trust.lms.emails() if email not in earlier]
+    at_work = read_person(trust, applicant)["office_email"]
+    invited = [email.address for email in sent if "New user account" in email.subject]
+    assert sorted(invited) == sorted(["at.last@trust.example", at_work])
+    assert [email.address for email in sent if "user name" in email.subject] == [at_work]
+    assert len(sent) == 3
     assert trust.run("accounts waiting", "--warnings") == []
 
 
@@ -120,7 +132,7 @@ def test_undo_reverses_a_wrong_link_in_the_lms_and_in_esr(trust):
     assert trust.esr.days(person, RESUSCITATION) == [namesakes_day]
 
     trust.run("accounts link", person, right, "--why", "the other one is a namesake", "--confirm")
-    trust.run_nights(3)
+    trust.run_nights(2)
 
     assert (trust.lms.account(wrong), trust.lms.fields(wrong), jobs(wrong)) == before
     assert (trust.lms.record(wrong, "FIRE"), trust.lms.evidence(wrong)) == (None, [])
@@ -143,7 +155,7 @@ def test_second_account_is_given_up_for_the_old_one_without_losing_training(trus
     trust.run_nights(2)
 
     trust.run("accounts link", person, old, "--why", "she had an account already", "--confirm")
-    trust.run_nights(3)
+    trust.run_nights(2)
 
     assert trust.lms.account(second).suspended
     assert trust.lms.account(old).email == read_person(trust, person)["office_email"]

@@ -8,6 +8,7 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
 from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.holds import Dependency, HoldKind
+from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.model.limits import NoLimit
 from services.outbound.rules.accounts.ownership import is_working_address, keeps_idnumber, list_lms_owned
 from services.outbound.rules.holds.updates import describe_renumbering, is_on_hold
@@ -118,7 +119,8 @@ def _plan_takeover(trust: TrustConfig, row: AccountRow, current: Account) -> Idn
     if current.own_idnumber is None:
         return None
     writes_by_import = Capability.IMPORTS in trust.lms.accounts_capabilities
-    if not may_keep(trust, row, current.own_idnumber, is_imported=current.is_imported):
+    is_stand_in = current.own_idnumber == make_unlinked_idnumber(current) and trust.has_default(SITE_IDNUMBERS)
+    if is_stand_in or not may_keep(trust, row, current.own_idnumber, is_imported=current.is_imported):
         return IdnumberChange(current.lms_id, current.idnumber, writes_by_import)
     if writes_by_import and not (current.is_imported and current.own_idnumber):  # or the import would skip it
         return IdnumberChange(current.lms_id, current.own_idnumber or current.idnumber, is_imported=True)
