@@ -83,6 +83,12 @@ class ScriptedEsr(SandboxEsr):
         with self._department(same_person_as) as department:
             return department.add_employee(hired)
 
+    def add_likely_duplicate(self, person: str) -> str:
+        """Hire someone again today, under a record that lacks the NI number and so is not merged without asking."""
+        duplicate = self.add_employee(self._clock.today(), same_person_as=person)
+        self.edit_person(duplicate, ni_number="")
+        return duplicate
+
     def add_applicant(self, projected_start: date, *, same_person_as: str = "") -> str:
         with self._department(same_person_as) as department:
             person = department.add_applicant(self._clock.today(), "Offered Post Conditional")

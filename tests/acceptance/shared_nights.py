@@ -29,6 +29,10 @@ class SharingTrust(Trust):
         _write_settings(self.folder, [self])
         return super().run(command, *options, code=code)
 
+    def run_for_text(self, command, *options, code=0):
+        _write_settings(self.folder, [self])
+        return super().run_for_text(command, *options, code=code)
+
     def _save_settings(self, sections):
         if sections != self.sections:
             self.sections = deepcopy(sections)

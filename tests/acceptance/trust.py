@@ -146,6 +146,11 @@ class Trust:
             options = (*options, "--trust", self.vpd)
         return run_command(self.folder, self.clock.now(), command, *options, code=code)
 
+    def run_for_text(self, command: str, *options: object, code: int = 0) -> str:
+        """Run a command for a story's only trust, and return its sentences, including those of a refusal."""
+        environment = _build_environment(self.clock.now())
+        return run_cli(*command.split(), self.folder, *options, code=code, env=environment).output
+
     def apply_mappings(self, *options: str, **content: object) -> None:
         """Apply a version of the mappings. By default it has those of ``bridge.yaml``."""
         draft = self.folder.parent / "mappings.yaml"
@@ -207,13 +212,16 @@ class Trust:
 
 def run_command(folder: Path, now: datetime, command: str, *options: object, code: int | None = 0):
     """Run a command on a folder, and return the JSON that it prints."""
-    environment = {"ESRBRIDGE_NOW": now.astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")}
-    result = run_cli(*command.split(), folder, *options, code=code, env=environment)
+    result = run_cli(*command.split(), folder, *options, code=code, env=_build_environment(now))
     assert result.exit_code < 2, result.output
     try:
         return json.loads(result.stdout)
     except json.JSONDecodeError:
         raise AssertionError(f"`{command}` printed no JSON. Does it need --json?\n{result.output}") from None
+
+
+def _build_environment(now: datetime) -> dict[str, str]:
+    return {"ESRBRIDGE_NOW": now.astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")}
 
 
 def account(person: str) -> str:
