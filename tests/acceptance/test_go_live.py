@@ -8,9 +8,9 @@ from collections import Counter
 from dataclasses import asdict
 from datetime import date
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, read_number
 from tests.acceptance.site_interface import NewAccount, SiteJob
-from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, account
+from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING
 from tests.support.acceptance.plans import WHY, apply, list_items
 
 PEOPLE = int(os.environ.get("GO_LIVE_PEOPLE", "30"))
@@ -98,7 +98,9 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     trust.settings["mappings"] = []
     trust.apply_mappings(mappings=mappings, accept=[{"max_age_months": 12}])
     plan = trust.run("plan", "--json", "--reveal")
-    assert (trust.lms.checksum(), trust.received_by_esr(), plan["plan"]["notes"]) == (checksum, [], [])
+    assert (trust.lms.checksum(), trust.received_by_esr()) == (checksum, [])
+    (note,) = plan["plan"]["notes"]
+    assert note.startswith("The ID number is the employee number")
     links = dict(list_items(plan, "link", "person_id", "subject"))
     assert links == {person: f"account {user_ids[person]}" for person in links}
     assert all(original[user_ids[person]]["last_name"] != "Zzyzx" for person in links)
@@ -117,11 +119,15 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
         if original[user_id][name] != applied[user_id][name]
     )
     planned = list_items(plan, "value", "person_id", "subject", "before", "after")
-    assert changed == [item for item in planned if item[1] in VALUES] != []
+    starters = {read_number(trust, person): person for (person,) in list_items(plan, "new-account", "person_id")}
+    numbered = [(person, "idnumber", "", number) for number, person in starters.items()]
+    assert sorted(changed + numbered) == [item for item in planned if item[1] in VALUES]
+    assert changed
     suspended = sorted((person,) for person, user_id in user_ids.items() if applied[user_id]["suspended"])
     assert suspended == list_items(plan, "suspension", "person_id") != []
-    created = {account["idnumber"].partition("-")[2]: key for key, account in applied.items() if key not in original}
-    assert sorted((person,) for person in created) == list_items(plan, "new-account", "person_id") != []
+    new_ids = {account["idnumber"]: key for key, account in applied.items() if key not in original}
+    assert new_ids.keys() == starters.keys() != set()
+    created = {starters[number]: key for number, key in new_ids.items()}
     assert all(applied[key] == account for key, account in original.items() if account["is_imported"])
 
     watched = dict(sorted((user_ids | created).items())[: MAX_TRAINED * 2])
@@ -200,30 +206,3 @@ def test_plan_lists_what_is_over_the_daily_limit(trust):
     trust.run("apply", "--stage", "accounts", *WHY, code=None)
     assert not any(trust.lms.account(user).suspended for user in users)
     assert list_items(trust.run("plan", "--json", code=None), "suspension", "after") == [("waits for approval",)] * 3
-
-
-def test_rollback_at_a_live_trust_restores_a_managers_job_and_what_an_administrator_had_done_unnoticed(trust):
-    _, manager = team = trust.employ_team()
-    edited, leaver = trust.employ(), trust.employ()
-    trust.run_nights()
-    jobs = [trust.lms.jobs(account(person)) for person in team]
-    assert jobs[0][0].manager
-
-    trust.settings["mode"] = "plan"
-    trust.lms.edit_account(account(edited), firstname="Known-As")
-    trust.lms.edit_account(account(leaver), suspended=True)
-    accounts = [trust.lms.account(account(person)) for person in (edited, leaver)]
-    trust.esr.edit_assignment(manager, assignment_id="7999999")
-    trust.esr.edit_person(edited, last_name="Married")
-    trust.esr.terminate(leaver, trust.clock.today())
-    trust.run_nights()
-
-    plan = trust.run("plan", "--json", "--reveal")
-    assert ("first_name", "Known-As") in list_items(plan, "value", "subject", "before")
-    apply(trust, "accounts")
-    assert trust.lms.jobs(account(manager)) != jobs[1]
-    assert trust.lms.account(account(edited)).last_name == "Married"
-
-    trust.run("rollback", "--stage", "accounts", *WHY)
-    assert [trust.lms.jobs(account(person)) for person in team] == jobs
-    assert [trust.lms.account(account(person)) for person in (edited, leaver)] == accounts

@@ -5,6 +5,7 @@ from datetime import timedelta
 from services.console.web.pages.privacy.export_summary import summarise_for_person
 from tests.acceptance.site_interface import Site
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
+from tests.support.acceptance.decisions import list_issues
 
 WHY = ("--why", "checked with recruitment")
 
@@ -22,7 +23,7 @@ def test_applicant_hired_under_a_new_record_keeps_the_account_until_the_merge_is
     trust.lms.complete(account(applicant), "FIRE", onboarding)
     before = trust.lms.account(account(applicant))
     trust.run_nights()
-    employee = trust.esr.add_employee(trust.clock.today(), same_person_as=applicant)
+    employee = trust.esr.add_likely_duplicate(applicant)
     trust.esr.add(employee, RESUSCITATION, trust.ago(50))
     trust.run_nights()
     assert trust.lms.account(account(employee)) is None
@@ -30,7 +31,7 @@ def test_applicant_hired_under_a_new_record_keeps_the_account_until_the_merge_is
 
     trust.run("people same", applicant, employee, *WHY)
     trust.lms.redate(before.id, "FIRE", onboarding, corrected)
-    trust.run_nights(3)
+    trust.run_nights(2)
 
     merged, record = trust.lms.account(before.id), trust.esr.details(employee)
     assert (merged.suspended, merged.username) == (False, record["employee_number"])
@@ -48,7 +49,7 @@ def test_applicant_hired_under_a_new_record_keeps_the_account_until_the_merge_is
 
     trust.run("people undo", applicant, employee, "--why", "they are cousins")
     trust.run("people different", applicant, employee, "--why", "they are cousins")
-    trust.run_nights(3)
+    trust.run_nights(2)
 
     assert trust.lms.account(before.id) == before
     assert list_open(trust, applicant, employee) == [applicant, employee]
@@ -74,7 +75,7 @@ def test_hired_volunteer_with_two_accounts_keeps_the_one_with_the_history(trust)
     trust.run_nights()
 
     trust.run("people same", "N-V1", employee, *WHY, "--confirm")
-    trust.run_nights(3)
+    trust.run_nights(2)
 
     kept = trust.lms.account(volunteer.id)
     assert list_open(trust, "N-V1", employee) == ["N-V1"]
@@ -119,7 +120,7 @@ def test_rejected_withdrawal_brings_back_training_that_came_from_the_other_recor
     assert (len(counted), trust.compliance()) == (2, counted)
     assert {name: trust.lms.certified_on(kept, name) for name in days} == days
     assert sorted(trust.received_by_esr()) == [("NEW", day) for day in days.values()]
-    assert trust.report["exit"] == 0
+    assert list_issues(trust) == {}
 
 
 def test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back(trust):
@@ -133,7 +134,7 @@ def test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back(trus
     trust.esr.terminate(leaver, trust.clock.today())
     trust.run_nights()
     assert list_open(trust, leaver) == []
-    returner = trust.esr.add_employee(trust.clock.today(), same_person_as=leaver)
+    returner = trust.esr.add_likely_duplicate(leaver)
     trust.esr.edit_person(returner, office_email=old.email)
     trust.run_nights()
 
@@ -166,8 +167,9 @@ def test_merge_never_closes_the_only_open_account(trust):
     """The bridge has seen one suspension before the merge, and not the other."""
     unseen, seen = pairs = [(trust.employ(), trust.esr.add_employee(trust.ago(100))) for _ in range(2)]
     trust.run_nights()
-    for old, _ in pairs:
+    for old, new in pairs:
         trust.lms.complete(account(old), "FIRE", trust.ago(30))
+        trust.lms.assign(account(new), "FIRE")
     trust.lms.edit_account(account(seen[0]), suspended=True)
     trust.run_nights()
     trust.lms.edit_account(account(unseen[0]), suspended=True)

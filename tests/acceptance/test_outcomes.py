@@ -23,7 +23,6 @@ def list_misses(trust):
 
 
 def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
-    trust.settings["defaults"] = "0.5"
     trust.settings["compliance"] = {"source": "lms"}
     colleague = trust.employ()
     trust.run_nights()
@@ -47,6 +46,7 @@ def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
 
 
 def test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier_defaults(trust):
+    trust.settings["defaults"] = "0.4"
     ready, suspended, unreachable, deleted = (trust.esr.add_employee(trust.ago(1)) for _ in range(4))
     applicant = trust.esr.add_applicant(trust.first_day + timedelta(days=10))
     for person in (unreachable, applicant):
@@ -71,7 +71,7 @@ def test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier
 
 
 def test_held_leavers_miss_until_their_approval_and_are_no_incident(trust):
-    trust.settings |= {"defaults": "0.5", "accounts": {"max_suspensions_always": 1}}
+    trust.settings["accounts"] = {"max_suspensions_always": 1}
     leavers = [trust.employ() for _ in range(3)]
     trust.run_nights()
     for leaver in leavers:
@@ -101,6 +101,7 @@ def test_leaver_and_rehire_miss_although_the_lms_owns_suspensions(trust):
 
 
 def test_training_from_esr_misses_if_only_one_side_has_it(trust):
+    trust.settings["on_removal"] = "report"
     people = kept, removed, deleted = [trust.employ() for _ in range(3)]
     trust.run_nights()
     for person in people:
@@ -132,7 +133,7 @@ def test_training_from_the_lms_misses_until_esr_confirms_it(trust):
     unsent = {(parked, "not-sent", ""), (mistyped, "not-sent", "dead-letters")}
     assert list_misses(trust) == unsent
     trust.run_nights()
-    assert list_misses(trust) == {*unsent, (rejected, "rejected", "completions")}
+    assert list_misses(trust) == {*unsent, (rejected, "rejected", "esr-worklist")}
     assert list_sentences(trust)[3] == "The LMS's training has reached ESR for 1 of 4 people"
 
 

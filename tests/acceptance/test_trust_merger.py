@@ -41,6 +41,12 @@ def list_suspended(trust):
     return {account.id for account in trust.lms.accounts() if account.suspended}
 
 
+def find_user(trust, person):
+    """Return the user id of the account that has a record's address. A linked account keeps its ID number."""
+    address = trust.esr.details(person)["office_email"]
+    return next((account.id for account in trust.lms.accounts() if account.email == address), None)
+
+
 def list_handovers(trust, person):
     decisions = reversed(trust.run("accounts decisions", "--subject", person))
     return [entry["decision"] for entry in decisions if entry["decision"] in ("hand over", "give back")]
@@ -72,9 +78,9 @@ def test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone(
     training = read_training(old, user)
     old.run_nights(2)
     for person, new_person in moved.items():
-        account = new.lms.account(new.account(new_person))
-        assert (account.id, account.username) == (before[person].id, before[person].username)
-        assert account.email == new.esr.details(new_person)["office_email"]
+        assert find_user(new, new_person) == before[person].id
+        account = new.lms.account(before[person].id)
+        assert (account.idnumber, account.username) == (before[person].idnumber, before[person].username)
         assert list_handovers(old, person) == list_handovers(new, new_person) == ["hand over"]
     assert (list_suspended(old), len(old.lms.accounts())) == (set(), site_size)
     assert read_training(new, user) == training
@@ -92,7 +98,7 @@ def test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone(
     old.run_nights(2)
     assert (list_suspended(old), len(old.lms.accounts())) == ({before[leaver].id}, site_size)
     assert read_training(new, user) == training
-    assert new.lms.account(new.account(moved[first])).id == user
+    assert find_user(new, moved[first]) == user
     assert new.lms.account(new.account(own))
     assert "WITHDRAWAL" not in dict(old.received_by_esr())
     assert old.people_needing_attention() == new.people_needing_attention() == set()
@@ -147,7 +153,7 @@ def test_plan_with_a_table_of_numbers_hands_accounts_over_and_can_be_reversed(tr
     assert [old.lms.account(old.account(person)) for person in before] == list(before.values())
 
     run_stages("apply", "accounts", "training")
-    assert [new.lms.account(new.account(moved[person])).id for person in before] == [a.id for a in before.values()]
+    assert [find_user(new, moved[person]) for person in before] == [a.id for a in before.values()]
     assert (read_training(new, user), len(new.lms.accounts()), list_suspended(new)) == (training, site_size, set())
     assert not has_jobs or list_jobs(new, user) == ["902"]
 
