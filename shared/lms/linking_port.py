@@ -52,6 +52,8 @@ class ExistingJob:
     """How many jobs of open accounts report to it, if the LMS says."""
     copied_to: str = ""
     """The LMS ID of another account, in which ``restore_jobs`` then creates the job."""
+    keeps: tuple[str, ...] = ()
+    """The values that ``restore_jobs`` leaves as they are now, unless the job has gone."""
 
 
 @dataclass(frozen=True, slots=True)

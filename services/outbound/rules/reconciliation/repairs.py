@@ -21,7 +21,7 @@ from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.accounts.reversal import merge_observed
 from services.outbound.rules.to_lms.training import build_withdrawal
 from services.outbound.rules.unknown_values import forget_unknown_values
-from shared.lms.linking_port import AccountLink, IdnumberChange
+from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence
 
 WITHDRAWAL_CODES: Final = (
@@ -51,6 +51,7 @@ EDIT_CODES: Final = (
 )
 UNDOABLE_CODES: Final = (*EDIT_CODES, DifferenceCode.JOB_CHANGED)
 """Training that ESR withdrew or dated otherwise is never written back, or someone untrained could count as trained."""
+_RESTORED_JOB_VALUES: Final = ("full_name", "start", "end", "organisation", "position", "manager")
 
 
 def decide_repair(
@@ -128,11 +129,20 @@ def decide_undo(
         job = replace(job, organisation="", position="", manager="", manager_job="", cleared=tuple(drift.values_in_lms))
         return drift, Change(drift.person_id, "put_job_assignment", job, NoLimit.REVERSAL, cause="reversal")
     if drift.job:
-        return drift, Change(drift.person_id, "restore_jobs", drift.job, NoLimit.REVERSAL, cause="reversal")
+        earlier = replace(drift.job, keeps=_list_unedited(drift, drift.job))
+        return drift, Change(drift.person_id, "restore_jobs", earlier, NoLimit.REVERSAL, cause="reversal")
     if drift.code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:
         link = AccountLink(drift.values[0].in_lms or make_unlinked_idnumber(current), drift.lms_id)
         return drift, Change(drift.person_id, "adopt", link, NoLimit.REVERSAL, key=written.idnumber, cause="reversal")
     return drift, _build_edit(drift, current, drift.values_in_lms, name, NoLimit.REVERSAL)
+
+
+def _list_unedited(drift: Drift, job: ExistingJob) -> tuple[str, ...]:
+    """Return the values that were the bridge's own. An undo must not revert what ESR has said since."""
+    others = {*drift.values_in_lms, *job.fills, *job.unnamed}
+    if "manager_job" in others:
+        others.add("manager")
+    return tuple(name for name in _RESTORED_JOB_VALUES if name not in others)
 
 
 def _build_edit(drift: Drift, current: Account, values: Mapping[str, str], name: str, limit: Limit) -> Change[Any]:

@@ -28,7 +28,7 @@ MAX_SLOW_ROWS_PER_CALL: Final = 50
 """For rows that each hash a password and send an e-mail, or compare a user's training."""
 
 _REFERENCE_COLUMNS: Final = {"organisation": "organisationid", "position": "positionid", "manager": "managerjaid"}
-_SNAPSHOT_COLUMNS: Final = _REFERENCE_COLUMNS | {"full_name": "fullname", "start": "startdate"}
+_SNAPSHOT_COLUMNS: Final = _REFERENCE_COLUMNS | {"full_name": "fullname", "start": "startdate", "end": "enddate"}
 
 
 class PluginAccountOperations:
@@ -106,7 +106,7 @@ class PluginAccountOperations:
 
     async def restore_jobs(self, jobs: Sequence[ExistingJob]) -> list[OperationResult]:
         """Write snapshots back. A job assignment that has been deleted is created again."""
-        listed = await self.list_jobs([item.job.account for item in jobs if item.fills])
+        listed = await self.list_jobs([item.job.account for item in jobs if item.fills or item.keeps])
         current = {(item.job.account, item.lms_id): item for item in listed}
         rows = {}
         for index, item in enumerate(jobs):
@@ -175,7 +175,9 @@ def _merge_snapshots(earlier: ExistingJob, present: ExistingJob) -> str:
     new = json.loads(present.snapshot)
     merged = dict(new if earlier.only_fills else old)
     for name, column in _SNAPSHOT_COLUMNS.items():
-        if name in earlier.fills:
+        if name in earlier.keeps:
+            merged[column] = new.get(column)
+        elif name in earlier.fills:
             merged[column] = new[column] if _is_set(new.get(column)) else old.get(column)
     return json.dumps(merged)
 

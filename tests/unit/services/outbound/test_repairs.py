@@ -79,12 +79,19 @@ def test_sync_passes_write_accounts_jobs_and_copies_again(drift):
         (RENAMED, "adopt", AccountLink("other", "17")),
         (replace(RENAMED, values=(EditedValue("idnumber", "", "999-1"),)), "adopt", AccountLink("unlinked-17", "17")),
         (EXPIRY, "record_completion", Certification("999-1", "FIRE", DAY, "2030", is_repeat=True)),
-        (JOB_EDIT, "restore_jobs", JOB),
+        (JOB_EDIT, "restore_jobs", replace(JOB, keeps=("start", "end", "organisation", "position", "manager"))),
     ],
 )
 def test_undo_puts_back_what_was_overwritten(drift, operation, value):
     left, change = decide_undo(drift, WRITTEN, WRITTEN)
     assert (left, change.operation, change.after) == (drift, operation, value)
+
+
+def test_undo_of_a_job_also_restores_what_was_never_the_bridges():
+    job = replace(JOB, fills=("position",), unnamed=("organisation",))
+    drift = replace(JOB_EDIT, values=(EditedValue("manager_job", "999-6", "999-7"),), job=job)
+    _, change = decide_undo(drift, WRITTEN, WRITTEN)
+    assert change.after.keeps == ("full_name", "start", "end")
 
 
 def test_undo_replaces_later_news_from_esr():
