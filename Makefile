@@ -16,7 +16,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs site screenshots openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years year surges month nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs site screenshots openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants year surges nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -127,18 +127,12 @@ histories: .venv/.ready ## test a million steps of generated person histories, d
 tenants: .venv/.ready ## test trust isolation with 100,000 attempts to access another trust's data (slow)
 	@ESRBRIDGE_TEST_ATTEMPTS=100000 $(SOAK) tests/e2e/test_tenants.py -q -s
 
-five-years: .venv/.ready ## simulate five years with 1,000 people, ESR and Totara (slow)
-	@ESRBRIDGE_TEST_PEOPLE=1000 ESRBRIDGE_TEST_DAYS=1826 $(SOAK) tests/service/years/test_five_years.py -q -s
-
 year: .venv/.ready ## run three trusts unattended for a year, or with STAFF=600 NIGHTS=45 SEED=2 (slow)
 	@ESRBRIDGE_TEST_REGION_STAFF=$(or $(STAFF),100) ESRBRIDGE_TEST_REGION_NIGHTS=$(or $(NIGHTS),365) \
 		ESRBRIDGE_TEST_REGION_SEED=$(or $(SEED),1) $(SOAK) tests/region -q -s --tb line
 
 surges: .venv/.ready ## simulate a year of a small and a large trust, and count the questions about surges (slow)
 	@$(SOAK) tests/service/outbound/surge_year -m release -q
-
-month: .venv/.ready ## simulate a month of 20 trusts with lost, late and damaged files and process crashes (slow)
-	@ESRBRIDGE_TEST_TRUSTS=20 ESRBRIDGE_TEST_PEOPLE=20 ESRBRIDGE_TEST_DAYS=31 $(SOAK) tests/service/month/test_month.py -q -s
 
 nights: .venv/.ready ## check outbound's promises over 5,000 nights of seeded histories, or those of SEEDS=7,20-29 (slow)
 	@ESRBRIDGE_TEST_NIGHT_SEEDS=$(or $(SEEDS),0-249) $(RUN)/python -m pytest tests/service/outbound/nights/test_nights.py \

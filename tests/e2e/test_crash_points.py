@@ -8,21 +8,16 @@ import os
 import random
 import shutil
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from sqlalchemy import Connection, event
-from sqlalchemy.engine import Engine
 
-from shared.messaging.memory import MemoryBroker, MemorySubscription
-from shared.messaging.message import Message
 from tests.e2e import story
 from tests.e2e.trusts import (
     run_sample_story,
     write_settings,
 )
+from tests.support.crashes import CrashInjector, SimulatedCrash, inject_crash
 from tests.support.waiting import run_in_thread
 
 VPD = "999"
@@ -31,55 +26,11 @@ SAMPLES = int(os.environ.get("ESRBRIDGE_TEST_CRASH_POINTS", "2"))
 """Points of each kind to try; 0 tries all."""
 
 
-class SimulatedCrash(BaseException):
-    """Stands in for the death of the process."""
-
-
-class CrashInjector:
-    """Counts the crash points passed of each kind, and crashes at the chosen one."""
-
-    def __init__(self, kind: str = "", at: int = 0) -> None:
-        self.passed: Counter[str] = Counter()
-        self._kind = kind
-        self._at = at
-
-    def reach(self, kind: str) -> None:
-        """Count a crash point, and crash if it is the chosen one."""
-        self.passed[kind] += 1
-        if kind == self._kind and self.passed[kind] == self._at:
-            raise SimulatedCrash
-
-
-@contextmanager
-def _injecting_crashes(injector: CrashInjector) -> Iterator[None]:
-    publish, ack = MemoryBroker.publish, MemorySubscription.ack
-
-    async def fatal_publish(self: MemoryBroker, messages: Sequence[Message]) -> None:
-        injector.reach("publish")
-        await publish(self, messages)
-
-    async def fatal_ack(self: MemorySubscription) -> None:
-        injector.reach("ack")
-        await ack(self)
-
-    def fatal_commit(_: Connection) -> None:
-        injector.reach("commit")
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(MemoryBroker, "publish", fatal_publish)
-        patch.setattr(MemorySubscription, "ack", fatal_ack)
-        event.listen(Engine, "commit", fatal_commit)
-        try:
-            yield
-        finally:
-            event.remove(Engine, "commit", fatal_commit)
-
-
 @pytest.fixture(scope="module")
 def point_counts(tmp_path_factory: pytest.TempPathFactory) -> Counter[str]:
     """How many points of each kind an undisturbed story passes."""
     counter = CrashInjector()
-    with _injecting_crashes(counter):
+    with inject_crash(counter):
         folder = write_settings(tmp_path_factory.mktemp("calm"), {VPD: {}})
         assert run_in_thread(run_sample_story(folder, VPD)) == story.expected(VPD)
     return counter.passed
@@ -106,7 +57,7 @@ async def _crash(folder: Path, kind: str, point: int) -> None:
     """
     while True:
         injector, crashed = CrashInjector(kind, point), False
-        with _injecting_crashes(injector):
+        with inject_crash(injector):
             try:
                 await run_sample_story(write_settings(folder, {VPD: {}}), VPD)
             except* SimulatedCrash:

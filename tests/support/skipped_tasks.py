@@ -1,25 +1,43 @@
-"""Makes every in-process run a test of its tasks' ``when`` conditions.
+"""Tests the conditions under which a run skips work: a task's ``when``, and a nightly step's ``IdleRule``.
 
-A condition that is too narrow would leave work undone without any error. So once a bridge is idle, the tasks that it
-would skip are run anyway, and must find nothing to do. That is a sweep: on some nights, a part of them runs.
+A condition that is too narrow would leave work undone without any error. So once a bridge is idle, what it would skip
+is run anyway, and must find nothing to do. The histories check everything after each night. Every other in-process run
+is part of a sweep: on some nights, some of the skipped tasks and steps run.
 """
 
 import re
+from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
+from functools import partial
+from typing import NamedTuple
 
 import pytest
-from sqlalchemy import Engine, event
+from sqlalchemy import Engine, event, text
 
 from esrbridge.embedded import Bridge
-from shared.db.conditions import check_conditions
+from services.outbound.store.accounts import people_store
+from shared.db import conditions
 from shared.db.engine import autocommit
+from shared.platform.scheduler.tasks import StepRun
+from shared.platform.service.component import Phase
 from tests.support.sweeps import choose_part, is_in_part
 
 NIGHT_PARTS = 3
 TASK_PARTS = 5
 _WRITE = re.compile(r"\s*(INSERT|DELETE|UPDATE(?! outbound.sites SET kept_until))")  # renewing a lease is not work
 _WRITES = ContextVar("writes", default=None)
+_TABLES = text("""
+SELECT schemaname || '.' || tablename FROM pg_tables
+WHERE schemaname = ANY(:services) AND tablename NOT IN ('sites', 'alembic_version') ORDER BY 1""")
+_DIGEST = "SELECT '{table}', sum(hashtext(CAST(t AS text))) FROM {table} t"
 run_until_idle = Bridge.until_idle
+
+
+class Work(NamedTuple):
+    name: str
+    get_condition: Callable[[], str]
+    run: Callable[[], Awaitable[object]]
+    """Returns a true value if it found something to do."""
 
 
 @pytest.fixture(autouse=True, scope="session")
@@ -31,29 +49,85 @@ def _checked_conditions():
         event.remove(Engine, "after_cursor_execute", _record_write)
 
 
+async def check_nothing_was_skipped(bridge):
+    """Run every task after a whole night, also ignoring the conditions with which a task skips its own parts."""
+    tasks = _list_tasks(bridge, set(Phase) - {Phase.RECOVER})
+    idle_steps = await _find_skipped(bridge, _list_steps(bridge))  # a busy one reports its figures whenever it runs
+    before = await _digest_tables(bridge)  # a task that runs may store the same values again
+    build_query = conditions._build_query
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(conditions, "_build_query", lambda asked: build_query((conditions.ALWAYS,) * len(asked)))
+        patch.setattr(people_store, "find_trusts_with_work", _find_all_trusts)
+        for work in (*tasks, *idle_steps):
+            assert not await work.run(), f"{work.name} has work that its condition does not cover"
+    changed = {table for table, _ in before ^ await _digest_tables(bridge)}
+    assert not changed, f"a run that skips nothing changed {sorted(changed)}"
+
+
 async def _run_and_check(bridge, on_progress=None, *, at_once=True):
     await run_until_idle(bridge, on_progress, at_once=at_once)
     night = f"{bridge.clock.today()} {bridge._count_handled()}"
     if not is_in_part(night, NIGHT_PARTS):
         return
-    tasks = [
-        (f"{part.name}'s task {task.name}", task, task.get_condition())
+    tasks = _list_tasks(bridge, set(Phase) - {Phase.RECOVER, Phase.SEND_EARLY})
+    chosen = choose_part([*tasks, *_list_steps(bridge)], TASK_PARTS, night)
+    before = {work.name: work.get_condition() for work in chosen}
+    for work in await _find_skipped(bridge, chosen):
+        if work.get_condition() == before[work.name]:  # a timer may have run out since
+            await _check_has_nothing_to_do(work)
+
+
+def _list_tasks(bridge, phases):
+    return [
+        Work(f"{part.name}'s task {task.name}", task.get_condition, task.run)
         for part in bridge.components.values()
-        for task in (*part.jobs, *part.when_idle)
+        for task in part.tasks
+        if task.phase in phases
     ]
-    tasks = choose_part(tasks, TASK_PARTS, night)
+
+
+def _list_steps(bridge):
+    steps = []
+    for part in bridge.components.values():
+        scheduled = part.nights._tasks if part.nights else {}
+        for (vpd, name), task in scheduled.items():
+            if task.idle:
+                run = partial(_run_step, task, StepRun(vpd, bridge.clock.today()))
+                steps.append(Work(f"{part.name}'s step {name} for {vpd}", partial(str, task.idle.unless), run))
+    return steps
+
+
+async def _run_step(task, night):
+    return await task.work(night) != task.idle.result
+
+
+async def _find_skipped(bridge, candidates):
+    asked = [_widen(work.get_condition()) for work in candidates]
     async with autocommit(bridge.database) as connection:
-        holds = await check_conditions(connection, [_widen(condition) for *_, condition in tasks], bridge.clock.now())
+        holds = await conditions.check_conditions(connection, asked, bridge.clock.now())
+    return [work for work, condition in zip(candidates, asked, strict=True) if not holds[condition]]
+
+
+async def _check_has_nothing_to_do(work):
     token = _WRITES.set(writes := [])
     try:
-        for name, task, condition in tasks:
-            is_unchanged = task.get_condition() == condition  # a timer may have run out since
-            is_skipped = is_unchanged and not holds[_widen(condition)]
-            if is_skipped and (await task.run() or writes):
-                # Not an assertion, whose text a command would hide as it does for any internal error.
-                pytest.fail(f"{name} has work that its `when` does not cover. It wrote: {writes}")
+        has_worked = await work.run()
     finally:
         _WRITES.reset(token)
+    if has_worked or writes:
+        # Not an assertion, whose text a command would hide as it does for any internal error.
+        pytest.fail(f"{work.name} has work that its condition does not cover. It wrote: {writes}")
+
+
+async def _digest_tables(bridge):
+    async with autocommit(bridge.database) as connection:
+        tables = await connection.scalars(_TABLES, {"services": list(bridge.components)})
+        digests = [_DIGEST.format(table=table) for table in tables]
+        return set(await connection.execute(text(" UNION ALL ".join(digests))))
+
+
+async def _find_all_trusts(_connection, trusts, _now):
+    return {trust.vpd for trust in trusts}
 
 
 def _widen(condition):

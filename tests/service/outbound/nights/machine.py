@@ -8,22 +8,29 @@ from contextlib import contextmanager
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 
+from sandbox.esr.unreliable_transport import NO_FAULTS, FaultRates
 from shared.common.clock import LONDON, FixedClock
+from shared.config.defaults import REMOVALS_WITHDRAWN, SITE_IDNUMBERS
 from shared.contracts.administration.common import LIST_ISSUES
+from shared.contracts.completions import confirmations
+from shared.contracts.completions import outbound as completions
 from shared.contracts.lms import accounts, approvals, plan, reconciliation
 from shared.contracts.staff.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
 from shared.contracts.training import mappings, recalls
 from shared.network.service_client import RefusedError
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.nights import world
-from tests.service.outbound.nights.oracle import LIMIT, Oracle, is_renamed, list_differences, select
+from tests.service.outbound.nights.oracle import Oracle, is_renamed, list_differences, select
+from tests.service.outbound.nights.policy import MAPPINGS
 from tests.service.outbound.nights.screens import (
     CONTENTS,
     Screens,
     list_differing_topics,
     list_held_topics,
     list_topics,
+    name_training,
 )
+from tests.service.outbound.nights.sent_files import list_file_errors
 from tests.service.outbound.nights.services import open_services
 from tests.service.outbound.nights.truth import Merge, Truth
 from tests.service.outbound.nights.world import EVIDENCE, OWN, Employee, Fact, Topic, to_id, to_person
@@ -32,25 +39,23 @@ from tests.support.serving import UNTHROTTLED
 FIRST_DAY = date(2026, 3, 3)
 DAY = "2026-01-05"
 MANAGERS = {"1": "3", "2": "4", "5": "1"}
-MAPPINGS = [{"competence_id": world.COMPETENCES[name], "certification": name} for name in world.CERTIFICATION_YEARS]
-SETTINGS = {
-    "vpd": world.VPD,
-    "mappings": MAPPINGS,
-    "accounts": {"jobs": True, "max_suspensions_always": LIMIT},
-    "reconciliation": {"max_changes_always": LIMIT, "at": "04:00"},
-    "surges": {"max_completions_always": LIMIT, "max_completions_factor": 0, "max_updates_always": LIMIT},
-}
 BEFORE_RECONCILIATION, AFTER_RECONCILIATION = 3, 5
 """Hours of the day."""
+RECOVERY_NIGHTS, RECOVERY_PERIOD = 3, timedelta(days=8)
+"""After both, a lost file or answer must have been made good."""
+_SHOWN_NAMES = {"title": "full_name"}
 DECISIONS = {"approve": approvals.APPROVE_HOLD, "reject": approvals.REJECT_HOLD}
 RECALL_DECISIONS = {"approve": recalls.APPROVE_HOLD, "reject": recalls.REJECT_HOLD}
 
 
 class Nights:
-    def __init__(self, esr, lms, services, clock):
+    def __init__(self, esr, lms, services, clock, policy):
         self.esr, self.lms, self.site, self.services, self.clock = esr, lms, lms.site, services, clock
         self.truth = Truth(esr)
-        self.oracle = Oracle(self.truth, lms, clock)
+        self.oracle = Oracle(self.truth, lms, clock, policy)
+        self._policy = policy
+        self._idnumbers, self._volunteers = {}, []
+        self._unconfirmed_nights = []
         self.counts = Counter()
         self._backup, self._shown = "", []
         self._unread_learners, self._has_unread_restore = set(), False
@@ -65,11 +70,22 @@ class Nights:
         self.train_in_esr("1234", "FIRE", DAY, "a")
         self.train_in_esr("12", EVIDENCE, DAY, "a")
         self.run_night()
-        self.services.call(mappings.SAVE_DRAFT, content={"mappings": MAPPINGS, "on_removal": "withdraw"})
-        self.services.call(mappings.APPLY_DRAFT)
+        self._volunteers = self.lms.list_volunteers()
+        assert len(self._volunteers) == len(world.VOLUNTEERS)
+        if not self._policy.has(REMOVALS_WITHDRAWN):
+            self.services.call(mappings.SAVE_DRAFT, content={"mappings": MAPPINGS, "on_removal": "withdraw"})
+            self.services.call(mappings.APPLY_DRAFT)
         self.train_in_lms("4", DAY)  # a trust's first file for ESR is its history, and has no limit
         self.run_night()
         self.back_up()
+
+    def finish(self):
+        self.run_night()
+        while self.oracle.unconfirmed:
+            self.skip_nights(3)
+            self.run_night()
+        assert list_file_errors(self.esr.transport.sent) == []
+        assert self.lms.list_volunteers() == self._volunteers
 
     # In ESR
 
@@ -258,6 +274,9 @@ class Nights:
             is_current = fact.detail in repair.subject and value == self.oracle.expected.get(fact)
             if is_as_repaired and is_current and self.oracle.is_open(fact.person, before):
                 assert f": {self.oracle.facts.get(fact)};" in f"{repair.before};", f"an undo did not restore: {fact}"
+            is_unlisted = fact.name in world.JOB and _SHOWN_NAMES.get(fact.name, fact.name) not in repair.before
+            if is_unlisted and value == self.oracle.expected.get(fact):
+                assert self.oracle.facts.get(fact) == value, f"an undo changed another value: {fact}"
         restored = topics & {fact.topic for fact in list_differences(before, self.oracle.facts) if fact in before}
         self.oracle.block(restored, "undone", "repairs")
         self.counts["undone repairs"] += bool(restored)
@@ -269,7 +288,7 @@ class Nights:
         names = ("sent",) if origin == "lms" else ("FIRE", EVIDENCE)
         copies = {fact for fact in self.oracle.expected if fact.name in names}
         copies = {fact for fact in copies if not self.truth.is_recalled_for_human(fact)}
-        if not copies or self._unread_learners:
+        if not copies or self._unread_learners or self.oracle.unconfirmed:
             return
         recall = self.services.call(recalls.OPEN_RECALL, origin=origin, since=FIRST_DAY)
         self._check_second_run()
@@ -302,6 +321,29 @@ class Nights:
         self.lms.fail_after(writes, loses_reply=loses_reply)
         self.run_night()
 
+    def run_night_with_crash(self, kind, number):
+        before = self._begin_night()
+        self.clock.set(self.clock.now().replace(hour=AFTER_RECONCILIATION))
+        has_crashed = self.services.run_until_crash(kind, number)
+        if not has_crashed and self.esr.load_files():
+            has_crashed = self.services.run_until_crash(kind, number)
+        self.counts["crashes"] += has_crashed
+        self._finish_night(before)
+
+    def run_night_with_bad_transport(self, fault):
+        """``fault`` is a field of ``FaultRates``. It hits every completion file, or every answer to one."""
+        transport = self.esr.transport
+        faults = len(transport.injected_faults)
+        transport.fault_rates = FaultRates(**{fault: 1})
+        self._unconfirmed_nights.clear()
+        self.run_night()
+        transport.fault_rates = NO_FAULTS
+        self.counts["faults of the transport"] += len(transport.injected_faults) - faults
+
+    def skip_nights(self, days):
+        """Let days pass on which the bridge does not run."""
+        self.clock.set(self.clock.now() + timedelta(days))
+
     def run_planned_night(self):
         before = self._begin_night()
         with self.services.in_plan_mode():
@@ -322,6 +364,8 @@ class Nights:
                 for item in self._make_plan():  # what an approved plan listed is no surge
                     if item.kind in ("value", "job"):
                         self.oracle.approved |= list_topics(item.person_id, (*world.VALUES, *world.JOB))
+                    if item.kind == "certification" and "waits for approval" not in item.after:
+                        self.oracle.approved |= list_topics(item.person_id, [name_training(item.subject)])
                 self.services.call(plan.APPROVE_STAGE, stage=stage)
                 self._run()
             self.counts["rollbacks"] += self.oracle.facts != before
@@ -336,6 +380,7 @@ class Nights:
         self.counts["nights"] += 1
         self.oracle.notice_changes()
         self.lms.writes.clear()
+        self._idnumbers = self.lms.list_idnumbers()
         self.esr.write_file()
         self.services.make_feed_due()
         return self.oracle.facts
@@ -344,6 +389,8 @@ class Nights:
         self.clock.set(self.clock.now().replace(hour=AFTER_RECONCILIATION))
         self._run()
         self.oracle.check_writes(before)
+        if self.lms.owns_idnumbers:
+            assert self._idnumbers.items() <= self.lms.list_idnumbers().items(), "an ID number was replaced"
         was_down = self.lms.is_down
         self.lms.recover()
         if was_down:
@@ -356,11 +403,15 @@ class Nights:
         self._unread_learners = {person for person in self._unread_learners if is_renamed(person, before)}
         self._has_unread_restore = False
         self._check_edits_are_kept(before)
-        if self.lms.writes or self.oracle.facts != before:
+        has_written = self.lms.writes or self.oracle.facts != before
+        self._check_nothing_was_skipped()
+        if has_written:
             self._check_second_run()
         self.oracle.check_morning(before, self._read_screens())
+        self._check_transport_recovers()
 
     def _run(self):
+        self.esr.transfer_files()  # those that were delayed until this hour
         self.services.run()
         while self.esr.load_files():
             self.services.run()
@@ -386,6 +437,23 @@ class Nights:
         for fact in copies & self.oracle.facts.keys():
             is_reachable = fact.name == "sent" or self.oracle.is_open(fact.person, self.oracle.facts)
             assert not is_reachable or fact.person in self.oracle.once_merged, f"a recalled copy remains: {fact}"
+
+    def _check_nothing_was_skipped(self):
+        self.lms.writes.clear()
+        self.services.check_nothing_was_skipped()
+        assert not self.lms.writes, f"a run that skips nothing wrote to the LMS: {self.lms.writes}"
+
+    def _check_transport_recovers(self):
+        nights = self._unconfirmed_nights
+        if not self.oracle.unconfirmed:
+            nights.clear()
+            return
+        assert self.esr.transport.injected_faults, f"an answer that ESR sent is awaited: {self.oracle.unconfirmed}"
+        nights.append(self.clock.today())
+        late = [night for night in nights if night >= nights[0] + RECOVERY_PERIOD]
+        assert len(late) < RECOVERY_NIGHTS, f"completions are still unconfirmed: {self.oracle.unconfirmed}"
+        for case in self._list_refused_with_file():  # as its advice says
+            self.services.call(completions.DECIDE_COMPLETION, decision="resend", reference=case.reference)
 
     def _check_second_run(self):
         self.lms.writes.clear()
@@ -420,7 +488,18 @@ class Nights:
                     differences.append(topics)
                 if view != "repairs" or entry.state == "watched":  # for a day at most
                     listed |= topics
-        return Screens(holds, issues, differences, listed | self._list_stuck_accounts(issues))
+        return Screens(holds, issues, differences, listed | self._list_stuck_accounts(issues), self._list_unconfirmed())
+
+    def _list_refused_with_file(self):
+        return [case for case in self.services.call(completions.LIST_CASES) if case.code.startswith("F")]
+
+    def _list_unconfirmed(self):
+        """An item that was sent again stays open, so only the last one of each reference counts."""
+        items = self.services.call(confirmations.LIST_ITEMS)
+        latest = {item.sent.reference: item for item in sorted(items, key=lambda item: item.sent.sent_file)}
+        people = {item.sent.person_id for item in latest.values() if item.state == "open"}
+        people |= {case.person_id for case in self._list_refused_with_file()}
+        return {topic for person in people for topic in list_topics(person, world.IN_ESR)}
 
     def _list_stuck_accounts(self, issues):
         call, listed = self.services.call, set()
@@ -485,12 +564,15 @@ def _as_shown(change):
 
 
 @contextmanager
-def open_nights(folder):
+def open_nights(folder, policy):
     """Yield a trust of four people that has had two nights."""
     clock = FixedClock(datetime.combine(FIRST_DAY, time(12), LONDON))
     with open_simulated_site(folder, clock) as site:
-        esr, lms = world.Esr(folder, clock), world.Lms(site)
-        with open_services(folder, clock, SETTINGS | {"lms": UNTHROTTLED | site.lms_settings}) as services:
-            nights = Nights(esr, lms, services, clock)
+        esr = world.Esr(folder, clock)
+        lms = world.Lms(site, owns_idnumbers=policy.has(SITE_IDNUMBERS))
+        world.write_volunteers(folder)
+        settings = policy.build_settings() | {"lms": UNTHROTTLED | site.lms_settings}
+        with open_services(folder, clock, settings) as services:
+            nights = Nights(esr, lms, services, clock, policy)
             nights.go_live()
             yield nights

@@ -3,12 +3,12 @@
 from collections import defaultdict
 from typing import NamedTuple
 
+from shared.config.defaults import SEPARATE_BATCHES, TRAINING_LIMIT
+from tests.service.outbound.nights.limits import LOADS, Limits
 from tests.service.outbound.nights.screens import CONTENTS, apply_plan, count_withdrawals, list_held_topics, list_topics
 from tests.service.outbound.nights.truth import PARTNERS
 from tests.service.outbound.nights.world import IN_ESR, JOB, OWN, TRAINING, VALUES, Fact, Topic, to_person
 
-LIMIT = 1
-"""How many changes of each kind a day need no approval."""
 _IN_LMS = ("account", "idnumber", *CONTENTS)
 
 
@@ -22,8 +22,9 @@ class Block(NamedTuple):
 
 
 class Oracle:
-    def __init__(self, truth, lms, clock):
-        self._truth, self._lms, self._clock = truth, lms, clock
+    def __init__(self, truth, lms, clock, policy):
+        self._truth, self._lms, self._clock, self._policy = truth, lms, clock, policy
+        self._limits = Limits(policy)
         self.facts, self.expected = {}, {}
         self.blocks: dict[Topic, Block] = {}
         self.approved: set[Topic] = set()
@@ -37,7 +38,10 @@ class Oracle:
         """What has changed in the LMS behind the bridge's back."""
         self._with_news = set()
         self._waiting: set[Topic] = set()
-        self._allowance = 0
+        self.unconfirmed: set[Topic] = set()
+        """What a faulty transport has kept from ESR, or ESR's answer from the bridge."""
+        self._admitted_training: set[Fact] = set()
+        """Certifications that were missing and not on hold yesterday, as for an account that is suspended."""
 
     # By day
 
@@ -117,10 +121,12 @@ class Oracle:
 
     def check_writes(self, before):
         """Check what a night did, even if it was cut short."""
-        self._allowance += LIMIT  # what was admitted before an outage is made later
+        last_days = {person: record.last_day for person, record in self._truth.esr.people.items()}
+        self._limits.begin_night(self._clock.today(), last_days)
         for topic, block in list(self.blocks.items()):
             if select(topic, self.facts) != block.actual:
-                is_other_change = block.kind.endswith(("updates", "withdrawals")) and self._is_outstanding(block)
+                is_other_change = block.kind.endswith(("updates", "withdrawals", LOADS)) and self._is_outstanding(block)
+                is_other_change |= topic in self.unconfirmed and select(topic, self.facts) != block.wanted
                 assert is_other_change or self._came_with_job(topic, before), (
                     f"a change that was {block.state} was made: {topic}"
                 )
@@ -132,7 +138,7 @@ class Oracle:
                 unapproved[self._find_limit(fact, before)].add(fact.person)
         unapproved.pop(None, None)
         for kind, people in unapproved.items():
-            assert len(people) <= self._allowance, f"{kind} over the limit were made: {sorted(people)}"
+            self._limits.check_made(kind, people)
 
     def list_lost_edits(self, before):
         """Return the values that someone typed into the LMS and that the night overwrote."""
@@ -145,7 +151,7 @@ class Oracle:
         predicted |= self._check_pooled_evidence(before, evidence, items, predicted)
         surges = set()  # approving the plan would have covered these, but this night was live
         for hold in holds:
-            for change in hold.changes if hold.kind.endswith("updates") else ():
+            for change in hold.changes if hold.kind.endswith(("updates", LOADS)) else ():
                 surges |= list_held_topics(hold.kind, change) - self.blocks.keys()
         surging = {topic.person for topic in surges}
         surges |= {topic for topic in self._edited if topic.person in surging}  # only that write would overwrite them
@@ -204,13 +210,15 @@ class Oracle:
         waiting = set()
         for hold in screens.holds:
             if hold.kind != "upcoming-suspensions":
-                self._check_rejections(hold, screens, before)
+                self._check_rejections(hold, screens)
+                if self._has_used_no_limit(before, screens):
+                    self._check_ordinary_work_passes(hold)
                 waiting |= self._block_hold(hold)
         self._check_consequences(before)
         settled = self._list_settled("repairs")
         for topics in screens.differences:
             assert not topics <= settled, f"a settled difference needs attention: {topics}"
-        listed = waiting | screens.listed | self.blocks.keys()
+        listed = waiting | screens.listed | screens.unconfirmed | self.blocks.keys()
         for person in self._truth.merges:  # one record stands for both
             listed |= {Topic(person, name) for name in IN_ESR if Topic(PARTNERS[person], name) in listed}
         differences = list_differences(self.facts, self.expected)
@@ -223,7 +231,17 @@ class Oracle:
             if block.state == "held" and topic not in waiting | screens.listed:
                 is_needed = any(self._matters(fact) for fact in differences if fact.topic == topic)
                 assert not is_needed, f"a change left its hold undecided: {topic}"
+        self.unconfirmed = screens.unconfirmed
+        self._end_night(before, screens)
         self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
+
+    def _end_night(self, before, screens):
+        is_held = any(hold.kind == "suspensions" for hold in screens.holds)
+        is_made = any(fact.name == "account" and fact in before for fact in list_differences(before, self.facts))
+        self._limits.end_night(has_leavers=is_held or is_made or self._limits.is_after_outage)
+        missing = {fact for fact in self.expected.keys() - self.facts.keys() if fact.name == "FIRE"}
+        held = {topic for topic, block in self.blocks.items() if block.kind == LOADS}
+        self._admitted_training = {fact for fact in missing if fact.topic not in held}
 
     def _is_outstanding(self, block):
         """An edit may be repaired, or another record written, while the change still waits."""
@@ -261,7 +279,7 @@ class Oracle:
         self.approved &= differing
         self._edited &= differing
         self._with_news &= {topic.person for topic in differing - self._edited}
-        self._waiting, self._allowance = waiting, 0
+        self._waiting = waiting
 
     def _list_lasting(self, person):
         """Return the kept edits that outlast an absence. A merged record's account gives its values up."""
@@ -277,27 +295,50 @@ class Oracle:
             waiting |= topics
         return waiting
 
-    def _check_rejections(self, hold, screens, before):
-        """A rejection settles: it needs no attention, is not asked about again, and counts towards no limit."""
+    def _check_rejections(self, hold, screens):
+        """A rejection settles: it needs no attention, and is not asked about again."""
         held = [change for change in hold.changes if change.state == "held"]
         number = screens.issues.get(hold.kind, 0)
         assert number <= len(held), f"rejected changes need attention: {hold.kind}"
         assert number == len(held), f"held changes need no attention: {hold.kind}"
         settled = self._list_settled(hold.kind)
         differing = {fact.topic for fact in list_differences(self.facts, self.expected)}
-        topics = set()
         for change in held:
             asked = list_held_topics(hold.kind, change) & differing
             is_other_job = change.subject == "job replaced" and change.key not in self.rejected_keys
             assert not asked or asked - settled or is_other_job, f"a settled change waits again: {asked}"
-            topics |= asked
             is_closed = self.facts.get(Fact(to_person(change.person_id), "account")) == "suspended"
             if is_closed and self._truth.has_left(to_person(change.person_id), self._clock.today()):
                 assert hold.kind != "job-updates", f"a suspended leaver's job waits: {change.key}"
-        is_new = topics and not topics & (self._waiting | self.blocks.keys())
-        is_quiet = before == self.facts and self._allowance == LIMIT
-        if settled and is_new and is_quiet and hold.kind in ("suspensions", "repairs"):
-            assert len(held) > LIMIT, f"rejected changes held another back: {topics}"
+
+    def _check_ordinary_work_passes(self, hold):
+        """Rejected changes hold no others back. Nor do earlier days' batches, if the defaults separate them."""
+        held = [change for change in hold.changes if change.state == "held"]
+        new = [change for change in held if self._is_first_held_tonight(hold.kind, change)]
+        counted = held
+        if self._policy.has(SEPARATE_BATCHES):
+            counted = [change for change in held if self._is_from_today(change)]
+        people = [to_person(change.person_id) for change in new]
+        is_doubtful = hold.kind == "esr-completions" and self._truth.mistyped.intersection(people)
+        if len(new) < len(counted) or is_doubtful:
+            return
+        groups = defaultdict(list)
+        for person in people:
+            group = self._limits.classify_leaver(person) if hold.kind == "suspensions" else hold.kind
+            groups[group].append(person)
+        for group, waiting in groups.items():
+            self._limits.check_held(group, waiting)
+
+    def _has_used_no_limit(self, before, screens):
+        is_in_transit = self.unconfirmed or screens.unconfirmed
+        return before == self.facts and not (self._limits.is_after_outage or is_in_transit)
+
+    def _is_first_held_tonight(self, kind, change):
+        is_known = list_held_topics(kind, change) & (self._waiting | self.blocks.keys())
+        return self._is_from_today(change) and not is_known
+
+    def _is_from_today(self, change):
+        return change.since is not None and str(change.since).startswith(str(self._clock.today()))
 
     def _list_settled(self, kind):
         return {topic for topic, block in self.blocks.items() if block.state != "held" and kind in block.kind}
@@ -322,15 +363,23 @@ class Oracle:
         if fact.name == "idnumber" and fact in before:
             return "repairs"
         if fact.name == "account" and self.facts[fact] == "suspended" and fact.topic not in self._edited:
-            return "suspensions"
+            return self._limits.classify_leaver(fact.person)
         account = Fact(fact.person, "account")
         if fact.person in self.once_merged or not before.get(account) == self.facts.get(account) == "open":
             return None
         if fact.topic in self._edited:
             is_repair = fact.name != "manager" and fact.person not in self._with_news
             return "repairs" if is_repair else None
+        return self._find_limit_of_untouched(fact, before)
+
+    def _find_limit_of_untouched(self, fact, before):
+        if fact.topic in self.unconfirmed:
+            return None  # it was judged on the night on which it was first sent
         if fact not in self.facts and select(fact.topic, self.expected):
             return None  # half of a correction
+        if fact.name == "FIRE" and fact not in before:
+            is_limited = self._policy.has(TRAINING_LIMIT) and fact not in self._admitted_training
+            return LOADS if is_limited else None
         return _find_limit_of_news(fact, before, self.facts)
 
     def _matters(self, fact):

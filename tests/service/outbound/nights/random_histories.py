@@ -1,11 +1,16 @@
 """Draws a history from a seed. A history is a list of steps, each a method of ``Nights`` with its arguments."""
 
+from dataclasses import fields, replace
 from random import Random
 
+from sandbox.esr.unreliable_transport import FaultRates
+from shared.config.defaults import VERSIONS
+from tests.service.outbound.nights.policy import Policy
 from tests.service.outbound.nights.world import EVIDENCE
 
 # A list is a choice. Several people at a time exceed a limit.
 PEOPLE = ["1", "2", "3", "4", "12", "34", "23", "123", "1234", "5", "345"]
+ONE = ["1", "2", "3", "4"]
 SOME = ["", "", "", "1", "3", "23"]
 TRAINING = ["FIRE", EVIDENCE]
 DAYS = ["2026-01-05", "2026-01-06", "2026-01-07"]
@@ -15,6 +20,9 @@ VARIANTS = ["a", "b", "c"]
 VERDICTS = ["approve", "reject"]
 
 NIGHT = (["run_night", "run_night", "run_night", "run_planned_night"],)
+CRASH = ("run_night_with_crash", "commit", list(range(1, 25)))
+OTHER_CRASH = ("run_night_with_crash", ["publish", "published", "ack", "write", "written"], [1, 1, 2, 3, 4])
+BAD_TRANSPORT = ("run_night_with_bad_transport", [fault.name for fault in fields(FaultRates)])
 NEWS = ("correct_details", PEOPLE, DETAILS, VARIANTS)
 RECALL = ("recall", ["esr", "lms"], ["approve", "approve", "reject"], SOME)
 STEPS = [
@@ -43,7 +51,10 @@ STEPS = [
     ("undo_recall",),
     RECALL,
     ("run_night_with_outage", [0, 1, 2], [False, True]),
-    *[NIGHT] * 4,
+    CRASH,
+    OTHER_CRASH,
+    ("skip_nights", [2, 6]),
+    *[NIGHT] * 3,
 ]
 SEQUENCES = [
     [("train_in_lms", PEOPLE, DAYS), NIGHT, ("approve_everything",), RECALL, NEWS, ("undo_recall",)],
@@ -79,10 +90,38 @@ SEQUENCES = [
         NIGHT,
         ("hire", "123"),
     ],
+    [
+        ("leave", ["12", "123", "1234"], [4, 5, 5]),
+        ("run_night",),
+        ("decide", "upcoming-suspensions", VERDICTS, SOME),
+        ("skip_nights", 4),
+        ("leave", ["", "", "4", "5"], -1),
+        NIGHT,
+        ("hire", "1234"),
+    ],
+    [("leave", "1", -1), NIGHT, ("leave", ["2", "23"], -1), NIGHT, ("leave", "4", -1), NIGHT, ("hire", "1234")],
+    [
+        ("train_in_esr", PEOPLE, "FIRE", DAYS, VARIANTS),
+        NIGHT,
+        ("train_in_esr", PEOPLE, "FIRE", DAYS, VARIANTS),
+        NIGHT,
+        ("decide", "lms-completions", VERDICTS, SOME, [1, 2]),
+    ],
+    [("train_in_lms", ONE, DAYS), BAD_TRANSPORT, ("train_in_lms", PEOPLE, [*DAYS, None]), NIGHT],
+    [("train_in_lms", ONE, DAYS), NEWS, OTHER_CRASH],
 ]
 """Steps that would seldom come in this order by chance."""
 
 NIGHTS_PER_HISTORY = 20
+
+
+def choose_policy(seed):
+    """Every fourth seed has earlier defaults, and every third has higher limits."""
+    earlier = VERSIONS[:-1]
+    policy = Policy(limit=2 if seed % 3 == 0 else 1)
+    if seed % 4 == 0:
+        return replace(policy, defaults=earlier[seed // 4 % len(earlier)])
+    return policy
 
 
 def draw_history(seed):
@@ -95,7 +134,7 @@ def draw_history(seed):
 
 def _count_nights(steps):
     """Every history also has two nights before it and one after."""
-    return 3 + sum("night" in name or name in ("recall", "undo_repair") for name, *_ in steps)
+    return 3 + sum(name.startswith(("run_", "roll_back", "recall", "undo_repair")) for name, *_ in steps)
 
 
 def _draw_step(random, template):

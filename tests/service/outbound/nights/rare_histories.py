@@ -2,6 +2,86 @@
 
 NIGHT = ("run_night",)
 
+NEW_DEFAULTS = {
+    "announced leavers pass the limit, but not without notice": [
+        ("leave", "123", 5),
+        NIGHT,
+        ("skip_nights", 4),
+        NIGHT,
+        ("hire", "123"),
+        ("leave", "123", 4),
+        NIGHT,
+        ("skip_nights", 3),
+    ],
+    "ordinary changes pass a batch, and a week's changes add up": [
+        ("correct_details", "123", "last_name", "a"),
+        NIGHT,
+        ("correct_details", "4", "last_name", "a"),
+        NIGHT,
+        ("correct_details", "1", "email", "a"),
+        NIGHT,
+        ("correct_details", "23", "email", "a"),
+    ],
+    "leavers in small parts are stopped": [
+        ("leave", "12", -1),
+        NIGHT,
+        ("leave", "3", -1),
+        NIGHT,
+        ("hire", "12"),
+        ("leave", "4", -1),
+        NIGHT,
+        ("leave", "1", -1),
+    ],
+    "a load of training waits, a removal is withdrawn, and an edited ID number stays": [
+        ("edit_account", "4", "idnumber", "a"),
+        ("remove_in_esr", "4", "FIRE"),
+        ("train_in_esr", "123", "FIRE", "2026-01-06", "a"),
+        NIGHT,
+        ("decide", "lms-completions", "approve", "1"),
+    ],
+}
+"""One history for each rule of the newer defaults that the oracle knows. They run with a daily limit of 2."""
+
+ROUGH_WEEK = [
+    ("train_in_lms", "1", "2026-01-05"),
+    ("run_night_with_bad_transport", "in_part"),
+    ("train_in_lms", "2", "2026-01-05"),
+    ("run_night_with_crash", "written", 2),
+    ("train_in_lms", "1", "2026-01-06"),
+    ("train_in_lms", "3", "2026-01-05"),
+    ("run_night_with_bad_transport", "lost"),
+    ("train_in_lms", "2", None),
+    ("run_night_with_bad_transport", "sent_lost"),
+    ("train_in_lms", "4", "2026-01-06"),
+    ("run_night_with_crash", "published", 3),
+    ("train_in_lms", "2", "2026-01-07"),
+    ("run_night_with_bad_transport", "sent_damaged"),
+    ("approve_everything",),
+    ("run_night_with_bad_transport", "said_again"),
+]
+"""Completions are corrected and removed while files and answers go astray and the process dies."""
+
+IN_EVERY_RUN = {
+    "a completion that is removed a second time leaves ESR again": [
+        ("train_in_lms", "4", None),
+        NIGHT,
+        ("train_in_lms", "4", "2026-01-05"),
+        NIGHT,
+        ("train_in_lms", "4", None),
+    ],
+    "a rollback gives a team its manager's earlier job": [
+        ("correct_details", "3", "assignment", "c"),
+        ("roll_back_a_night",),
+    ],
+    "a held withdrawal is not made for the merged record": [
+        ("merge_or_undo", "12"),
+        NIGHT,
+        ("remove_in_esr", "1234", "FIRE"),
+        ("run_planned_night",),
+    ],
+}
+"""No story shows these rules."""
+
 ACCIDENTS = {
     "a surge of completions waits": [("train_in_lms", "1234", "2026-01-05")],
     "a mistyped expiry waits": [("mistype_expiry", "1")],
@@ -60,6 +140,14 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
+    "undoing the repair of a job's title leaves its new manager": [
+        ("edit_jobs", "1", "a"),
+        NIGHT,
+        ("decide", "repairs", "approve"),
+        NIGHT,
+        ("correct_details", "1", "manager", "b"),
+        ("undo_repair",),
+    ],
     "a plan suspends a merged leaver whose user name a restore gave away": [
         ("merge_or_undo", "43"),
         NIGHT,
@@ -184,23 +272,6 @@ RARE_HISTORIES = {
         ("edit_jobs", "12", "a"),
         NIGHT,
         ("correct_details", "1", "manager", "b"),
-    ],
-    "a completion that is removed a second time leaves ESR again": [
-        ("train_in_lms", "4", None),
-        NIGHT,
-        ("train_in_lms", "4", "2026-01-05"),
-        NIGHT,
-        ("train_in_lms", "4", None),
-    ],
-    "a rollback gives a team its manager's earlier job": [
-        ("correct_details", "3", "assignment", "c"),
-        ("roll_back_a_night",),
-    ],
-    "a held withdrawal is not made for the merged record": [
-        ("merge_or_undo", "12"),
-        NIGHT,
-        ("remove_in_esr", "1234", "FIRE"),
-        ("run_planned_night",),
     ],
     "an undo outlasts an edit of another field": [
         ("edit_account", "2", "email", "c"),

@@ -19,6 +19,8 @@ class Screens(NamedTuple):
     """The topics of each difference that needs attention."""
     listed: set[Topic]
     """Everything that is shown outside the holds, including what was accepted."""
+    unconfirmed: set[Topic]
+    """What has been sent to ESR, and is shown as unanswered or as refused with its whole file."""
 
 
 def list_held_topics(kind, change):
@@ -29,7 +31,7 @@ def list_held_topics(kind, change):
         return list_topics(change.person_id, _NAMES_BY_FIELD.get(field, [field]))
     if kind.startswith("esr-"):
         return list_topics(change.person_id, ["returned" if "Fire" in change.subject else "sent"])
-    if kind == "lms-withdrawals":
+    if kind.startswith("lms-"):
         return list_topics(change.person_id, [name_training(change.subject)])
     if change.subject.startswith("job-changed"):
         return list_topics(change.person_id, re.findall(r"(\w+): ", change.before.replace("full_name", "title")))
@@ -70,10 +72,13 @@ def name_training(text):
 
 def apply_plan(facts, items):
     """Return the facts that a plan predicts for the LMS. Training has no values."""
-    waiting = set()
+    waiting, waiting_additions = set(), set()
     for item in items:
         if item.kind == "over-limit":
-            waiting |= list_held_topics(item.subject.partition(":")[0], item)
+            kind = item.subject.partition(":")[0]
+            waiting |= list_held_topics(kind, item)
+            if kind == "lms-completions":
+                waiting_additions |= list_held_topics(kind, item)
     predicted = dict(facts)
     for item in items:
         if "waits for approval" in item.after:
@@ -82,7 +87,7 @@ def apply_plan(facts, items):
             waits_with_account = Topic(fact.person, "account") in waiting and fact.name not in TRAINING
             if fact.name == "manager" and value == "":
                 waits_with_account = Topic(facts.get(fact), "account") in waiting
-            is_addition = item.kind in ("certification", "evidence")
+            is_addition = item.kind in ("certification", "evidence") and fact.topic not in waiting_additions
             if is_addition or not (fact.topic in waiting or waits_with_account):
                 predicted[fact] = value
     return {fact: value for fact, value in predicted.items() if value is not None}

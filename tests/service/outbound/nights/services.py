@@ -8,15 +8,24 @@ from unittest.mock import patch
 from esrbridge.embedded import archive_of, open_bridge
 from esrbridge.local_client import create_local_client
 from services.outbound import main as outbound
-from shared.config import BridgeConfig
 from shared.platform.service.component import Context, Phase
 from tests.service.outbound.nights.world import VPD
-from tests.support.skipped_tasks import run_until_idle
+from tests.support.crashes import CrashInjector, SimulatedCrash, inject_crash
+from tests.support.skipped_tasks import check_nothing_was_skipped, run_until_idle
+from tests.support.trust_settings import build_bridge_config
 
 
 class Services:
-    def __init__(self, runner, bridge, planning_config):
-        self._runner, self._bridge = runner, bridge
+    def __init__(self, runner, folder, clock, settings):
+        self._runner, self._folder, self._clock, self._settings = runner, folder, clock, settings
+        self._stack = AsyncExitStack()
+
+    def start(self):
+        live = build_bridge_config({"trusts": [self._settings]})
+        planning_config = build_bridge_config({"trusts": [self._settings | {"mode": "plan"}]})
+        opening = open_bridge(live, self._folder, self._clock)
+        self._bridge = bridge = self._runner.run(self._stack.enter_async_context(opening))
+        _drop_housekeeping(bridge)
         self._client = create_local_client(bridge, "a.nother")
         self._planning_client = create_local_client(bridge, "a.nother")
         # Only a trust in plan mode has plans. A second outbound saves restarting everything for each.
@@ -33,8 +42,27 @@ class Services:
         )
         self._planning_outbound = outbound.build(context)
 
+    def stop(self):
+        self._runner.run(self._stack.aclose())
+
     def run(self):
         self._runner.run(run_until_idle(self._bridge))
+
+    def run_until_crash(self, kind, number):
+        """Start again after a crash at that point. Return whether the run reached it."""
+        has_crashed = False
+        try:
+            with inject_crash(CrashInjector(kind, number)):
+                self._runner.run(_run_in_own_task(self._bridge))
+        except* SimulatedCrash:
+            has_crashed = True
+        if has_crashed:
+            self.stop()
+            self.start()
+        return has_crashed
+
+    def check_nothing_was_skipped(self):
+        self._runner.run(check_nothing_was_skipped(self._bridge))
 
     def make_feed_due(self):
         for reset in self._bridge.components["ingest"].feed_resets:
@@ -60,9 +88,14 @@ class Services:
         self._bridge.components["outbound"], self._client = component, client
 
 
+async def _run_in_own_task(bridge):
+    """A crashed transaction's fence then goes with its task, as it would with its process."""
+    await asyncio.create_task(run_until_idle(bridge))
+
+
 def _drop_housekeeping(bridge):
     """These services' nightly steps purge, and report late files. They write to neither side, and only cost time."""
-    for name in ("ingest", "confirmations", "console"):
+    for name in ("ingest", "console"):
         component = bridge.components[name]
         jobs = tuple(job for job in component.jobs if job.phase is Phase.MAIN)
         bridge.components[name] = replace(component, jobs=jobs)
@@ -70,13 +103,10 @@ def _drop_housekeeping(bridge):
 
 @contextmanager
 def open_services(folder, clock, settings):
-    live = BridgeConfig.model_validate({"trusts": [settings]})
-    planning = BridgeConfig.model_validate({"trusts": [settings | {"mode": "plan"}]})
-    stack = AsyncExitStack()
     with asyncio.Runner() as runner, patch("esrbridge.task_runner.LMS_ATTEMPTS", 0):  # an outage lasts all night
+        services = Services(runner, folder, clock, settings)
         try:
-            bridge = runner.run(stack.enter_async_context(open_bridge(live, folder, clock)))
-            _drop_housekeeping(bridge)
-            yield Services(runner, bridge, planning)
+            services.start()
+            yield services
         finally:
-            runner.run(stack.aclose())
+            services.stop()

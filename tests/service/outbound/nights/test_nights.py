@@ -5,31 +5,49 @@ from pprint import pformat
 
 import pytest
 
+from shared.config.defaults import FIRST_VERSION
 from tests.service.outbound.nights.machine import open_nights
-from tests.service.outbound.nights.random_histories import draw_history
-from tests.service.outbound.nights.rare_histories import ACCIDENTS, NIGHT, RARE_HISTORIES
+from tests.service.outbound.nights.policy import Policy
+from tests.service.outbound.nights.random_histories import choose_policy, draw_history
+from tests.service.outbound.nights.rare_histories import (
+    ACCIDENTS,
+    IN_EVERY_RUN,
+    NEW_DEFAULTS,
+    RARE_HISTORIES,
+    ROUGH_WEEK,
+)
 from tests.support.embedded import reuse_database
 
 
 def list_seeds():
     seeds = []
-    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "3,5").split(","):
+    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "3-6").split(","):
         first, _, last = part.partition("-")
         seeds += range(int(first), int(last or first) + 1)
     return seeds
 
 
+def list_named_cases():
+    cases = [pytest.param(steps, Policy(), id=name) for name, steps in IN_EVERY_RUN.items()]
+    for name, steps in (ACCIDENTS | RARE_HISTORIES).items():
+        cases.append(pytest.param(steps, Policy(), id=name, marks=pytest.mark.release))
+        if any("idnumber" in step for step in steps):  # only the first defaults repair an edited ID number
+            policy = Policy(defaults=FIRST_VERSION)
+            cases.append(pytest.param(steps, policy, id=f"{name}, {FIRST_VERSION}", marks=pytest.mark.release))
+    return cases
+
+
 @pytest.fixture
 def play(tmp_path, record_property):
-    def play_history(steps):
+    def play_history(steps, policy):
         played = []
-        with reuse_database(tmp_path), open_nights(tmp_path) as nights:
+        with reuse_database(tmp_path), open_nights(tmp_path, policy) as nights:
             try:
-                for step in (*steps, NIGHT):
+                for step in (*steps, ("finish",)):
                     played.append(step)
                     nights.play([step])
-            except Exception as error:
-                error.add_note(f"The history until then:\n{pformat(played)}")
+            except (Exception, pytest.fail.Exception) as error:
+                error.add_note(f"{policy} had this history until then:\n{pformat(played)}")
                 raise
             finally:
                 record_property("night_counts", dict(nights.counts))
@@ -40,10 +58,18 @@ def play(tmp_path, record_property):
 @pytest.mark.sweep(2)
 @pytest.mark.parametrize("seed", list_seeds())
 def test_random_history_keeps_the_promises(play, seed):
-    play(draw_history(seed))
+    play(draw_history(seed), choose_policy(seed))
 
 
-@pytest.mark.release
-@pytest.mark.parametrize("name", ACCIDENTS | RARE_HISTORIES)
-def test_rare_history_keeps_the_promises(play, name):
-    play((ACCIDENTS | RARE_HISTORIES)[name])
+@pytest.mark.parametrize("name", NEW_DEFAULTS)
+def test_rule_of_the_newer_defaults_holds(play, name):
+    play(NEW_DEFAULTS[name], Policy(limit=2))
+
+
+def test_lost_files_and_crashes_leave_esr_right(play):
+    play(ROUGH_WEEK, Policy(limit=2))
+
+
+@pytest.mark.parametrize(("steps", "policy"), list_named_cases())
+def test_rare_history_keeps_the_promises(play, steps, policy):
+    play(steps, policy)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.service.outbound.nights.world import EVIDENCE, OWN, VALUES, VPD, Esr, Fact, to_id
+from tests.service.outbound.nights.world import EVIDENCE, OWN, VALUES, VPD, Esr, Fact, to_key
 
 PARTNERS = {"1": "2", "2": "1", "3": "4", "4": "3"}
 """The records that may be merged."""
@@ -58,7 +58,7 @@ class Truth:
 
     def _list_account(self, person, today):
         """A closed account's details are left unspecified."""
-        facts = {Fact(person, "idnumber"): f"{VPD}-{to_id(person)}"}
+        facts = {Fact(person, "idnumber"): to_key(person)}
         if self.get_merge(person).holder != person or self.has_left(person, today):
             return facts | {Fact(person, "account"): "suspended"}
         record = self.get_record(person)

@@ -1,16 +1,19 @@
 """The simulated ESR and Totara of a small trust, with what each holds as a flat mapping of facts.
 
-A person is one digit. Nothing here imports a service.
+A person is one digit. The volunteers are there only to make the trust larger, and have no facts.
+Nothing here imports a service.
 """
 
 import re
 from collections import Counter
 from dataclasses import dataclass
 from datetime import date
+from random import Random
 from typing import NamedTuple
 
 from sandbox import database
 from sandbox.esr.format import END_OF_TIME, format_day, parse_day
+from sandbox.esr.unreliable_transport import UnreliableTransport
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.site_interface import to_day
 
@@ -22,6 +25,7 @@ EVIDENCE = "GASES"
 COMPETENCES = {"FIRE": "3100001", OWN: "3100002", EVIDENCE: "3190001"}
 CERTIFICATION_YEARS = {"FIRE": 2, OWN: 3}
 MISTYPED_EXPIRY = date(2082, 1, 5)
+VOLUNTEERS = "ABCDEFGHIJKLMN"
 
 COLUMNS = {"username": "username", "last_name": "lastname", "middle_names": "middlename", "email": "email"}
 VALUES = tuple(COLUMNS)
@@ -31,6 +35,7 @@ IN_ESR = ("sent", "returned")
 """What the bridge gave ESR: the LMS's completions, and ESR's own training, which only a merge may pass on."""
 
 _SLICE = {"effective_start": "20160104", "effective_end": END_OF_TIME}
+_VOLUNTEERS_KEY = f"{VPD}-N-"
 _WRITE = re.compile(r"\s*mutation")
 _JOBS = "select job.*, boss.userid as manager from job left join job boss on boss.id = job.managerjaid"
 _COMPLETIONS = """
@@ -82,6 +87,10 @@ def to_id(person):
     return f"900000{person}"
 
 
+def to_key(person):
+    return f"{VPD}-{to_id(person)}"
+
+
 def to_person(identifier):
     """Every person ID and ID number ends with the person's digit."""
     return identifier[-1:]
@@ -91,9 +100,10 @@ class Esr(ScriptedEsr):
     def __init__(self, folder, clock):
         super().__init__(folder / "esr.sqlite", VPD, clock)
         self.people, self.training = {}, {}
-        self._from_esr, self._to_esr = folder / VPD / "from-esr", folder / VPD / "to-esr"
-        self._from_esr.mkdir(parents=True)
-        self._to_esr.mkdir()
+        self._from_esr, self._to_esr = folder / "esr" / "from-esr", folder / "esr" / "to-esr"
+        for path in (self._from_esr, self._to_esr, folder / VPD / "from-esr", folder / VPD / "to-esr"):
+            path.mkdir(parents=True)
+        self.transport = UnreliableTransport(folder / VPD, folder / "esr", Random(0))
 
     def save(self, person, record):
         old = self.people.get(person, record)
@@ -122,13 +132,18 @@ class Esr(ScriptedEsr):
             self.write_full(self._from_esr, self._clock.today())
         elif has_news:
             self.write_changes(self._from_esr, self._clock.today(), with_faults=False)
+        self.transfer_files()
 
     def load_files(self):
         """Load and answer the bridge's completion files. Return whether there were any."""
+        self.transfer_files()
         answers = self.confirm_completions(self._to_esr, self._from_esr, self._clock.now())
-        for path in self._to_esr.glob("*.DAT"):
-            path.unlink()
+        self.transport.clear_esr_inbox()
+        self.transfer_files()
         return bool(answers)
+
+    def transfer_files(self):
+        self.transport.transfer(self._clock.now().replace(tzinfo=None))
 
     def list_facts(self, merged):
         """Two ``merged`` records may each have a completion of their own on the same day."""
@@ -149,8 +164,10 @@ class Esr(ScriptedEsr):
 class Lms:
     """Counts the bridge's writes to a site, and can fail in the middle of them."""
 
-    def __init__(self, site):
+    def __init__(self, site, *, owns_idnumbers):
         self.site, self.writes = site, []
+        self.owns_idnumbers = owns_idnumbers
+        """If so, an account is found by its link, and its facts do not show an edit of its ID number."""
         self._settings = site.totara.settings
         self._settings.points_per_minute = 10**9  # the clock stands still during a run
         self._writes_left, self._loses_reply = None, False
@@ -169,21 +186,29 @@ class Lms:
         self._writes_left, self._settings.out = None, False
 
     def list_accounts(self):
-        return {to_person(account.idnumber): account for account in self.site.accounts() if account.idnumber}
+        accounts = [account for account in self.site.accounts() if _is_persons(account.idnumber)]
+        return {to_person(account.idnumber): account for account in accounts}
+
+    def list_volunteers(self):
+        return [account for account in self.site.accounts() if account.idnumber.startswith(_VOLUNTEERS_KEY)]
+
+    def list_idnumbers(self):
+        return {account.id: account.idnumber for account in self.list_accounts().values()}
 
     def list_facts(self):
         with database.transaction(self.site.totara.path) as db:
-            users = db.execute("select * from user where idnumber <> '' and not deleted").fetchall()
+            users = db.execute("select * from user where not deleted").fetchall()
             jobs = db.execute(_JOBS).fetchall()
             completions = db.execute(_COMPLETIONS).fetchall()
             evidence = db.execute("select * from cert_evidence").fetchall()
+        users = [user for user in users if _is_persons(user["idnumber"])]
         owners = {user["id"]: to_person(user["idnumber"]) for user in users}
         assert len(set(owners.values())) == len(owners), "someone has two accounts"
         facts = {}
         for user in users:
             person = owners[user["id"]]
             facts[Fact(person, "account")] = "suspended" if user["suspended"] else "open"
-            facts[Fact(person, "idnumber")] = user["idnumber"]
+            facts[Fact(person, "idnumber")] = to_key(person) if self.owns_idnumbers else user["idnumber"]
             facts |= {Fact(person, name): user[column] for name, column in COLUMNS.items()}
         for job in jobs:
             person = owners.get(job["userid"])
@@ -214,6 +239,17 @@ class Lms:
         elif writes and self._writes_left:
             self._writes_left -= 1
         return self._answer(authorization, body)
+
+
+def write_volunteers(folder):
+    rows = [f"V{letter},volunteer,{letter}sa,{letter}ton,v{letter}@trust.example,2020-01-01" for letter in VOLUNTEERS]
+    path = folder / VPD / "from-trust" / "register.csv"
+    path.parent.mkdir()
+    path.write_text("\n".join(["reference,kind,first_name,last_name,email,start", *rows, ""]), encoding="utf-8")
+
+
+def _is_persons(idnumber):
+    return bool(idnumber) and not idnumber.startswith(_VOLUNTEERS_KEY)
 
 
 def _build_person(person, record):
