@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 import asyncpg
+import yaml
 
 from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, Trust, account, open_trust
 from tests.released.recordings import dump_database, dump_simulator, load_simulator, read_recording, write_recording
@@ -108,6 +109,14 @@ def _dump_simulator(path: Path):
     return tables
 
 
+def _remove_defaults(path: Path) -> None:
+    """That release refuses the key."""
+    settings = yaml.safe_load(path.read_text("utf-8"))
+    for trust in settings["trusts"]:
+        trust.pop("defaults", None)
+    path.write_text(yaml.safe_dump(settings), encoding="utf-8")
+
+
 def _record(program: str, story: str) -> None:
     with tempfile.TemporaryDirectory() as place:
         folder = Path(place)
@@ -115,6 +124,7 @@ def _record(program: str, story: str) -> None:
         with open_trust(folder, simulated=True) as trust, keep_database_running(trust.folder) as server:
 
             def run_earlier_release(command, *options, **_):
+                _remove_defaults(trust.folder / "bridge.yaml")
                 now = f"{trust.clock.today()}T06:00"
                 subprocess.run([program, *command.split(), trust.folder, *options, "--now", now], check=False)
 

@@ -34,9 +34,9 @@ def read_number(trust: Trust, person: str) -> str:
     return read_person(trust, person)["employee_number"]
 
 
-def establish(trust: Trust, defaults: str = "0.5", **details) -> list[str]:
+def establish(trust: Trust, **details) -> list[str]:
     """Use the settings that ``init`` writes, and return three employees whose accounts have their numbers."""
-    trust.settings |= {"defaults": defaults, "accounts": {"link": {"by": "auto"}, "owners": {"idnumber": "lms"}}}
+    trust.settings["accounts"] = {"link": {"by": "auto"}, "owners": {"idnumber": "lms"}}
     staff = [trust.employ() for _ in range(3)]
     for person in staff:
         add_old_account(trust, person, **details)

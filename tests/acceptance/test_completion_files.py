@@ -38,7 +38,6 @@ def test_later_row_with_the_same_reference_corrects_under_the_key_or_any_number_
     deliver(1, right)
     put_file(trust, "withdrawn.csv", BY_NUMBER, f"C1,71234000,FIRE,{second},yes")
     deliver(2, wrong)
-    trust.run_nights()
 
     for_keyed = [("NEW", wrong), ("CORRECTION", right), ("CORRECTION", wrong)]
     received = trust.received_by_esr()
@@ -92,13 +91,13 @@ def test_number_of_a_rehire_with_two_records_counts_once_they_are_merged(trust):
     earlier = employ_as(trust, "71234000")
     trust.run_nights()
     trust.esr.terminate(earlier, trust.clock.today())
-    trust.run_nights()
-    current = trust.esr.add_employee(trust.clock.today(), same_person_as=earlier)
+    current = trust.esr.add_likely_duplicate(earlier)
     trust.esr.edit_person(current, employee_number="71234000")
     trust.run_nights()
     put_file(trust, "1.csv", BY_NUMBER, f"C1,71234000,FIRE,{(day := trust.clock.today())},")
     trust.run_nights()
 
+    assert list_parked(trust) == {"employee:71234000"}
     trust.run("people same", earlier, current, "--why", "agreed")
     trust.run_nights(2)
 

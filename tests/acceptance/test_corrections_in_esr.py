@@ -48,21 +48,28 @@ def test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts
     for person in people.values():
         trust.esr.add(person, FIRE, earlier)
     elements = {how: trust.esr.add(person, FIRE, trust.ago(40)) for how, person in people.items()}
+    entered_again = trust.employ()
+    mistake = trust.esr.add(entered_again, FIRE, earlier)
     trust.run_nights()
-    trust.apply_mappings(on_removal="withdraw")
 
     for how, element in elements.items():
         remove_in_esr(trust, element, how)
-    trust.run_nights(3)
+    trust.esr.delete(mistake)
+    trust.run_nights()
+    assert trust.lms.certified_on(account(entered_again), "FIRE") is None
+    trust.esr.add(entered_again, FIRE, earlier)
+    people["entered again"] = entered_again
+    trust.run_nights(2)
 
     for how, person in people.items():
         assert trust.lms.completions(account(person), "FIRE") == {earlier}, how
         assert trust.lms.certified_on(account(person), "FIRE") == earlier, how
     assert trust.compliance() == {(person, FIRE): add_years(earlier, 2) for person in people.values()}
-    assert trust.received_by_esr() == []
+    assert (trust.received_by_esr(), trust.people_needing_attention()) == ([], set())
 
 
-def test_removed_competence_that_stays_in_the_lms_does_not_count_and_needs_attention(trust):
+def test_removed_competence_stays_in_the_lms_under_earlier_defaults_and_needs_attention(trust):
+    trust.settings["defaults"] = "0.4"
     people, day = [trust.employ(), trust.employ()], trust.ago(40)
     elements = [trust.esr.add(person, FIRE, day) for person in people]
     trust.run_nights(2)

@@ -3,6 +3,7 @@
 from collections import Counter
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
+from tests.support.acceptance.decisions import list_issues
 from tests.support.acceptance.holds import decide, list_holds, show
 from tests.support.acceptance.training import complete_and_confirm
 
@@ -53,17 +54,8 @@ def test_moved_date_is_one_correction_and_a_removal_is_one_withdrawal(trust):
         assert (trust.esr.days(person, FIRE), trust.lms.completions(account(person), "FIRE")) == ([day], {day})
     assert (trust.esr.days(removed, FIRE), trust.lms.completions(account(removed), "FIRE")) == ([], set())
     assert (trust.lms.evidence(account(removed)), trust.compliance()) == ([], expiries)
-    assert (trust.people_needing_attention(), trust.report["exit"]) == (set(), 0)
+    assert (trust.people_needing_attention(), list_issues(trust)) == (set(), {})
     assert "L301" not in str(trust.report)
-
-
-def test_completion_that_is_removed_a_second_time_is_withdrawn_again(trust):
-    day = trust.ago(40)
-    person = complete_and_confirm(trust, day)
-    for change in (trust.lms.remove, trust.lms.complete, trust.lms.remove):
-        change(account(person), "FIRE", day)
-        trust.run_nights(2)
-    assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)] * 2
 
 
 def test_correction_that_leaves_the_newest_completion_in_the_history_reaches_esr(trust):

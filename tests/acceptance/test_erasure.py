@@ -66,7 +66,10 @@ def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(
 
     back = trust.lms.account(account(person))
     assert (back.id, back.suspended) == (user.id, False)
-    assert list_causes(trust) == [("full-file-needed", "returned-after-erasure")]
+    assert list_causes(trust) == [
+        ("full-file-needed", "returned-after-erasure"),
+        ("outcome-missed", "lms-training-reaches-esr"),  # only a full file shows that ESR has the old completion
+    ]
     assert trust.lms.certified_on(user.id, "SGA") == rehired
     assert (trust.received_by_esr(), trust.esr.days(person, RESUSCITATION)) == (sent, [completed])
 

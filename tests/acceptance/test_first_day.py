@@ -37,7 +37,7 @@ def test_early_choices_wait_and_answers_renew_the_figures_and_the_plan(trust, tm
     for user_id in user_ids:
         trust.lms.assign(user_id, "FIRE")
     mappings = trust.settings["mappings"]
-    trust.settings |= {"defaults": "0.5", "mode": "plan", "mappings": [], "accounts": {"link": {"by": "auto"}}}
+    trust.settings |= {"mode": "plan", "mappings": [], "accounts": {"link": {"by": "auto"}}}
     trust.settings["compliance"] = {"esr_requirements": "added"}
     trust.write_settings()
 

@@ -38,6 +38,7 @@ class BusyTrust:
         self.trust = trust
         self.server = server
         self.expected = {}
+        trust.settings["accounts"] = {"max_suspensions_percent": 100}  # a leaver a day would reach the limit
         trust.settings["esr"] = self._connect("esr")
         files = self._connect("lms", deliver_to=None)
         trust.settings["lms"] = UNTHROTTLED | trust.lms.lms_settings | {"connection": files}
@@ -79,7 +80,7 @@ class BusyTrust:
         return [name for name, has_arrived in self.expected.items() if not has_arrived()]
 
     def run_night(self, fault=nullcontext):
-        """Return the issues that the status shows three hours after the night's run."""
+        """Return the incidents that the status shows three hours after the night's run."""
         trust = self.trust
         trust.clock.set(datetime.combine(trust.clock.today() + timedelta(days=1), time(6), LONDON))
         trust.run_esr()
@@ -92,9 +93,13 @@ class BusyTrust:
         run_cli("once", self.trust.folder, "--now", f"{now:%Y-%m-%dT%H:%M}", code=None)
         status = run_cli("status", self.trust.folder, "--json", "--now", f"{now:%Y-%m-%d}T09:00", code=None)
         self.report = json.loads(status.stdout)["trusts"][VPD]
-        issues = [f"{issue['what']}: {issue['code']}" for issue in self.report["needs_somebody"]]
-        assert status.exit_code == bool(issues)
-        return issues
+        incidents = self.list_issues("incident")
+        assert status.exit_code == bool(incidents)
+        return incidents
+
+    def list_issues(self, category):
+        issues = self.report["needs_somebody"]
+        return [f"{issue['what']}: {issue['code']}" for issue in issues if issue["category"] == category]
 
 
 @pytest.fixture
@@ -164,6 +169,8 @@ CAUSES = {
     f"state/archive/{VPD}": "work-stopped: to-lms ingest door/esr STORAGE_UNAVAILABLE",
     "outbound completion-file": "step-late: completion-file",
 }
+TASKS_UNTIL_THE_NEXT_NIGHT = {f"state/archive/{VPD}": ["outcome-missed: esr-training-counts"]}
+"""A reconciliation writes a file's completion to Totara, and that night's has already run."""
 
 
 @pytest.mark.parametrize("list_faults", [list_connection_faults, list_folder_faults, list_step_faults])
@@ -172,11 +179,12 @@ def test_a_fault_delivers_everything_or_needs_attention(busy, list_faults):
     assert faults.keys() & CAUSES.keys()
     for name, fault in choose_part(faults.items(), 5, list_faults.__name__):
         busy.work_a_day()
-        issues = busy.run_night(fault)
-        assert issues or not busy.list_undelivered(), name
-        assert name not in CAUSES or CAUSES[name] in issues, (name, issues)
+        incidents = busy.run_night(fault)
+        assert incidents or not busy.list_undelivered(), name
+        assert name not in CAUSES or CAUSES[name] in incidents, (name, incidents)
         busy.trust.clock.set(busy.trust.clock.now() + timedelta(minutes=30))
         assert (busy.run_again(), busy.list_undelivered()) == ([], []), f"after {name}"
+        assert busy.list_issues("task") in ([], TASKS_UNTIL_THE_NEXT_NIGHT.get(name)), f"after {name}"
 
 
 def test_the_status_says_how_far_each_direction_is_complete(busy):
@@ -245,12 +253,13 @@ def test_lost_events_are_found_and_repaired_by_the_next_morning(busy):
     for queue in choose_part(queues, 3, "lost events"):
         busy.work_a_day()
         assert (busy.run_night(partial(lose_commits, queue)), busy.list_undelivered()) == ([], []), queue
-    assert busy.run_night() == []
+        assert busy.list_issues("task") == [], queue
+    assert (busy.run_night(), busy.list_issues("task")) == ([], [])
     assert busy.report["completions"].keys() == {"confirmed"}
 
 
 def test_a_loss_that_a_resync_does_not_repair_needs_attention_until_one_does(busy):
     busy.work_a_day()
-    issues = busy.run_night(partial(lose_commits, "outbound.events", until_resync=False))
-    assert issues == ["work-stopped: console services-differ"]
-    assert (busy.run_night(), busy.list_undelivered()) == ([], [])
+    incidents = busy.run_night(partial(lose_commits, "outbound.events", until_resync=False))
+    assert incidents == ["work-stopped: console services-differ"]
+    assert (busy.run_night(), busy.list_issues("task"), busy.list_undelivered()) == ([], [], [])

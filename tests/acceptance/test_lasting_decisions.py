@@ -6,6 +6,7 @@ import pytest
 
 from tests.acceptance.trust import FIRE, LOCAL
 from tests.support.acceptance.decisions import WHY, decide, list_issues
+from tests.support.acceptance.holds import show
 
 
 def get_first_name(trust, person):
@@ -39,6 +40,8 @@ def test_kept_edits_outlast_a_new_post_a_full_file_and_retirement_but_not_a_new_
     trust.run_nights()
     trust.run("reconciliation accept", "--code", "copy-removed", *WHY)
     if decision == "reject":
+        assert "Known-As" not in str(show(trust, "repairs"))
+        assert "Known-As" in str(show(trust, "repairs", "--reveal"))
         decide(trust, "reject")
     else:
         for person, count in counts.items():

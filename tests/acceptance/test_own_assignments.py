@@ -3,6 +3,7 @@
 import pytest
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.support.acceptance.decisions import list_issues
 from tests.support.acceptance.holds import decide, list_holds, show
 from tests.support.serving import UNTHROTTLED
 
@@ -38,6 +39,11 @@ def list_required(trust, people):
     return [trust.lms.required_of(trust.account(person)) for person in people]
 
 
+def has_task(trust):
+    """People to whom only the bridge assigns training are another task."""
+    return HOLD in list_issues(trust)
+
+
 def assign_audience(trust, certification, people):
     trust.lms.set_audience(certification, [account(person) for person in people])
     trust.lms.assign_group(certification, "audience", certification)
@@ -56,7 +62,7 @@ def test_removal_waits_for_approval_and_changes_only_who_is_required(trust):
 
     hold = stop_assigning(trust)
     assert list_effects(hold) == {(person, "FIRE"): ENDS for person in people} | {(member, "FIRE"): STAYS}
-    assert (list_required(trust, people), trust.report["exit"]) == ([{"FIRE"}] * 4, 1)
+    assert (list_required(trust, people), list_issues(trust)[HOLD]) == ([{"FIRE"}] * 4, 4)
 
     def observe():
         completions = [trust.lms.completions(account(person), "FIRE") for person in people]
@@ -68,7 +74,7 @@ def test_removal_waits_for_approval_and_changes_only_who_is_required(trust):
     trust.lms.run_cron()
     trust.run_nights(2)
     assert list_required(trust, people) == [{"FIRE"}, set(), set(), {"SGA"}]
-    assert (observe(), list_holds(trust), trust.report["exit"]) == (before, {}, 0)
+    assert (observe(), list_holds(trust), has_task(trust)) == (before, {}, False)
 
     assign_audience(trust, "FIRE", [member, renewer])
     trust.run_nights()
@@ -89,7 +95,7 @@ def test_groups_are_decided_by_name_and_a_rejection_lasts(trust):
     assert decide(trust, "approve", hold)["decided"] == 2
     trust.run_nights()
 
-    assert (list_required(trust, people), trust.report["exit"]) == ([{"FIRE"}, {"FIRE"}], 0)
+    assert (list_required(trust, people), has_task(trust)) == ([{"FIRE"}, {"FIRE"}], False)
     assert [(change["person_id"], change["state"]) for change in show(trust, HOLD)["changes"]] == [(other, "rejected")]
 
 
@@ -107,6 +113,10 @@ def test_approval_does_not_cover_what_changed_after_it_was_shown(trust):
 
     assert list_required(trust, people) == [{"FIRE"}, {"FIRE"}, {"FIRE"}, set()]
     assert list_effects(show(trust, HOLD)) == {(moved, "FIRE"): ENDS}
+
+    choose(trust, assign=True)  # the offer ends
+    trust.run_nights()
+    assert (list_required(trust, [moved]), list_holds(trust), has_task(trust)) == ([{"FIRE"}], {}, False)
 
 
 def test_learner_finishes_a_renewal_before_the_removal_is_offered(trust):
@@ -130,14 +140,6 @@ def test_learner_finishes_a_renewal_before_the_removal_is_offered(trust):
     assert [day for _, day in trust.received_by_esr()] == [trust.ago(0)]
 
 
-def test_offer_ends_when_the_trust_assigns_again(trust):
-    people = employ_assigned(trust, 1)
-    assert stop_assigning(trust)["count"] == 1
-    choose(trust, assign=True)
-    trust.run_nights()
-    assert (list_required(trust, people), list_holds(trust), trust.report["exit"]) == ([{"FIRE"}], {}, 0)
-
-
 @pytest.mark.own_bridge
 def test_approval_outlasts_a_lost_reply(trust):
     people = employ_assigned(trust, 2)
@@ -146,4 +148,4 @@ def test_approval_outlasts_a_lost_reply(trust):
         trust.lms.totara.settings.lose_replies = 1
     decide(trust, "approve", hold, code=None)
     trust.run_nights()
-    assert (list_required(trust, people), list_holds(trust), trust.report["exit"]) == ([set(), set()], {}, 0)
+    assert (list_required(trust, people), list_holds(trust), has_task(trust)) == ([set(), set()], {}, False)

@@ -85,7 +85,6 @@ def test_open_leaver_is_reported_until_the_stopped_feed_is_handed_over(trust):
 
 
 def test_known_return_keeps_bookings_and_a_surprise_return_lists_them(trust):
-    trust.settings["defaults"] = "0.5"
     known, surprise = people = trust.employ(), trust.employ()
     class_day = trust.ago(-60)
     trust.run_nights()

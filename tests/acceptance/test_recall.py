@@ -28,7 +28,7 @@ def list_holds(trust):
     return [hold["id"] for hold in trust.run("approvals list", "--json")["holds"]]
 
 
-def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undone(trust, tmp_path):
+def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undone(trust):
     right = trust.settings["mappings"]
     wrong = {"competence_id": SAFEGUARDING, "certification": "FIRE"}
     trust.settings["reconciliation"] = HOLD_EVERY_WITHDRAWAL
@@ -41,10 +41,7 @@ def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undo
         trust.lms.complete(account(person), "FIRE", day)
     trust.run_nights(2)
     mapping = ("--competence", SAFEGUARDING, "--certification", "FIRE")
-    assert (
-        "still in force"
-        in run_cli("completions", "recall", "open", trust.folder, *mapping, "--why", "x", code=2).output
-    )
+    assert "still in force" in trust.run_for_text("completions recall open", *mapping, "--why", "x", code=2)
     trust.run("mappings undo", "--why", "wrong", "--confirm")
     trust.esr.terminate(leaver, trust.clock.today())
     trust.run_nights()
@@ -71,8 +68,9 @@ def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undo
     assert (show(trust, number, "untrained").keys(), show(trust, number, "outstanding")) == ({learner, expert}, {})
     lacks = {row["person_id"]: row["lacks"] for row in trust.run("completions recall show", number, "--json")["rows"]}
     assert ("Safeguarding" in lacks[learner], "Fire" in lacks[expert]) == (True, True)
-    run_cli("completions", "recall", "show", trust.folder, number, "--list", "left", "--output", tmp_path / "left.csv")
-    rows = csv.DictReader((tmp_path / "left.csv").read_text("utf-8-sig").splitlines())
+    download = trust.folder.parent / "left.csv"
+    trust.run_for_text("completions recall show", number, "--list", "left", "--output", download)
+    rows = csv.DictReader(download.read_text("utf-8-sig").splitlines())
     assert [(row["Person ID"], row["Name"]) for row in rows] == [(leaver, "")]
 
     trust.run("completions recall undo", number, "--why", "it was right")
@@ -146,7 +144,7 @@ def test_a_recall_holds_when_records_are_merged_before_or_after_it(trust):
     trust.run_nights()
     for course in ("FIRE", "SGA"):
         trust.lms.complete(account(applicant), course, day)
-    employee = trust.esr.add_employee(trust.clock.today(), same_person_as=applicant)
+    employee = trust.esr.add_likely_duplicate(applicant)
     trust.run_nights()
     decide(trust, "approve", open_recall(trust, "--course", "FIRE"))
     trust.run("people same", applicant, employee, "--why", "one person")

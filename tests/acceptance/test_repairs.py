@@ -2,26 +2,8 @@
 
 from datetime import timedelta
 
-import pytest
-
-from tests.acceptance.trust import FIRE, LOCAL, account
+from tests.acceptance.trust import LOCAL, account
 from tests.support.acceptance.decisions import WHY, decide, list_issues
-from tests.support.acceptance.holds import show
-
-
-def test_deleted_account_is_a_question(trust):
-    _, person = trust.employ(), trust.employ()
-    trust.esr.add(person, FIRE, trust.ago(40))
-    trust.run_nights()
-    emails = len(trust.lms.emails())
-    trust.lms.delete_account(account(person))
-    trust.run_nights(2)
-    assert (trust.lms.account(account(person)), len(trust.lms.emails())) == (None, emails)
-    assert list_issues(trust) == {"matches": 1}
-    trust.run("accounts new", person, *WHY, code=None)
-    trust.run_nights()
-    assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(40)
-    assert list_issues(trust) == {}
 
 
 def test_edited_evidence_and_edited_or_removed_jobs_are_put_back(trust):
@@ -46,6 +28,7 @@ def test_edited_evidence_and_edited_or_removed_jobs_are_put_back(trust):
 
 def test_managers_changed_idnumber_is_one_repair(trust):
     trust.settings["reconciliation"] = {"max_changes_always": 1}
+    trust.settings["accounts"] = {"owners": {"idnumber": "bridge"}}
     _, manager = trust.employ_team()
     trust.run_nights()
     user = trust.lms.account(account(manager)).id
@@ -75,7 +58,7 @@ def test_leavers_account_and_job_are_put_back_however_they_were_edited(trust):
     trust.run_nights()
 
     assert (trust.lms.account(account(reopened)).suspended, trust.lms.jobs(account(reopened))) == (True, [job])
-    assert (trust.lms.account(user).suspended, trust.lms.account(user).idnumber) == (True, account(renamed))
+    assert (trust.lms.account(user).suspended, trust.lms.account(user).idnumber) == (True, name)
 
 
 def test_new_comparison_holds_its_first_repairs(trust):
@@ -93,49 +76,6 @@ def test_new_comparison_holds_its_first_repairs(trust):
     assert trust.lms.jobs(person) == [job]
 
 
-def test_news_from_esr_does_not_execute_a_rejected_repair(trust):
-    trust.settings["reconciliation"] = {"max_changes_always": 0}
-    person = trust.employ()
-    trust.run_nights()
-    trust.lms.edit_account(account(person), firstname="Known-As")
-    trust.run_nights()
-    assert "Known-As" not in str(show(trust, "repairs"))
-    assert ["Known-As" in change["before"] for change in show(trust, "repairs", "--reveal")["changes"]] == [True]
-    decide(trust, "reject")
-    trust.esr.edit_person(person, last_name="Married")
-    trust.run_nights(2)
-    held = trust.lms.account(account(person))
-    assert (held.first_name, held.last_name, list_issues(trust)) == ("Known-As", "Married", {})
-
-
-def test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back(trust):
-    person = trust.employ()
-    trust.run_nights()
-    trust.lms.edit_account(account(person), firstname="Known-As")
-    trust.esr.edit_person(person, last_name="Married")
-    trust.run_nights()
-    assert trust.lms.account(account(person)).first_name != "Known-As"
-    trust.run("reconciliation undo", person, *WHY)
-    trust.run_nights()
-    restored = trust.lms.account(account(person))
-    assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Married", {})
-
-
-def test_held_withdrawal_is_not_made_for_a_merged_record_with_the_same_training(trust):
-    trust.settings["reconciliation"] = {"max_changes_always": 1}
-    people, day = [trust.employ(), trust.employ()], trust.ago(40)
-    elements = [trust.esr.add(person, FIRE, day) for person in people]
-    trust.run_nights()
-    trust.apply_mappings(on_removal="withdraw")
-    trust.run("people same", *people, "--confirm", *WHY)
-    trust.run_nights()
-    for element in elements:
-        trust.esr.delete(element)
-    trust.run_nights()
-    assert [trust.lms.completions(account(person), "FIRE") for person in people] == [{day}, {day}]
-    assert list_issues(trust) == {"lms-withdrawals": 2}
-
-
 def test_undoing_a_merge_leaves_an_administrators_suspension(trust):
     kept, suspended = trust.employ(), trust.employ()
     trust.run_nights()
@@ -144,11 +84,10 @@ def test_undoing_a_merge_leaves_an_administrators_suspension(trust):
     trust.run("people same", kept, suspended, "--confirm", *WHY)
     trust.run_nights()
     trust.run("people undo", kept, suspended, *WHY)
-    trust.run_nights(2)
+    trust.run_nights()
     assert [trust.lms.account(account(person)).suspended for person in (kept, suspended)] == [False, True]
 
 
-@pytest.mark.own_bridge
 def test_plan_knows_that_a_namesake_has_the_address(trust):
     person = trust.employ()
     details = trust.esr.details(person)

@@ -6,6 +6,7 @@ from datetime import timedelta
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING, account, add_years
+from tests.support.acceptance.decisions import list_issues
 
 
 @dataclass
@@ -111,7 +112,7 @@ def test_early_renewal_counts_and_any_other_disagreement_needs_attention(trust):
     site.assign_group("BY-EXPIRY")
     site.assign_group("FIRE")
     trust.esr.add(person, RESUSCITATION, trust.ago(296))
-    trust.esr.add(person, FIRE, trust.ago(10), trust.ago(-100))
+    trust.esr.add(person, FIRE, trust.ago(535), trust.ago(-145))  # too little short of the period to have ended early
     pass_days(trust, 1)
     trust.esr.add(
         person, RESUSCITATION, trust.first_day
@@ -125,7 +126,7 @@ def test_early_renewal_counts_and_any_other_disagreement_needs_attention(trust):
     (entry,) = trust.run("reconciliation list")
     assert (entry["person_id"], entry["code"]) == (person, "validity-differs")
 
-    site.edit_expiry(account(person), "FIRE", trust.ago(-100))
+    site.edit_expiry(account(person), "FIRE", trust.ago(-145))
     pass_days(trust, 1)
     assert (trust.received_by_esr(), trust.people_needing_attention()) == ([], set())
 
@@ -157,8 +158,8 @@ def test_exception_on_a_mapped_certification_needs_attention(trust):
     )
     site.complete(account(colleague), "SGA-NEW", trust.ago(1))
     trust.run_nights()
-    assert trust.report["exit"] == 0
+    assert "lms-unhealthy" not in list_issues(trust)
     site.assign(account(person), "SGA")
     site.assign(account(person), "SGA-NEW")
     trust.run_nights()
-    assert [issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]] == ["lms-unhealthy"]
+    assert list(list_issues(trust)) == ["lms-unhealthy"]

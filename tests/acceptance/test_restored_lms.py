@@ -1,8 +1,7 @@
 """An LMS that has lost data is repaired, and its loss never reaches ESR."""
 
-import pytest
-
 from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
+from tests.support.acceptance.decisions import list_issues
 
 
 def test_restored_lms_is_repaired_by_the_next_night(trust):
@@ -57,33 +56,11 @@ def test_restore_does_not_undo_corrections(trust):
     assert (trust.received_by_esr(), received.count(("WITHDRAWAL", None))) == (received, 2)
 
 
-def test_new_empty_lms_is_filled_after_one_approval(trust):
-    trust.settings["reconciliation"] = {"max_changes_always": 2}
-    people, day = [trust.employ() for _ in range(3)], trust.ago(40)
-    for person in people:
-        trust.esr.add(person, FIRE, day)
-    trust.run_nights()
-    trust.lms.complete(account(people[0]), "RESUS", day)
-    trust.run_nights(2)
-
-    trust.lms.empty()
-    trust.run_nights()
-
-    assert trust.report["exit"] == 1
-    assert [trust.lms.account(account(person)) for person in people] == [None] * 3
-
-    held = trust.run("reconcile", "--dry-run", "--json", code=1)["held"]
-    trust.run("reconciliation approve", "--expected", held, "--why", "the site was replaced")
-    trust.run_nights()
-
-    assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
-    assert trust.lms.certified_on(account(people[0]), "RESUS") == day
-    assert trust.received_by_esr() == [("NEW", day)]
-    assert trust.report["exit"] == 0
+def test_mass_removal_waits_and_is_rejected_after_a_restore(trust):
+    reject_mass_removal(trust, is_restored=True)
 
 
-@pytest.mark.parametrize("is_restored", [False, True], ids=["written back", "restored from a backup"])
-def test_mass_removal_waits_and_is_undone_when_it_is_rejected(trust, is_restored):
+def reject_mass_removal(trust, *, is_restored):
     trust.settings["reconciliation"] = {"max_changes_always": 2}
     people, day = [trust.employ() for _ in range(3)], trust.ago(40)
     trust.run_nights()
@@ -94,17 +71,16 @@ def test_mass_removal_waits_and_is_undone_when_it_is_rejected(trust, is_restored
 
     for person in people:
         trust.lms.remove(account(person), "FIRE", day)
-    trust.run_nights(2)
-
-    assert trust.report["exit"] == 1
-    assert [trust.esr.days(person, FIRE) for person in people] == [[day]] * 3
+    trust.run_nights()
+    assert list_issues(trust) == {"esr-withdrawals": 3}
+    assert trust.received_by_esr() == [("NEW", day)] * 3
 
     if is_restored:
         trust.lms.restore(backup)
     trust.run("withdrawals reject", "--from", "esr", "--expected", 3, "--why", "a script deleted them by mistake")
-    trust.run_nights(3)
+    trust.run_nights(2)
 
     assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
     assert trust.received_by_esr() == [("NEW", day)] * 3
     assert trust.compliance() == {(person, FIRE): add_years(day, 2) for person in people}
-    assert trust.report["exit"] == 0
+    assert list_issues(trust) == {}

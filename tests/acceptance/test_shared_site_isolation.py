@@ -3,6 +3,7 @@
 import pytest
 
 from tests.acceptance.trust import FIRE
+from tests.support.acceptance.decisions import list_issues
 from tests.support.cli import run_cli
 
 
@@ -26,7 +27,7 @@ def test_trusts_without_an_agreement_stay_apart(trust):
     export.write_text("\n".join((header, *rows, "")), encoding="utf-8")
     trust.run_nights()
     (file,) = [file for file in trust.report["trusts"][trust.vpd]["files"] if file["name"] == export.name]
-    assert (trust.report["exit"], file["adds_up"], file["accounted"]["ignored"]) == (0, True, 1)
+    assert (list_issues(trust), file["adds_up"], file["accounted"]["ignored"]) == ({}, True, 1)
 
     trust.run_nights()
     assert (trust.esr.days(ours, FIRE), other.esr.days(theirs, FIRE)) == ([day], [])

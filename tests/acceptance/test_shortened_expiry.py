@@ -3,6 +3,7 @@
 import pytest
 
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, account, add_years
+from tests.support.trust_settings import NEWEST_VERSION
 
 LAST_NIGHT = 4
 """The last night on which the shortened training is valid."""
@@ -71,7 +72,7 @@ def test_training_that_was_short_from_the_start_is_withdrawn_only_under_the_new_
     assert trust.lms.certified_on(account(ends_before), "FIRE")
     assert list_entries() == [(ends_before, "validity-differs")]
 
-    trust.settings["defaults"] = "0.5"
+    trust.settings["defaults"] = NEWEST_VERSION
     add_training(comes_after, 6)
     trust.run_nights()
     people = {"ends after": ends_after, "comes after": comes_after}

@@ -5,6 +5,7 @@ import pytest
 from tests.acceptance.established import add_old_account, edit_person, establish, read_number, read_person
 from tests.acceptance.trust import FIRE, RESUSCITATION, account
 from tests.support.acceptance import holds
+from tests.support.trust_settings import NEWEST_VERSION
 
 
 def list_held(trust):
@@ -54,11 +55,9 @@ def test_starters_get_the_employee_number_and_one_account_unless_an_uploaded_one
     assert (trust.run("accounts waiting"), trust.people_needing_attention(), list_held(trust)) == ([], set(), set())
 
 
-@pytest.mark.parametrize(
-    ("defaults", "owner", "stays"), [("0.4", "lms", True), ("0.5", "auto", True), ("0.5", "bridge", False)]
-)
-def test_typed_idnumber_follows_its_owner_and_cuts_nobody_off(trust, defaults, owner, stays):
-    trust.settings |= {"defaults": defaults, "accounts": {"owners": {"idnumber": owner}}}
+@pytest.mark.parametrize(("owner", "stays"), [("auto", True), ("bridge", False)])
+def test_typed_idnumber_follows_its_owner_and_cuts_nobody_off(trust, owner, stays):
+    trust.settings["accounts"] = {"owners": {"idnumber": owner}}
     person = trust.employ()
     trust.run_nights()
     user = trust.lms.account(account(person)).id
@@ -75,7 +74,8 @@ def test_typed_idnumber_follows_its_owner_and_cuts_nobody_off(trust, defaults, o
 
 
 def test_existing_trust_corrects_its_accounts_through_the_hold(trust):
-    mistyped, mistyped_later, _ = establish(trust, defaults="0.4")
+    trust.settings["defaults"] = "0.4"
+    mistyped, mistyped_later, _ = establish(trust)
     approved, approved_later = (trust.esr.add_employee(trust.ago(2)) for _ in range(2))
     rejected = trust.employ()
     trust.run_nights()
@@ -98,7 +98,7 @@ def test_existing_trust_corrects_its_accounts_through_the_hold(trust):
     assert list_numbered() == {approved, mistyped, mistyped_later}
 
     # The newer defaults release nothing, and hold the same.
-    trust.settings["defaults"] = "0.5"
+    trust.settings["defaults"] = NEWEST_VERSION
     trust.lms.edit_account(users[mistyped_later], idnumber="typed later")
     edit_person(trust, rejected, last_name="Remarried")
     trust.run_nights()

@@ -13,7 +13,6 @@ NO_ADDRESS = {"office_email": "", "contact_email": ""}
 
 
 def start(trust, count=1):
-    trust.settings["defaults"] = "0.5"
     people = [trust.employ() for _ in range(count)]
     trust.run_nights()
     return people
@@ -28,7 +27,6 @@ def list_issues(trust):
 
 
 def test_a_task_is_set_aside_alone_and_closes_with_its_cause(trust):
-    trust.settings["defaults"] = "0.5"
     people = [trust.employ(), trust.employ()]
     for person in people:
         trust.esr.edit_person(person, **NO_ADDRESS)

@@ -7,6 +7,7 @@ import pytest
 from tests.acceptance.established import edit_person
 from tests.acceptance.totara_manual import read_capabilities
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
+from tests.support.acceptance.decisions import list_issues
 from tests.support.acceptance.holds import decide, list_holds
 
 WHY = ("--why", "agreed with the data protection officer")
@@ -52,7 +53,7 @@ def test_purge_withdraws_nothing_and_writing_back_is_a_decision(trust):
 
     assert [read_days(person) for person in people] == [{own, from_esr}, set(), {own, from_esr}, set(), set()]
     assert (list_differences(trust), trust.received_by_esr()) == ([], [("NEW", own)] * 5)
-    assert (list_holds(trust), trust.report["exit"]) == ({}, 0)
+    assert (list_holds(trust), list_issues(trust).keys()) == ({}, {"outcome-missed"})  # a decision ends no miss
 
 
 def test_extension_leaves_the_expiry_in_esr_alone_even_after_a_restore(trust):

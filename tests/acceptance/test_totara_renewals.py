@@ -2,9 +2,8 @@
 
 from datetime import timedelta
 
-import pytest
-
 from tests.acceptance.trust import FIRE, RESUSCITATION
+from tests.support.trust_settings import NEWEST_VERSION
 
 
 def test_course_before_the_assignment_replaces_brought_training(trust):
@@ -20,7 +19,6 @@ def test_course_before_the_assignment_replaces_brought_training(trust):
     assert set(trust.esr.days(person, FIRE)) == {brought, trust.ago(1)}
 
 
-@pytest.mark.own_bridge
 def test_brought_training_hides_no_newer_course_before_cron_or_on_a_second_assignment(trust):
     late, early, brought = trust.employ(), trust.employ(), trust.ago(100)
     trust.esr.add(early, FIRE, brought)
@@ -54,7 +52,7 @@ def test_early_class_renews_under_the_new_defaults_until_its_register_is_correct
     trust.run_nights()
     assert trust.lms.certified_on(learner, "RESUS") == first
 
-    trust.settings["defaults"] = "0.5"
+    trust.settings["defaults"] = NEWEST_VERSION
     trust.run_nights(2)
     assert trust.lms.certified_on(learner, "RESUS") == early
     assert trust.lms.record(learner, "RESUS").expires_on == trust.valid_until(person, RESUSCITATION)
@@ -66,7 +64,6 @@ def test_early_class_renews_under_the_new_defaults_until_its_register_is_correct
 
 
 def test_only_certifications_in_the_active_mappings_are_renewed(trust):
-    trust.settings["defaults"] = "0.5"
     everything = trust.settings["mappings"]
     trust.settings["mappings"] = [row for row in everything if row["certification"] != "RESUS"]
     learner, first, early = trust.account(trust.employ()), trust.ago(300), trust.ago(30)
@@ -85,7 +82,7 @@ def test_only_certifications_in_the_active_mappings_are_renewed(trust):
 
 
 def test_a_plan_renews_nobody(trust):
-    trust.settings |= {"defaults": "0.5", "mode": "plan"}
+    trust.settings["mode"] = "plan"
     learner = trust.account(trust.employ())
     trust.lms.add_account(learner)
     for day in (trust.ago(300), trust.ago(3)):
@@ -95,7 +92,6 @@ def test_a_plan_renews_nobody(trust):
 
 
 def test_expired_training_is_not_overdue_for_someone_who_never_needed_it(trust):
-    trust.settings["defaults"] = "0.5"
     person = trust.employ()
     clerk, day = trust.account(person), trust.ago(200)
     trust.esr.add(person, RESUSCITATION, day)

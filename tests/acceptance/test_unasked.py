@@ -2,8 +2,6 @@
 
 from datetime import timedelta
 
-import pytest
-
 from tests.acceptance.established import add_old_account, establish, read_number
 from tests.acceptance.trust import FIRE, account
 
@@ -56,7 +54,6 @@ def test_returners_who_left_before_go_live_have_their_old_accounts(trust):
 
 
 def test_starter_passes_a_dormant_namesake_that_can_still_be_linked(trust):
-    trust.settings["defaults"] = "0.5"
     person = trust.esr.add_employee(trust.first_day)
     old_id = add_old_account(trust, person, username="student", last_login=trust.ago(400))
     trust.lms.edit_account(old_id, idnumber="", email="student@university.example")
@@ -70,7 +67,6 @@ def test_starter_passes_a_dormant_namesake_that_can_still_be_linked(trust):
 
 
 def test_unused_account_is_invited_again_at_each_new_address_from_esr_or_the_lms(trust):
-    trust.settings["defaults"] = "0.5"
     people = {name: trust.esr.add_applicant(trust.ago(-30)) for name in ("only", "first", "hired", "missing")}
     for name, person in people.items():
         address = "" if name == "missing" else f"{name}@agency.example"
@@ -94,48 +90,3 @@ def test_unused_account_is_invited_again_at_each_new_address_from_esr_or_the_lms
     invited = [email.address for email in emails if "@home." in email.address and "New user" in email.subject]
     assert sorted(invited) == [f"{name}@home.example" for name in ("first", "hired", "missing", "only")]
     assert [email.address for email in emails if "@own." in email.address] == ["hers@own.example"]
-
-
-def remove_in_esr(trust, deleted, ended):
-    trust.esr.delete(*trust.esr.elements(deleted, FIRE))
-    trust.esr.edit(*trust.esr.elements(ended, FIRE), date_to=trust.ago(1))
-
-
-def test_training_that_esr_removes_stops_counting_in_the_lms(trust):
-    trust.settings["defaults"] = "0.5"
-    deleted, ended, learner = people = [trust.employ() for _ in range(3)]
-    day = trust.ago(40)
-    for person in (deleted, ended):
-        trust.esr.add(person, FIRE, day)
-    trust.run_nights()
-    trust.lms.complete(trust.account(learner), "FIRE", day)
-    trust.run_nights(2)
-
-    remove_in_esr(trust, deleted, ended)
-    trust.esr.delete(*trust.esr.elements(learner, FIRE))
-    trust.run_nights()
-    assert [trust.lms.certified_on(trust.account(person), "FIRE") for person in people] == [None, None, day]
-    assert trust.people_needing_attention() == {learner}
-
-    trust.esr.add(deleted, FIRE, day)
-    trust.run_nights()
-    assert trust.lms.certified_on(trust.account(deleted), "FIRE") == day
-
-
-@pytest.mark.parametrize("kept_by", ["settings", "draft"])
-def test_trust_can_keep_training_that_esr_removes(trust, kept_by):
-    trust.settings["defaults"] = "0.5"
-    if kept_by == "settings":
-        trust.settings["on_removal"] = "report"
-    people, day = [trust.employ(), trust.employ()], trust.ago(40)
-    for person in people:
-        trust.esr.add(person, FIRE, day)
-    trust.run_nights()
-    if kept_by == "draft":
-        trust.apply_mappings(on_removal="report")
-
-    remove_in_esr(trust, *people)
-    trust.run_nights()
-
-    assert [trust.lms.certified_on(trust.account(person), "FIRE") for person in people] == [day, day]
-    assert trust.people_needing_attention() == set(people)

@@ -65,7 +65,6 @@ def test_account_whose_owner_cannot_sign_in_needs_attention_until_it_has_an_addr
     edit_person(trust, without_address, office_email="", contact_email="")
     edit_person(trust, with_unusable_address, office_email="fern@localhost", contact_email="")
     trust.run_nights()
-    assert trust.report["exit"] == 1
     assert list_issues(trust) == {("cannot-sign-in", "A105"): 1, ("cannot-sign-in", "A104"): 1}
 
     for person in people:

@@ -2,7 +2,7 @@
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING, account
-from tests.support.acceptance.moodle_steps import show, skip_to
+from tests.support.acceptance.moodle_steps import list_issues, show, skip_to
 from tests.support.acceptance.plans import WHY, apply, list_items
 
 
@@ -83,7 +83,7 @@ def test_site_with_ratings_keeps_them_and_gets_completions_through_a_plan(trust)
     trust.run_nights(2)
 
     assert show(trust, person) == (trust.ago(50), True)
-    assert (trust.received_by_esr(), trust.people_needing_attention(), trust.report["exit"]) == ([], set(), 0)
+    assert (trust.received_by_esr(), trust.people_needing_attention(), list_issues(trust)) == ([], set(), {})
 
 
 def test_site_can_go_back_to_ratings(trust):

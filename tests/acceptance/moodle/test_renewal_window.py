@@ -17,7 +17,7 @@ def count_valid(trust):
 @pytest.mark.own_bridge
 def test_reset_course_counts_up_to_the_last_valid_day(trust):
     site = trust.lms
-    trust.settings |= {"defaults": "0.5", "compliance": {"source": "lms"}}
+    trust.settings["compliance"] = {"source": "lms"}
     site.set_period("FIRE", 12, renewal_days=60)
     people = in_lms, in_esr = trust.employ(), trust.employ()
     trust.run_nights()

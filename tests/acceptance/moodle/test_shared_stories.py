@@ -1,4 +1,7 @@
-"""The stories that are written for Totara and hold for Moodle too. Here they get this folder's ``trust``."""
+"""The stories that are written for Totara and hold for Moodle too. Here they get this folder's ``trust``.
+
+Those that are defined here repeat what the random histories and the service tests prove on Totara.
+"""
 
 # ruff: noqa: F401
 
@@ -8,7 +11,7 @@ from tests.acceptance.test_corrections_in_esr import (
     test_copy_of_one_subject_is_no_evidence_of_another_in_the_same_course,
     test_corrected_date_replaces_the_one_in_the_lms,
     test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts_again,
-    test_removed_competence_that_stays_in_the_lms_does_not_count_and_needs_attention,
+    test_removed_competence_stays_in_the_lms_under_earlier_defaults_and_needs_attention,
 )
 from tests.acceptance.test_corrections_in_lms import (
     test_changed_copy_changes_nothing_at_its_origin_and_needs_attention,
@@ -40,14 +43,9 @@ from tests.acceptance.test_outcomes import (
     test_training_from_the_lms_misses_until_esr_confirms_it,
 )
 from tests.acceptance.test_readiness import test_readiness_by_connection_finds_one_sided_training_and_changes_nothing
-from tests.acceptance.test_repairs import (
-    test_deleted_account_is_a_question,
-    test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back,
-    test_news_from_esr_does_not_execute_a_rejected_repair,
-)
 from tests.acceptance.test_restored_lms import (
-    test_mass_removal_waits_and_is_undone_when_it_is_rejected,
-    test_new_empty_lms_is_filled_after_one_approval,
+    reject_mass_removal,
+    test_mass_removal_waits_and_is_rejected_after_a_restore,
     test_restore_does_not_undo_corrections,
     test_restored_lms_is_repaired_by_the_next_night,
 )
@@ -63,8 +61,6 @@ from tests.acceptance.test_trust_merger import (
 from tests.acceptance.test_unasked import (
     test_returners_have_their_old_accounts_on_day_one,
     test_returners_who_left_before_go_live_have_their_old_accounts,
-    test_training_that_esr_removes_stops_counting_in_the_lms,
-    test_trust_can_keep_training_that_esr_removes,
     test_unused_account_is_invited_again_at_each_new_address_from_esr_or_the_lms,
 )
 from tests.acceptance.test_validity import (
@@ -73,5 +69,80 @@ from tests.acceptance.test_validity import (
     test_own_training_is_no_transfer_after_retire_and_return,
     test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere,
 )
+from tests.acceptance.trust import FIRE, account
+from tests.support.acceptance.decisions import WHY, decide, list_issues
+from tests.support.acceptance.holds import show
 
 pytestmark = [pytest.mark.timeout(1800), pytest.mark.sweep(12)]  # the first test runs all the stories
+
+
+def test_deleted_account_is_a_question(trust):
+    _, person = trust.employ(), trust.employ()
+    trust.esr.add(person, FIRE, trust.ago(40))
+    trust.run_nights()
+    emails = len(trust.lms.emails())
+    trust.lms.delete_account(account(person))
+    trust.run_nights(2)
+    assert (trust.lms.account(account(person)), len(trust.lms.emails())) == (None, emails)
+    assert list_issues(trust) == {"matches": 1}
+    trust.run("accounts new", person, *WHY, code=None)
+    trust.run_nights()
+    assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(40)
+    assert list_issues(trust) == {}
+
+
+def test_news_from_esr_does_not_execute_a_rejected_repair(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 0}
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.edit_account(account(person), firstname="Known-As")
+    trust.run_nights()
+    assert "Known-As" not in str(show(trust, "repairs"))
+    assert ["Known-As" in change["before"] for change in show(trust, "repairs", "--reveal")["changes"]] == [True]
+    decide(trust, "reject")
+    trust.esr.edit_person(person, last_name="Married")
+    trust.run_nights(2)
+    held = trust.lms.account(account(person))
+    assert (held.first_name, held.last_name, list_issues(trust)) == ("Known-As", "Married", {})
+
+
+def test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back(trust):
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.edit_account(account(person), firstname="Known-As")
+    trust.esr.edit_person(person, last_name="Married")
+    trust.run_nights()
+    assert trust.lms.account(account(person)).first_name != "Known-As"
+    trust.run("reconciliation undo", person, *WHY)
+    trust.run_nights()
+    restored = trust.lms.account(account(person))
+    assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Married", {})
+
+
+def test_new_empty_lms_is_filled_after_one_approval(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 2}
+    people, day = [trust.employ() for _ in range(3)], trust.ago(40)
+    for person in people:
+        trust.esr.add(person, FIRE, day)
+    trust.run_nights()
+    trust.lms.complete(account(people[0]), "RESUS", day)
+    trust.run_nights(2)
+
+    trust.lms.empty()
+    trust.run_nights()
+
+    assert "repairs" in list_issues(trust)
+    assert [trust.lms.account(account(person)) for person in people] == [None] * 3
+
+    held = trust.run("reconcile", "--dry-run", "--json", code=1)["held"]
+    trust.run("reconciliation approve", "--expected", held, "--why", "the site was replaced")
+    trust.run_nights()
+
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
+    assert trust.lms.certified_on(account(people[0]), "RESUS") == day
+    assert trust.received_by_esr() == [("NEW", day)]
+    assert list_issues(trust) == {}
+
+
+def test_mass_removal_waits_and_is_written_back_when_it_is_rejected(trust):
+    reject_mass_removal(trust, is_restored=False)

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
-from tests.support.acceptance.moodle_steps import show, skip_to
+from tests.support.acceptance.moodle_steps import list_issues, show, skip_to
 from tests.support.acceptance.training import complete_and_confirm
 
 
@@ -28,7 +28,7 @@ def test_course_is_complete_then_due_then_retaken(trust):
     assert (trust.valid_until(person, FIRE), trust.received_by_esr()) == (None, [])
 
     trust.lms.complete(account(person), "FIRE", retaken)
-    trust.run_nights(3)
+    trust.run_nights(2)
     trust.lms.run_cron()
 
     assert show(trust, person) == (retaken, True)
@@ -74,29 +74,26 @@ def test_expiry_follows_esr_when_it_is_brought_forward_or_put_back(trust):
     assert trust.lms.record(account(person), "FIRE").expires_on == trust.ago(-200)
 
 
-def test_own_completion_without_an_expiry_returns_when_a_copy_expires(trust):
+def test_copy_counts_beside_an_older_completion_which_returns_afterwards_if_it_has_no_expiry(trust):
     trust.lms.add_certification("OPEN", years=0)
-    trust.settings["mappings"] = [{"competence_id": RESUSCITATION, "certification": "OPEN"}]
-    person = complete_and_confirm(trust, trust.ago(900), "OPEN")
-    trust.esr.add(person, RESUSCITATION, trust.ago(340))
-    trust.run_nights()
-    assert show(trust, person, "OPEN") == (trust.ago(340), True)
-
-    skip_to(trust, trust.ago(-40))
-
-    assert trust.lms.certified_on(account(person), "OPEN") == trust.ago(900)
-
-
-def test_training_that_is_due_for_renewal_is_still_valid_beside_an_older_completion(trust):
     trust.lms.set_period("FIRE", 24, renewal_days=30)
-    person, day = complete_and_confirm(trust, trust.ago(2500)), trust.ago(715)
-
-    trust.esr.add(person, FIRE, day)
+    trust.settings["mappings"][2] = {"competence_id": RESUSCITATION, "certification": "OPEN"}
+    open_ended, due = trust.employ(), trust.employ()
     trust.run_nights()
-    trust.lms.run_cron()
+    trust.lms.complete(account(open_ended), "OPEN", trust.ago(900))
+    trust.lms.complete(account(due), "FIRE", trust.ago(2500))
+    trust.run_nights(2)
 
-    assert (show(trust, person), trust.lms.evidence(account(person))) == ((None, True), [])
-    assert day in trust.lms.completions(account(person), "FIRE")
+    trust.esr.add(open_ended, RESUSCITATION, trust.ago(300))
+    trust.esr.add(due, FIRE, trust.ago(715))
+    trust.run_nights()
+    assert show(trust, open_ended, "OPEN") == (trust.ago(300), True)
+    trust.lms.run_cron()
+    assert (show(trust, due), trust.lms.evidence(account(due))) == ((None, True), [])
+    assert trust.ago(715) in trust.lms.completions(account(due), "FIRE")
+
+    skip_to(trust, trust.ago(-80))
+    assert trust.lms.certified_on(account(open_ended), "OPEN") == trust.ago(900)
 
 
 def test_expired_and_unmapped_training_is_evidence_and_enrols_nobody(trust):
@@ -112,9 +109,11 @@ def test_expired_and_unmapped_training_is_evidence_and_enrols_nobody(trust):
 
 def test_reset_is_no_withdrawal_and_the_retake_is_one_new_record(trust):
     first, copied, retaken = trust.ago(300), trust.ago(200), trust.first_day
-    person = complete_and_confirm(trust, first)
+    person = trust.employ()
     trust.esr.add(person, SAFEGUARDING, copied)
     trust.run_nights()
+    trust.lms.complete(account(person), "FIRE", first)
+    trust.run_nights(2)
 
     for course in ("FIRE", "SGA"):
         trust.lms.reset(account(person), course)
@@ -132,9 +131,9 @@ def test_reset_is_no_withdrawal_and_the_retake_is_one_new_record(trust):
 
 
 def test_mistyped_period_and_unlocking_withdraw_nothing_and_transferred_training_comes_back(trust):
-    learner, starter = complete_and_confirm(trust, trust.ago(300)), trust.employ()
+    starter = trust.employ()
     trust.esr.add(starter, FIRE, trust.ago(200))
-    trust.run_nights()
+    learner = complete_and_confirm(trust, trust.ago(300))
 
     for months, expected in ((2, [None, None]), (24, [trust.ago(300), trust.ago(200)])):
         trust.lms.set_period("FIRE", months)
@@ -180,7 +179,7 @@ def test_completion_reaches_esr_although_each_login_rewrites_the_idnumber(trust)
     trust.run_nights()
 
     assert trust.received_by_esr() == [("NEW", day)]
-    assert trust.report["exit"] == 0
+    assert list_issues(trust) == {}
 
 
 @pytest.mark.parametrize("driver", ["moodle-plugin", "moodle-rest"])

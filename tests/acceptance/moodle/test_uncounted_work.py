@@ -1,7 +1,5 @@
 """Work that may have been a renewal is a miss, and one task for its course, until someone decides in Moodle."""
 
-import pytest
-
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to
 from tests.acceptance.trust import account
 from tests.support.acceptance.moodle_steps import list_issues
@@ -20,7 +18,7 @@ def mark_again(trust, count):
     """Return people who were assessed 300 days ago, and whose marks an assessor has saved again today."""
     add_course(trust, "practical")
     people = add_trained(trust, count, "practical")
-    trust.run_nights(3)
+    trust.run_nights(2)
     go_to(trust, 300)
     trust.run_nights()
     for person in people:
@@ -28,9 +26,7 @@ def mark_again(trust, count):
     return people
 
 
-@pytest.mark.own_bridge
 def test_marks_saved_again_are_one_task_until_each_is_confirmed_or_dismissed(trust):
-    trust.settings["defaults"] = "0.5"
     people = assessed, commented = mark_again(trust, 2)
     marked_on = trust.clock.today()
     sent = trust.received_by_esr()
@@ -53,11 +49,3 @@ def test_marks_saved_again_are_one_task_until_each_is_confirmed_or_dismissed(tru
     trust.run_nights()
     assert (list_tasks(trust), list_misses(trust), list_issues(trust)) == ([], [], {})
     assert trust.received_by_esr() == [*sent, ("NEW", marked_on)]
-
-
-@pytest.mark.own_bridge
-def test_earlier_defaults_have_the_task_and_keep_their_exit_code(trust):
-    (person,) = mark_again(trust, 1)
-    trust.run_nights()
-    assert [(task["what"], task["person_id"]) for task in list_tasks(trust)] == [("renewal-uncounted", person)]
-    assert (trust.report["exit"], list_issues(trust)) == (0, {})

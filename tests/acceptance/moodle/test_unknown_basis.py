@@ -5,6 +5,11 @@ from tests.acceptance.trust import FIRE, account, add_years
 from tests.support.acceptance.prior_learning import decide, list_held
 
 
+def list_expiries(trust, people):
+    compliance = trust.compliance()
+    return [compliance[person, FIRE] for person in people]
+
+
 def renew_by_forum(trust, count):
     """Return people whose renewals wait, the day of their first completions, and that of the renewals."""
     add_course(trust, "forum")
@@ -19,32 +24,30 @@ def renew_by_forum(trust, count):
     return people, first, second
 
 
-def test_renewal_counts_only_once_it_is_approved(trust):
-    (approved, rejected), first, second = renew_by_forum(trust, 2)
-    assert set(trust.compliance().values()) == {add_years(first, 1)}
+def test_renewal_counts_once_it_is_approved_or_its_course_is_chosen_but_not_if_it_was_rejected(trust):
+    people, first, second = renew_by_forum(trust, 3)
+    approved, rejected, _ = people
+    old_expiry, new_expiry = add_years(first, 1), add_years(second, 1)
+    assert set(trust.compliance().values()) == {old_expiry}
 
     decide(trust, "approve", "--only", approved)
-    decide(trust, "reject")
-    trust.run_nights(2)
-    assert [trust.esr.days(person, FIRE) for person in (approved, rejected)] == [[first, second], [first]]
-    assert trust.compliance() == {(approved, FIRE): add_years(second, 1), (rejected, FIRE): add_years(first, 1)}
-    assert show(trust, approved, rejected) == [second, second]
-
-    trust.lms.remove(account(rejected), COURSE, second)
-    trust.run_nights()
-    assert (show(trust, rejected), trust.esr.days(rejected, FIRE)) == ([None], [first])
-
-
-def test_choice_for_the_course_drops_or_releases_what_waits_but_not_what_was_rejected(trust):
-    (waiting, rejected), first, second = renew_by_forum(trust, 2)
     decide(trust, "reject", "--only", rejected)
+    trust.run_nights(2)
+    assert [trust.esr.days(person, FIRE) for person in people] == [[first, second], [first], [first]]
+    assert list_expiries(trust, people) == [new_expiry, old_expiry, old_expiry]
+    assert show(trust, *people) == [second] * 3
 
+    sent = trust.received_by_esr()
     trust.settings["basis"] = {"courses": [{"certification": COURSE, "unknown": "keep-back"}]}
     trust.run_nights()
-    assert (list_held(trust), trust.received_by_esr()) == (set(), [("NEW", first)] * 2)
+    assert (list_held(trust), trust.received_by_esr()) == (set(), sent)
     assert "esr-completions" not in str(trust.report)
 
     trust.apply_mappings(basis={"courses": [{"certification": COURSE, "unknown": "send"}]})
     trust.run_nights(2)
-    assert [trust.esr.days(person, FIRE) for person in (waiting, rejected)] == [[first, second], [first]]
-    assert trust.compliance() == {(waiting, FIRE): add_years(second, 1), (rejected, FIRE): add_years(first, 1)}
+    assert [trust.esr.days(person, FIRE) for person in people] == [[first, second], [first], [first, second]]
+    assert list_expiries(trust, people) == [new_expiry, old_expiry, new_expiry]
+
+    trust.lms.remove(account(rejected), COURSE, second)
+    trust.run_nights()
+    assert (show(trust, rejected), trust.esr.days(rejected, FIRE)) == ([None], [first])

@@ -19,7 +19,6 @@ def test_doctor_and_the_plan_name_the_course_and_the_setting(trust):
 
 
 def test_each_course_is_a_task_and_training_still_arrives(trust):
-    trust.settings["defaults"] = "0.5"
     for course in ("FIRE", "SGA"):
         trust.lms.break_site("criteria-recur", course)
     person = trust.employ()

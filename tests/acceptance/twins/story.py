@@ -36,8 +36,6 @@ class Story:
         """Return the first fault of each pair, with its history."""
         self._set_up()
         self._run_night(BEFORE)
-        if self._withdraws:
-            self._trust.apply_mappings(on_removal="withdraw")
         for index, day in enumerate(self._days):
             self._begin_day(day)
             for learner in self._learners:
@@ -60,6 +58,8 @@ class Story:
         self._begin_day(self._start)
         establish(trust, is_imported=self._has_user_feed)
         self._earlier_accounts = {account.id for account in trust.lms.accounts()}
+        if not self._withdraws:
+            trust.settings["on_removal"] = "report"
         trust.settings["accounts"]["max_suspensions_percent"] = 100
         for learner in self._learners:
             learner.act(BEFORE)
