@@ -56,7 +56,7 @@ class Site:
 
     def __init__(self, folder, vpds, **settings):
         self.folder, self.vpds, self.night = folder, vpds, 0
-        own = {"defaults": "0.5", "calendar": {"absent_percent": 100}} | settings
+        own = {"calendar": {"absent_percent": 100}} | settings
         write_settings(folder, {vpd: {"profile": f"{vpd}.yaml"} | own for vpd in vpds})
 
     def write_profile(self, *edits, vpd=VPD):

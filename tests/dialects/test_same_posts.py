@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from sandbox.esr.system import SandboxEsr
 from shared.contracts.reporting.board import GET_PACK
 from shared.esr.reader import read_records
@@ -89,6 +91,7 @@ async def describe_pack(trust):
     return text.replace(f'{trust.vpd}"', '"').splitlines()
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_each_source_gives_the_same_jobs_managers_and_board_pack(tmp_path):
     records = generate_records(tmp_path)
     rows = list(build_list(records))

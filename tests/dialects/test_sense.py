@@ -21,6 +21,7 @@ from tests.dialects.profiles import build_profile
 from tests.dialects.trust import Trust
 from tests.support.cli import run_cli
 from tests.support.example_files import EXAMPLE, FULL_FILE, iter_swaps, swap_columns, write_hospital
+from tests.support.settings_files import write_settings
 from tests.support.sweeps import choose_part
 
 GUIDE = Path(__file__).parents[2] / "docs/reference/profiles.md"
@@ -100,7 +101,7 @@ def test_day_and_month_are_named(files, tmp_path):
 def test_the_plan_says_why_no_training_finds_its_person(files, tmp_path):
     save(tmp_path, swap_columns("PRA", "person_id", "employee_number"))
     lms = {"driver": "sandbox", "url": "in-process:lms.sqlite"}
-    save(tmp_path, {"trusts": [{"vpd": "901", "profile": "ours.yaml", "mode": "plan", "lms": lms}]}, "bridge.yaml")
+    write_settings(tmp_path, {"vpd": "901", "profile": "ours.yaml", "mode": "plan", "lms": lms})
     (tmp_path / "901/from-esr").mkdir(parents=True)
     shutil.copy(files / FULL_FILE, tmp_path / "901/from-esr")
 

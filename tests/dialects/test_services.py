@@ -25,7 +25,7 @@ from tests.e2e.trusts import open_lms
 MISREAD_VPD = "902"
 OWN_SETTINGS = {
     VPD: SETTINGS | {"posts": {"source": "staff-list"}, "accounts": {"jobs": True}},
-    MISREAD_VPD: {"profile": "esr.yaml", "defaults": "0.5"},
+    MISREAD_VPD: {"profile": "esr.yaml"},
 }
 REASON = {"who": "an operator", "why": "the profile was wrong"}
 

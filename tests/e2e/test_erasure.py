@@ -18,7 +18,8 @@ from tests.e2e.trusts import (
     open_folder,
     write_settings,
 )
-from tests.support.personal_data import connect_to_folder, search_tables
+from tests.support.embedded import reuse_database
+from tests.support.personal_data import search_tables
 
 VPD = "991"
 REASON = {"who": "a test", "why": "a test"}
@@ -108,9 +109,9 @@ class Trust:
 @pytest.fixture
 async def trust(tmp_path, request):
     write_settings(tmp_path, {VPD: getattr(request, "param", {})})
-    with connect_to_folder(tmp_path) as url:
+    with reuse_database(tmp_path) as server:
         async with open_folder(tmp_path, now="2026-03-02T06:00") as bridge:
-            trust = Trust(bridge, url, bridge.clock)
+            trust = Trust(bridge, server.url, bridge.clock)
             trust.messages = []
             publish = bridge.broker.publish
 

@@ -53,11 +53,10 @@ async def test_confirmation_of_the_sample_changes_file_matches_the_published_one
     ]  # fmt: skip
 
 
-async def test_fully_loaded_file_is_confirmed_in_one_line(new_trust: Trust) -> None:
-    name = put(new_trust, DAY, 1, STAFF, full=True)
-    await new_trust.run_night()
+async def test_fully_loaded_file_is_confirmed_in_one_line(staffed: Trust) -> None:
+    name = feed.name(staffed.vpd, DAY, 1, full=True)
 
-    ((_, summary, trailer),) = new_trust.sent("CTC")
+    ((_, summary, trailer),) = staffed.sent("CTC")
     assert (summary, trailer) == (["CFH", name, "SUCCESS", "200", "200", "0", "0", "", "", ""], ["TRL", "1"])
 
 
@@ -84,32 +83,20 @@ async def test_invalid_and_dead_lettered_records_are_confirmed_as_failures(
     ]
 
 
-@pytest.mark.parametrize(
-    ("name", "content", "code"),
-    [
-        (story.FIRST_CHANGES, lambda vpd: story.sample(vpd, story.FIRST_CHANGES).rpartition(b"TRL")[0], "F005"),
-        ("notes of the meeting.txt", lambda _: b"nothing ESR wrote", "F001"),
-    ],
-)
-async def test_quarantined_file_is_confirmed_with_fail_and_its_code(
-    trust: Trust, name: str, content: Any, code: str
-) -> None:
-    path = trust.put(name, content(trust.vpd))
+async def test_quarantined_file_is_confirmed_with_fail_and_its_code_each_time(trust: Trust) -> None:
+    cut_short = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES).rpartition(b"TRL")[0])
+    stray = trust.put("notes of the meeting.txt", b"nothing ESR wrote")
     report = await trust.run_night()
+    os.utime(stray, (stray.stat().st_atime, stray.stat().st_mtime + 60))
+    await trust.run_night()
 
-    assert file_status(report, path.name) == ("quarantined", code)
-    _, (_, summary, trailer) = trust.sent("CTC")
-    assert summary[:9] == ["CFH", path.name, "FAIL", "0", "0", "0", "0", "ERROR", code]
-    assert trailer == ["TRL", "1"]
-
-
-async def test_repeated_quarantined_file_is_confirmed_with_fail_again(trust: Trust) -> None:
-    path = trust.put("notes of the meeting.txt", b"nothing ESR wrote")
-    for _ in range(2):
-        await trust.run_night()
-        _, summary, _ = trust.sent("CTC")[-1]
-        assert summary[1:3] + summary[7:9] == [path.name, "FAIL", "ERROR", "F001"]
-        os.utime(path, (path.stat().st_atime, path.stat().st_mtime + 60))
+    assert file_status(report, cut_short.name) == ("quarantined", "F005")
+    assert file_status(report, stray.name) == ("quarantined", "F001")
+    _, *confirmations = trust.sent("CTC")
+    assert sorted((summary[:9], trailer) for _, summary, trailer in confirmations) == [
+        (["CFH", path.name, "FAIL", "0", "0", "0", "0", "ERROR", code], ["TRL", "1"])
+        for path, code in ((cut_short, "F005"), (stray, "F001"), (stray, "F001"))
+    ]
 
 
 async def test_repeated_file_is_ignored_reported_and_confirmed_as_duplicate(trust: Trust) -> None:
@@ -120,13 +107,6 @@ async def test_repeated_file_is_ignored_reported_and_confirmed_as_duplicate(trus
     assert (report["files"][0]["repeats"], report["events"]["ingest.FileRepeated"]) == (1, 1)
     _, (_, summary, _) = trust.sent("CTC")
     assert summary[1:3] + summary[7:9] == [path.name, "DUPLICATE", "WARNING", "F007"]
-
-
-async def test_held_file_is_not_confirmed_yet(trust: Trust) -> None:
-    put(trust, date(2026, 3, 5), 4, [1])
-    await trust.run_night()
-
-    assert len(trust.sent("CTC")) == 1
 
 
 async def test_outgoing_file_in_the_inbox_is_quarantined_and_not_confirmed(trust: Trust) -> None:
@@ -210,7 +190,7 @@ async def test_a_profile_without_confirmations_gets_none(folder: Path, vpds: Ite
 # --- people absent from a full file ---
 
 
-async def test_people_absent_from_a_full_file_are_reported_and_never_deleted(staffed: Trust) -> None:
+async def test_people_absent_from_a_full_file_are_reported_until_they_return_and_never_deleted(staffed: Trust) -> None:
     name = put(staffed, DAY + timedelta(days=1), 2, STAFF[:-3], full=True)
     report = await staffed.run_night()
 
@@ -221,9 +201,6 @@ async def test_people_absent_from_a_full_file_are_reported_and_never_deleted(sta
     assert report["accounts"] == {"permanent": 100}
     assert report["events"]["ingest.PeopleAbsent"] == 1
 
-
-async def test_person_in_a_later_file_is_no_longer_absent(staffed: Trust) -> None:
-    put(staffed, DAY + timedelta(days=1), 2, STAFF[:-3], full=True)
     put(staffed, DAY + timedelta(days=2), 3, [1099])
     report = await staffed.run_night()
 
@@ -274,6 +251,7 @@ async def test_a_gap_is_released_by_an_operator_and_the_files_behind_it_follow(s
 async def test_discarded_file_is_never_applied_and_is_confirmed_as_failed(staffed: Trust) -> None:
     third = put(staffed, DAY + timedelta(days=2), 3, [2003])
     await staffed.run_night()
+    assert len(staffed.sent("CTC")) == 1  # a held file is not confirmed yet
     await perform_file_action(staffed, "discard", third)
     report = await staffed.run_night()
 
@@ -286,7 +264,7 @@ async def test_discarded_file_is_never_applied_and_is_confirmed_as_failed(staffe
 
 async def test_quarantined_file_is_accepted_once_the_profile_is_fixed(folder: Path, vpds: Iterator[str]) -> None:
     vpd = next(vpds)
-    content = feed.feed(vpd, DAY, 1, feed.staff(STAFF), full=True).replace(b"~01\r\n", b"~02\r\n", 1)
+    content = feed.feed(vpd, DAY, 1, feed.staff([1]), full=True).replace(b"~01\r\n", b"~02\r\n", 1)
     name = feed.name(vpd, DAY, 1, full=True)
     async with open_trust(folder, vpd) as trust:
         trust.put(name, content)
@@ -380,13 +358,14 @@ async def test_feed_on_schedule_raises_no_alarm(staffed: Trust) -> None:
 
 async def test_files_are_archived_by_checksum_and_purged_after_retention(folder: Path, vpds: Iterator[str]) -> None:
     async with open_trust(folder, next(vpds), archive_days=30, calendar={"silent_after_days": 365}) as trust:
-        name = put(trust, DAY, 1, STAFF, full=True)
+        name = put(trust, DAY, 1, [1], full=True)
         held = put(trust, DAY + timedelta(days=5), 9, [2009])
         report = await trust.run_night()
         archive = archive_of(folder) / trust.vpd
         archived = {file["name"]: archive / f"{file['sha256']}.dat" for file in report["files"]}
         original = folder / trust.vpd / "from-esr" / name
         assert archived[name].read_bytes() == original.read_bytes()
+        assert len(list(archive.glob("arrivals/*"))) == 2
 
         advance_clock(trust, days=29)
         await trust.run_night()
@@ -396,6 +375,7 @@ async def test_files_are_archived_by_checksum_and_purged_after_retention(folder:
         report = await trust.run_night()
         assert not archived[name].exists()
         assert archived[held].exists()  # a held file is retained until an operator decides
+        assert len(list(archive.glob("arrivals/*"))) == 1  # the record of a file's name goes with the file
         assert report["events"]["ingest.ArchivePurged"] == 1
 
         report = await trust.run_night()
@@ -406,7 +386,7 @@ async def test_files_are_archived_by_checksum_and_purged_after_retention(folder:
 async def test_file_left_in_the_inbox_is_never_read_again(folder: Path, vpds: Iterator[str]) -> None:
     vpd = next(vpds)
     async with open_trust(folder, vpd) as trust:
-        put(trust, DAY, 1, STAFF, full=True)
+        put(trust, DAY, 1, [1], full=True)
         await trust.run_night()
         for archived_file in (archive_of(folder) / vpd).glob("*.dat"):
             archived_file.unlink()
@@ -423,7 +403,7 @@ async def test_unwritable_archive_stops_the_inbox_scanner_and_loses_nothing(
     def no_space(*_: Any, **__: Any) -> None:
         raise OSError(28, "No space left on device")
 
-    name = put(new_trust, DAY, 1, STAFF, full=True)
+    name = put(new_trust, DAY, 1, [1], full=True)
     with monkeypatch.context() as patch:
         patch.setattr("services.ingest.arrival.archive.os.fsync", no_space)
         with pytest.raises(TransientError, match="STORAGE_UNAVAILABLE"):

@@ -14,7 +14,8 @@ The exchange between ESR and England's doctors-in-training system publishes its 
 """
 
 import io
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AbstractAsyncContextManager
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -156,15 +157,24 @@ async def test_incident_9_invalid_outgoing_file_is_not_sent(staffed: Trust, monk
 
 
 @pytest.fixture
-async def learning(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
+async def learning(copy_loaded_trust, tmp_path: Path) -> AsyncIterator[Trust]:
     """A trust with an 18:00 cut-off and two of today's LMS completions waiting for it."""
-    cut_off = {"cut_off": "18:00", "resend_after_days": 0}
-    async with open_trust(folder, next(vpds), now="2026-03-03T16:00", completions=cut_off) as trust:
+    copy_loaded_trust(_load_completions, tmp_path)
+    async with _open_before_cut_off(tmp_path) as trust:
+        yield trust
+
+
+async def _load_completions(folder: Path) -> None:
+    async with _open_before_cut_off(folder) as trust:
         for name, content in story.files(trust.vpd)[:3]:
             trust.put(name, content)
         await trust.bridge.until_idle(at_once=False)
         assert trust.sent("CMP") == []
-        yield trust
+
+
+def _open_before_cut_off(folder: Path) -> AbstractAsyncContextManager[Trust]:
+    cut_off = {"cut_off": "18:00", "resend_after_days": 0}
+    return open_trust(folder, "100", now="2026-03-03T16:00", completions=cut_off)
 
 
 def _set_clock(trust: Trust, timestamp: str) -> None:

@@ -44,6 +44,7 @@ async def test_sample_story_ends_in_the_expected_state_and_leaves_nothing_to_do(
     assert bridge.events == {}
 
 
+@pytest.mark.usefixtures("reused_database")
 @pytest.mark.parametrize("seed", SEEDS)
 async def test_story_survives_duplicates_reordering_and_lost_acks(folder: Path, seed: int) -> None:
     chaos = Chaos(seed, duplicate=0.3, reorder=0.5, lose_ack=0.2)
@@ -67,6 +68,7 @@ def test_killing_a_one_shot_run_at_any_moment_and_running_again_ends_the_same(fo
     assert asyncio.run(_open_and_observe(folder)) == story.expected(VPD)
 
 
+@pytest.mark.usefixtures("reused_database")
 @pytest.mark.parametrize("seed", SEEDS)
 async def test_republishing_recovers_messages_lost_by_the_broker(folder: Path, seed: int) -> None:
     rng = random.Random(seed)
@@ -96,6 +98,7 @@ async def test_republishing_recovers_messages_lost_by_the_broker(folder: Path, s
         assert await _pending_republishes(bridge) == []
 
 
+@pytest.mark.usefixtures("reused_database")
 async def test_run_continues_until_lost_records_are_resent(folder: Path) -> None:
     lost: set[str] = set()
     async with open_folder(folder) as bridge:

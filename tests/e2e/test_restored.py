@@ -2,7 +2,6 @@
 
 import os
 import shutil
-from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -139,18 +138,6 @@ async def test_files_that_left_their_folder_are_ingested_again_in_their_order(
     assert [[file[key] for key in keys] for file in after["files"]] == [
         [file[key] for key in keys] for file in before["files"]
     ]
-
-
-async def test_a_purged_file_leaves_no_record_of_its_name_in_the_archive(tmp_path: Path) -> None:
-    (tmp_path / STATE).mkdir()
-    with log_file(tmp_path):
-        async with open_trust(tmp_path, VPD, archive_days=1) as trust:
-            trust.put(story.FULL, story.sample(VPD, story.FULL))
-            await trust.run_night()
-            assert len(list(archive_of(tmp_path).glob("*/arrivals/*"))) == 1
-            trust.clock.set(trust.clock.now() + timedelta(days=3))
-            await trust.run_night()
-    assert list(archive_of(tmp_path).glob("*/arrivals/*")) == []
 
 
 async def test_file_archived_before_a_crash_is_ingested_once_under_its_name(

@@ -20,7 +20,7 @@ from tests.e2e.trusts import (
     open_lms,
     write_settings,
 )
-from tests.support.e2e.tenants import TwoTrustBridge, discover_endpoints
+from tests.support.e2e.tenants import TwoTrustBridge, list_api_endpoints
 
 pytestmark = pytest.mark.usefixtures("reused_database")
 
@@ -63,7 +63,7 @@ async def run_trusts(folder: Path, agreements: Mapping[str, list[Any]]) -> Async
             (folder / vpd / "from-trust" / "placements.csv").write_text(REGISTER)
         story.put(folder, OURS, story.COMPLETED, story.completions(OURS))
         await bridge.until_idle()
-        yield await discover_endpoints(bridge, bridge.clock)
+        yield TwoTrustBridge(bridge, list_api_endpoints(bridge))
 
 
 async def find_foreign_values(building: TwoTrustBridge, vpd: str) -> set[str]:

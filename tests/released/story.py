@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import yaml
 
+from shared.config.defaults import FIRST_VERSION
 from tests.acceptance.established import add_old_account
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, Trust
@@ -44,6 +45,8 @@ def run_story(trust: Trust, planning: Trust, merging: Trust, listed: Trust) -> d
 
 
 def _set_up(trust, planning, merging):
+    for established in (trust, planning, merging):
+        established.settings["defaults"] = FIRST_VERSION  # a recording must hold trusts that have not raised theirs
     trust.agree(planning, "shared-site")
     merging.agree(trust, "merger", "old", "new")
     trust.lms.define_field("staffgroup")

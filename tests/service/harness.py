@@ -18,7 +18,7 @@ from shared.config import BridgeConfig
 from shared.db.migrate import login
 from shared.platform.service.runtime import make_app
 from shared.settings.environment import Settings
-from tests.support.cli import run_cli, run_cli_process
+from tests.support.cli import run_cli
 from tests.support.serving import open_listener
 from tests.support.trust_settings import build_trust_config
 from tests.support.waiting import eventually
@@ -103,11 +103,6 @@ class ServiceAddress:
 
     async def run(self, command: str, *options: str) -> str:
         """Run ``esrbridge`` against it as an operator does; return what it printed."""
-        arguments = (*command.split(), self.url, *options)
-        return (await asyncio.to_thread(run_cli_process, *arguments, env={"ESRBRIDGE_API_TOKEN": TOKEN})).stdout
-
-    async def run_in_process(self, command: str, *options: str) -> str:
-        """Like ``run``, without the cost of a new process."""
         configure_logging("tests")  # by default the service would log to standard output, which the command captures
         arguments = (*command.split(), self.url, *options)
         return (await asyncio.to_thread(run_cli, *arguments, env={"ESRBRIDGE_API_TOKEN": TOKEN})).stdout

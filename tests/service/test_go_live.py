@@ -53,6 +53,15 @@ async def approve_stages(database):
     await engine.dispose()
 
 
+async def check_month_end_reaches_people_and_outbound(competency):
+    await eventually(
+        lambda: competency.client.post("/v1/trusts/991/nights/month-end/2026-01-31", json=REASON),
+        lambda response: response.is_success and response.json()["result"] == {"stored": 0},
+    )
+    pack = (await competency.client.get("/v1/trusts/991/compliance/pack")).json()
+    assert pack["verification"] == {"last_check": None, "last_agreement": None}
+
+
 async def test_an_operator_goes_live_with_their_token_and_the_settings_still_count(services, database):
     started, url, set_mode = services
     outbound = started["outbound"]
@@ -73,6 +82,7 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         await run("compliance")
         steps = (await run("nights show", "--json", code=None)).stdout
         assert ('"service": "ingest"' in steps, '"service": "outbound"' in steps) == (True, True)
+        await check_month_end_reaches_people_and_outbound(started["competency"])
         assert "accounts stage for everyone" in (await anna.post(f"{PLAN}/live", json=REASON)).text
         await approve_stages(database)
 
@@ -97,13 +107,3 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         [entry] = (await anna.get("/v1/trusts/991/audit", params={"action": "plan: roll back"})).json()["entries"]
 
     assert (entry["who"], entry["credential"], entry["outcome"]) == ("anna", "token:anna", "refused")
-
-
-async def test_the_month_end_step_reaches_people_and_outbound_over_http(services):
-    started, _, _ = services
-    await eventually(
-        lambda: started["competency"].client.post("/v1/trusts/991/nights/month-end/2026-01-31", json=REASON),
-        lambda response: response.is_success and response.json()["result"] == {"stored": 0},
-    )
-    pack = (await started["competency"].client.get("/v1/trusts/991/compliance/pack")).json()
-    assert pack["verification"] == {"last_check": None, "last_agreement": None}

@@ -32,8 +32,8 @@ async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkey
 
     async with serve("console"), serve("people") as people, listening(people) as address:
         monkeypatch.setenv("LOGNAME", "kim")
-        (masked,) = json.loads(await address.run_in_process("people show", "1", "--trust", "991"))
+        (masked,) = json.loads(await address.run("people show", "1", "--trust", "991"))
         monkeypatch.setenv("LOGNAME", "sam")
-        (revealed,) = json.loads(await address.run_in_process("people show", "1", "--trust", "991", "--reveal"))
+        (revealed,) = json.loads(await address.run("people show", "1", "--trust", "991", "--reveal"))
         assert (masked["ni_number"], revealed["ni_number"]) == ("***", "QQ123456C")
         assert await eventually(read_audit, bool) == [("991", "sam", "revealed a person")]

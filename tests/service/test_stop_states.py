@@ -382,18 +382,17 @@ async def store(module_database, passwords) -> AsyncIterator[Store]:
 @pytest.mark.parametrize("name", EXAMPLES)
 async def test_state_needs_attention_as_documented_until_acknowledged(store: Store, name) -> None:
     result = STOP_STATES[name]
-    trust = MAPPED.model_copy(update={"defaults": "0.5"}) if name.startswith("outcome") else MAPPED
     for rows in EXAMPLES[name]:
-        assert await store.list_kinds(*rows, trust=trust) == ([] if result in ("retried", "policy") else [result]), rows
+        assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
         if result == IssueKind.COMPLETIONS:
             async with store.readers["outbound"].trust(VPD) as connection:
                 assert len(await case_store.list_open_cases(connection, VPD)) == 1
-        for issue in await store.list_issues(trust):
+        for issue in await store.list_issues():
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)
                 if issue.what in ACCEPTABLE_KINDS:
                     await accept_findings(connection, VPD, issue.what, issue.latest)
-            assert await store.list_issues(trust) == []
+            assert await store.list_issues() == []
 
 
 async def test_the_lms_as_a_source_in_the_settings_needs_attention_until_it_is_read(store: Store) -> None:

@@ -218,16 +218,17 @@ async def test_repeated_file_is_counted_and_not_applied_twice(trust: Trust) -> N
     assert await trust.snapshot() == before
     assert [file["repeats"] for file in second["files"]] == [0, 1]
     assert second | {"files": []} == first | {"files": [], "events": _with_repeat_events(first["events"])}
-    assert _list_issue_codes(second) == ["copy-kept"]  # the file deletes a competence that the LMS has
+    assert _list_issue_codes(second) == []
 
 
-async def test_repeat_detection_ignores_the_case_of_the_file_name(trust: Trust) -> None:
-    path = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
+async def test_lower_case_file_is_applied_under_its_canonical_name_and_repeated_by_that(trust: Trust) -> None:
+    path = trust.put(story.FIRST_CHANGES.lower(), story.sample(trust.vpd, story.FIRST_CHANGES))
     _backdate(path)
     first = await trust.run_night()
+    assert _find_file(first, story.FIRST_CHANGES.format(vpd=trust.vpd), "complete")["accounted"]["applied"] == 8
     before = await trust.snapshot()
 
-    trust.put(story.FIRST_CHANGES.lower(), path.read_bytes())
+    trust.put(story.FIRST_CHANGES, path.read_bytes())
     second = await trust.run_night()
 
     assert await trust.snapshot() == before
@@ -249,14 +250,6 @@ async def test_two_copies_count_as_one_repeat_across_restarts(folder: Path, vpds
 
     assert files[1] == files[0]
     assert [file["repeats"] for file in files[1]] == [1]
-
-
-async def test_lower_case_file_is_applied_under_its_canonical_name(trust: Trust) -> None:
-    trust.put(story.FIRST_CHANGES.lower(), story.sample(trust.vpd, story.FIRST_CHANGES))
-
-    report = await trust.run_night()
-
-    assert _find_file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "complete")["accounted"]["applied"] == 8
 
 
 async def test_reused_name_with_different_content_is_refused_with_f014(trust: Trust) -> None:
@@ -285,7 +278,7 @@ async def test_partial_export_replaced_by_the_full_one_is_fully_applied(trust: T
 
     whole = _find_file(report, name.replace(".csv", " (2).csv"), "complete")
     assert (whole["records"], whole["accounted"]["unchanged"]) == (5, 2)
-    assert report["exit"] == SUCCESS
+    assert (report["exit"], report["needs_somebody"]) == (SUCCESS, [])
 
 
 async def test_out_of_order_file_is_held_with_f006_until_the_gap_fills(folder: Path, vpds: Iterator[str]) -> None:
@@ -341,8 +334,8 @@ async def test_a_file_older_than_the_last_is_refused_with_f015(trust: Trust) -> 
     report = await trust.run_night()
 
     refused = _find_file(report, old, "refused")
-    # The later full file supersedes it, so only the competence that the first changes delete needs attention.
-    assert (refused["code"], _list_issue_codes(report)) == ("F015", ["copy-kept"])
+    # A later file supersedes it, so it needs no attention.
+    assert (refused["code"], _list_issue_codes(report)) == ("F015", [])
     assert "a later file, number" in refused["reason"]
     assert await trust.snapshot() == before
     await _assert_last_changes_are_applied(trust)

@@ -2,38 +2,23 @@
 
 import os
 from collections.abc import Callable, Iterator
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
 from esrbridge.embedded import STATE
-from esrbridge.exit_codes import ATTENTION
 from shared.accounting import Fate
-from tests.e2e import story
+from tests.e2e import feed, story
 from tests.e2e.bad_input.conftest import _assert_valid_file_is_still_applied, _find_file
 from tests.e2e.trusts import (
+    DAY,
     Trust,
+    advance_clock,
     open_lms,
     open_trust,
+    put,
 )
-
-
-async def test_completion_with_a_bad_date_is_dead_lettered_and_the_rest_applied(trust: Trust) -> None:
-    bad = story.completions(trust.vpd).replace(b"2026-03-03T14:22:10+00:00", b"32 March 2026")
-    trust.put(story.COMPLETED, bad)
-
-    report = await trust.run_night()
-
-    (letter,) = report["dead_letter_list"]
-    assert (letter["code"], letter["line"], letter["reason"][:12]) == ("L103", 2, "completed_at")
-    assert report["exit"] == ATTENTION
-    assert await trust.outcomes(story.COMPLETED) == {
-        2: Fate.DEAD_LETTERED,
-        3: Fate.APPLIED,
-        4: Fate.APPLIED,
-        5: Fate.IGNORED_UNMAPPED_CERTIFICATION,
-        6: Fate.PARKED_PERSON_UNKNOWN,
-    }
 
 
 def _last_changes_with(vpd: str, line: int, change: Callable[[bytes], bytes]) -> bytes:
@@ -96,6 +81,23 @@ async def test_invalid_record_does_not_affect_the_others(
     assert _find_file(report, name.format(vpd=trust.vpd), "complete")["records"] == 6
 
 
+@pytest.mark.parametrize(("settings", "still_open"), [({}, {}), ({"defaults": "0.4"}, {"R106": 1})])
+async def test_corrected_record_closes_its_dead_letter_except_under_earlier_defaults(
+    folder: Path, vpds: Iterator[str], settings: dict[str, str], still_open: dict[str, int]
+) -> None:
+    async with open_trust(folder, next(vpds), **settings) as trust:
+        content = feed.feed(trust.vpd, DAY, 1, feed.staff([1]), full=True)
+        trust.put(feed.name(trust.vpd, DAY, 1, full=True), content.replace(b"Invented", b"In\0vented"))
+        assert (await trust.run_night())["dead_letters"] == {"R106": 1}
+
+        put(trust, DAY + timedelta(days=1), 2, [1])
+        await trust.run_night()
+        advance_clock(trust, hours=1)
+        report = await trust.run_night()
+
+    assert (report["people"], report["dead_letters"]) == ({"employee": 1}, still_open)
+
+
 async def test_backslashes_and_quotes_reach_the_lms_unchanged(trust: Trust) -> None:
     name = "CS_{vpd}_CST_CSC_20260304_00000002.DAT"
     trust.put(name, _last_changes_with(trust.vpd, 2, _with_backslash_and_quote))
@@ -124,6 +126,9 @@ async def test_invalid_completions_do_not_affect_the_others(trust: Trust) -> Non
 
     letters = {letter["line"]: letter["code"] for letter in report["dead_letter_list"]}
     assert letters == dict(enumerate((code for code, _ in invalid), start=2))
+    reasons = {letter["line"]: letter["reason"] for letter in report["dead_letter_list"]}
+    assert reasons[6].startswith("completed_at")
+    assert "dead-letters" in [issue["what"] for issue in report["needs_somebody"]]
     assert await trust.outcomes(story.COMPLETED) == dict.fromkeys(range(2, 7), Fate.DEAD_LETTERED) | {
         7: Fate.APPLIED,
         8: Fate.APPLIED,

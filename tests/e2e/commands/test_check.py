@@ -8,7 +8,7 @@ import pytest
 from typer.testing import Result
 
 from tests.support.cli import run_cli
-from tests.support.trust_settings import format_settings
+from tests.support.trust_settings import NEWEST_VERSION, format_settings
 
 SETTINGS = """\
 trusts:
@@ -119,7 +119,7 @@ def test_sites_and_agreements_that_do_not_fit_are_warnings(tmp_path, url, first,
         for vpd, other, site, half in (("991", "992", SITE, first), ("992", "991", url, second))
     ]
     (tmp_path / "bridge.yaml").write_text(
-        format_settings({"trusts": trusts, "console": {"shared_token_may_decide": False}}, sort_keys=False)
+        format_settings({"trusts": trusts, "console": {"shared_token_may_decide": False}})
     )
     result = check(tmp_path, "--no-secrets")
     *warnings, totals = result.stdout.splitlines()
@@ -190,7 +190,9 @@ def test_unreadable_database_does_not_fail_the_check(tmp_path: Path, url: str) -
     assert "secret" not in result.output
 
 
-@pytest.mark.parametrize(("line", "is_told"), [("", True), ("defaults: 0.5", False), ("defaults: '0.5'", False)])
+@pytest.mark.parametrize(
+    ("line", "is_told"), [("", True), (f"defaults: {NEWEST_VERSION}", False), (f"defaults: '{NEWEST_VERSION}'", False)]
+)
 def test_check_says_what_newer_defaults_would_change(tmp_path, line, is_told):
     (tmp_path / "bridge.yaml").write_text(f"trusts:\n  - vpd: '999'\n    {line}\n", encoding="utf-8")
     output = run_cli("check", tmp_path).output

@@ -4,17 +4,14 @@ import contextlib
 import fcntl
 import json
 import re
-import shutil
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import pytest
-import typer
 from typer.testing import Result
 
-from esrbridge.cli import MENU, app
+from esrbridge.cli import MENU
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.db.releases import SERVICES
 from tests.e2e import story
@@ -23,7 +20,7 @@ from tests.e2e.trusts import (
     write_settings,
 )
 from tests.support.cli import run_cli, run_cli_process
-from tests.support.embedded import copied_bridge
+from tests.support.embedded import copied_bridge, keep_database_running, reuse_database
 
 VPD = "999"
 DOCS = Path(__file__).parents[3] / "docs/reference/cli.md"
@@ -96,9 +93,10 @@ def story_runs(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
     inputs = _inputs(folder)
     first = _run("once", folder, "--now", story.NOW, "--json", code=1)
     outputs = _outputs(folder)
-    second = _run("once", folder, "--now", story.NOW, "--json", code=1)
-    status = _run("status", folder, "--now", story.NOW, "--json", code=1)
-    text = _run("status", folder, "--now", story.NOW, code=1)
+    with keep_database_running(folder):
+        second = _run("once", folder, "--now", story.NOW, "--json", code=1)
+        status = _run("status", folder, "--now", story.NOW, "--json", code=1)
+        text = _run("status", folder, "--now", story.NOW, code=1)
     return StoryRuns(folder, inputs, outputs, first, second, status, text)
 
 
@@ -209,8 +207,6 @@ def _fix_dead_letters(folder: Path) -> DeadLetterRuns:
     record, row = ids["R103"], ids["L103"]
     short = next(record[:end] for end in range(1, 33) if not row.startswith(record[:end]))
     why = ("--why", "told to")
-    # ESR deletes a competence in the story. Its copy in the LMS would otherwise keep the exit code at 1.
-    _run("reconciliation", "accept", folder, "--code", "copy-kept", *why, "--now", story.NOW)
     return DeadLetterRuns(
         folder=folder,
         listed=listed,
@@ -434,11 +430,11 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> SimulateRuns:
     faulty = []
     for vpd in ("901", "902"):
         faulty += json.loads(run_cli("validate", folders[0] / vpd / "from-esr", "--json", code=None).stdout)
-    result = run_cli("once", folders[0], "--now", "2026-03-04T06:00", "--json", code=None)
+    with reuse_database(folders[0]):
+        result = run_cli("once", folders[0], "--now", "2026-03-04T06:00", "--json", code=None)
     assert result.stderr == ""
     report = json.loads(result.stdout)
     assert report["exit"] == result.exit_code
-    shutil.rmtree(folders[0] / "state")
     return SimulateRuns((files[0], files[1]), files[2], report, faulty)
 
 
@@ -459,26 +455,6 @@ def test_once_on_simulated_files_accounts_for_every_line_and_error(
     assert [file["adds_up"] for trust in trusts for file in trust["files"]] == [True] * 6
     assert sum(sum(trust["dead_letters"].values()) for trust in trusts) == faulty
     assert simulated.once["exit"] == int(faulty > 0)
-
-
-def _commands(command: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Yield every leaf command with its path."""
-    if hasattr(command, "commands"):
-        for name, subcommand in command.commands.items():
-            yield from _commands(subcommand, (*path, name))
-    else:
-        yield path, command
-
-
-COMMANDS = dict(_commands(typer.main.get_command(app)))
-
-
-@pytest.mark.parametrize("path", COMMANDS, ids=" ".join)
-def test_every_command_has_help(path: tuple[str, ...]) -> None:
-    result = run_cli(*path, "--help")
-
-    assert "Usage:" in result.output
-    assert (COMMANDS[path].help or "").split(".")[0].split("\n")[0][:60] in result.output
 
 
 def test_help_works_as_a_process_and_lists_the_commands() -> None:

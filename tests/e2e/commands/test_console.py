@@ -14,6 +14,7 @@ import httpx2
 from esrbridge.local.processes import free_ports
 from tests.e2e import story
 from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
 from tests.support.trust_settings import format_settings
 from tests.support.waiting import eventually_sync
 
@@ -30,6 +31,8 @@ def write_settings(folder: Path, **changed: object) -> None:
 def run_console(folder: Path, *command: str) -> Iterator[tuple[httpx2.Client, Path]]:
     """Yield a browser and the file with the console's output."""
     write_settings(folder)
+    with keep_database_running(folder):  # copies a migrated database, which the console's process would have to create
+        pass
     [port] = free_ports(1)
     log = folder / "console.txt"
     clean_env = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}

@@ -1,1 +1,1 @@
-"""An example of a feature, which counts a trust's people every night. See docs/development/contributing.md."""
+"""The smallest feature, which counts a trust's people every night. test_new_feature.py adds it to a service."""

@@ -121,8 +121,8 @@ CRASH_SCRIPT = """
     import asyncio, os, signal, sys
     from pathlib import Path
     from services.ingest.arrival import accept
-    from shared.config import BridgeConfig
     from tests.service.harness import running
+    from tests.support.trust_settings import build_bridge_config
 
     moment, database, password, broker, files = sys.argv[1:]
     write = accept.write_atomically

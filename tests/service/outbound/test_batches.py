@@ -35,19 +35,19 @@ async def list_held_days(outbound, kind, sizes):
 async def test_accidents_wait_and_ordinary_days_pass(bench):
     accident_and_tail = {0: 20, 1: 2, 2: 5, 3: 2, 10: 8}
     daily_parts = {100: 6, 101: 6, 102: 1, 103: 6, 107: 6, 365: 8}
-    async with bench(defaults="0.5", **LIMITS_OF_8) as outbound:
+    async with bench(**LIMITS_OF_8) as outbound:
         for kind in GROUPS:
             assert await list_held_days(outbound, kind, accident_and_tail | daily_parts) == [0, 2, 101, 103, 107], kind
 
 
 async def test_suspensions_in_ordinary_parts_wait_from_twice_the_limit_until_they_stop(bench):
     small_parts = dict.fromkeys(range(11), 2)
-    async with bench(defaults="0.5", **LIMITS_OF_8) as outbound:
+    async with bench(**LIMITS_OF_8) as outbound:
         assert await list_held_days(outbound, HoldKind.SUSPENSIONS, small_parts | {17: 2}) == [8, 9, 10]
 
 
 async def test_earlier_defaults_count_one_day_and_everything_held(bench):
-    async with bench(**LIMITS_OF_8) as outbound:
+    async with bench(defaults="0.4", **LIMITS_OF_8) as outbound:
         assert await list_held_days(outbound, HoldKind.REPAIRS, {0: 8, 1: 8, 2: 9, 100: 1}) == [2, 100]
 
 

@@ -49,8 +49,8 @@ def open_trust(bench):
     """Open a trust with a limit of 2, after a first night that brings its staff with their history."""
 
     @asynccontextmanager
-    async def open_(history=STAFF, defaults="0.5", **settings):
-        async with bench(defaults=defaults, surges={"max_completions_always": 2}, **settings) as outbound:
+    async def open_(history=STAFF, **settings):
+        async with bench(surges={"max_completions_always": 2}, **settings) as outbound:
             for name in ("FIRE", "RESUS"):
                 outbound.lms.add_certification(name, name)
             await run_night(outbound, train(history, OLD), employ(STAFF))

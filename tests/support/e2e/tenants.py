@@ -102,7 +102,7 @@ class TwoTrustBridge:
 
     bridge: Bridge
     endpoints: list[Endpoint]
-    csrf: str
+    csrf: str = ""
 
     async def crawl(self, vpd: str, endpoints: Iterable[Endpoint]) -> SeenValues:
         """Call every read endpoint as one of the trust's own users, with the values from earlier responses.
@@ -125,7 +125,7 @@ class TwoTrustBridge:
         return seen_values
 
 
-async def discover_endpoints(bridge: Bridge, clock: FixedClock) -> TwoTrustBridge:
+def list_api_endpoints(bridge: Bridge) -> list[Endpoint]:
     endpoints = []
     for name, component in bridge.components.items():
         app = FastAPI()
@@ -140,6 +140,12 @@ async def discover_endpoints(bridge: Bridge, clock: FixedClock) -> TwoTrustBridg
                 Endpoint(client, method, route.path, queries, body_fields(route), guarded=name == "console")
                 for method in sorted(route.methods)
             ]
+    return endpoints
+
+
+async def discover_endpoints(bridge: Bridge, clock: FixedClock) -> TwoTrustBridge:
+    """Return the bridge with its pages too. Each page is read to learn the names of its fields."""
+    endpoints = list_api_endpoints(bridge)
     pages = create_console_app(bridge, clock, DemoAccounts(bridge.config))
     browser = httpx2.AsyncClient(transport=httpx2.ASGITransport(pages), base_url="http://console")
     sessions = SessionStore(bridge.components["console"].work.engine, bridge.config.console.session)

@@ -1,5 +1,6 @@
 """Lazy imports: a process loads only its own command and service, and help loads almost nothing."""
 
+import os
 import subprocess
 import sys
 
@@ -55,7 +56,7 @@ def test_service_process_imports_no_other_service(service: str) -> None:
     assert (result.stdout.split(), result.stderr) == ([service], "")
 
 
-def test_help_imports_no_service_web_or_database_module() -> None:
+def test_every_help_is_printed_and_imports_no_service_web_or_database_module() -> None:
     words = every_command(app)
     assert ["people", "restriction", "apply"] in words
     assert len(words) > 80
@@ -64,5 +65,13 @@ def test_help_imports_no_service_web_or_database_module() -> None:
         check=True,
         capture_output=True,
         text=True,
+        env=os.environ | {"COLUMNS": "200"},
     )
     assert result.stdout.splitlines()[-1] == "READ"
+    pages = result.stdout.split("Usage:")[1:]
+    for path, page in zip(words, pages, strict=True):
+        command = get_command(app)
+        for name in path:
+            command = command.commands[name]
+        first_sentence = (command.help or "").split(".")[0].split("\n")[0]
+        assert first_sentence[:60] in page, path

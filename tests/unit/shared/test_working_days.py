@@ -29,11 +29,11 @@ def test_bank_holidays(year, days):
 @pytest.mark.parametrize(
     ("settings", "morning", "alarms", "answer_day"),
     [
-        ({"defaults": "0.5"}, 7, set(), 7),
-        ({"defaults": "0.5"}, 8, {"late"}, 7),
-        ({"defaults": "0.5"}, 9, {"late", "silent"}, 7),
-        ({"defaults": "0.5", "calendar": {"days": WEEKDAYS}}, 7, {"late", "silent"}, 3),
-        ({}, 7, {"late", "silent"}, 3),
+        ({}, 7, set(), 7),
+        ({}, 8, {"late"}, 7),
+        ({}, 9, {"late", "silent"}, 7),
+        ({"calendar": {"days": WEEKDAYS}}, 7, {"late", "silent"}, 3),
+        ({"defaults": "0.4"}, 7, {"late", "silent"}, 3),
     ],
 )
 def test_easter_without_files(settings, morning, alarms, answer_day):

@@ -185,9 +185,7 @@ async def test_command_against_a_running_service_matches_the_api(serve: Serve) -
     async with serve("competency") as service, listening(service) as address:
 
         async def command_json(*options: str) -> Any:
-            return json.loads(
-                await address.run_in_process("compliance", "--trust", "991", "--format", "json", *options)
-            )
+            return json.loads(await address.run("compliance", "--trust", "991", "--format", "json", *options))
 
         query = "?by=organisation&organisation=2&day=2026-03-03"
         statistics_options = ("--by", "organisation", "--organisation", "2", "--day", "2026-03-03")

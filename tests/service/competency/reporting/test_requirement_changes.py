@@ -36,9 +36,9 @@ class WatchedTrust:
     def __init__(self, rig):
         self.rig = rig
 
-    def configure(self, *rules):
+    def configure(self, *rules, **settings):
         compliance = {"rules": rules, "esr_requirements": "added"}
-        self.config = build_bridge_config({"trusts": [{"vpd": VPD, "compliance": compliance}]})
+        self.config = build_bridge_config({"trusts": [{"vpd": VPD, "compliance": compliance} | settings]})
         self.rig.settings = self.config.trusts[0].compliance
         self.commands = RequirementCommands(self.rig.work, self.config)
         self.watcher = RequirementWatcher(self.rig.work, self.config)
@@ -158,6 +158,15 @@ async def test_a_jump_stays_until_it_is_corrected_or_accepted(trust):
     assert await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now - timedelta(hours=1)) == 0
     assert await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now) == 1
     assert await trust.run_night() == await trust.list_doubts() == []
+
+
+@pytest.mark.parametrize(("settings", "issues"), [({}, []), ({"defaults": "0.4"}, ["requirements-jump"])])
+async def test_starters_are_a_jump_only_under_earlier_defaults(trust, settings, issues):
+    trust.configure(FIRE_RULE, **settings)
+    await trust.employ(range(20))
+    await trust.run_night()
+    await trust.employ(range(20, 45))
+    assert await trust.run_night() == issues
 
 
 async def test_one_of_eleven_subjects_is_a_jump(trust):

@@ -93,13 +93,13 @@ async def test_commands_accept_their_short_ids_against_a_running_service(serve: 
         letter = msgspec.structs.replace(record(2, "A!"), message_id="5ee" + 29 * "0", code="R103", queue=QUEUE)
         await intake.store_letters(connection, [letter], NOON)
     async with serve("console") as running, listening(running) as address:
-        listed = await address.run_in_process("dead list", "--trust", "991", "--code", "R103", "--limit", "1000")
+        listed = await address.run("dead list", "--trust", "991", "--code", "R103", "--limit", "1000")
         short = next(line.split()[0] for line in listed.splitlines() if line.startswith("5ee"))
         assert len(short) < len(letter.message_id)
-        shown = json.loads(await address.run_in_process("dead show", short, "--trust", "991"))
+        shown = json.loads(await address.run("dead show", short, "--trust", "991"))
         assert shown["id"] == letter.message_id
         assigned = json.loads(
-            await address.run_in_process("dead assign", short, "--trust", "991", "--to", "ann", "--why", "a test")
+            await address.run("dead assign", short, "--trust", "991", "--to", "ann", "--why", "a test")
         )
         assert assigned == {"letters": 1}
 

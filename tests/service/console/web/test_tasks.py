@@ -36,7 +36,7 @@ async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, 
 
 
 async def test_last_night_leads_with_outcomes_and_is_red_only_for_an_incident(module_database, passwords):
-    async with open_console_rig(module_database, passwords["console"], defaults="0.5") as site:
+    async with open_console_rig(module_database, passwords["console"]) as site:
         site.responses |= RESPONSES
         await site.sign_in("operator")
         body = await get_page(site, "/trusts/991/tonight")

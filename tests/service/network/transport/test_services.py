@@ -34,6 +34,7 @@ from tests.service.network.transport.conftest import (
     run_until_idle,
     write_files,
 )
+from tests.support.settings_files import write_settings
 
 
 def make_context(service: str, engine: AsyncEngine, bridge_config: BridgeConfig, files: Path) -> Context:
@@ -101,13 +102,11 @@ async def test_server_may_have_unread_files_until_it_is_polled_or_fails(
 SAMPLES = Path(__file__).parents[3] / "samples"
 
 
-CONFIG_TEMPLATE = """
-trusts:
-  - vpd: "999"
-    esr: {{transport: sftp, host: 127.0.0.1, port: {port}, user: {user}, key_file: {key}, host_key: {host_key}}}
-    mappings:
-      - {{competence: "NHS|CSTF|Fire Safety - 2 Years|", certification: FIRE-2Y}}
-"""
+def write_sftp_settings(folder: Path, server: Server) -> None:
+    login = {name: str(server.settings[name]) for name in ("user", "key_file", "host_key")}
+    esr = {"transport": "sftp", "host": "127.0.0.1", "port": server.settings["port"]} | login
+    mapping = {"competence": "NHS|CSTF|Fire Safety - 2 Years|", "certification": "FIRE-2Y"}
+    write_settings(folder, {"vpd": "999", "esr": esr, "mappings": [mapping]})
 
 
 COMPLETION = """reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method
@@ -122,14 +121,7 @@ async def test_one_shot_run_collects_and_delivers_idempotently(tmp_path: Path) -
     (folder / "999" / "from-lms" / "completions.csv").write_text(COMPLETION)
     with openssh(tmp_path / "sshd") as server:
         server.connection()
-        server_settings = server.settings
-        text = CONFIG_TEMPLATE.format(
-            port=server_settings["port"],
-            user=server_settings["user"],
-            key=server_settings["key_file"],
-            host_key=server_settings["host_key"],
-        )
-        (folder / "bridge.yaml").write_text(text)
+        write_sftp_settings(folder, server)
         for sample in SAMPLES.glob("*_CS[FC]_*"):
             (server.root / "Out" / sample.name).write_bytes(sample.read_bytes())
         reports = []
@@ -153,14 +145,7 @@ async def test_one_shot_run_reports_a_down_server_and_does_the_rest(tmp_path: Pa
         (folder / "999" / "from-esr" / sample.name).write_bytes(sample.read_bytes())
     with openssh(tmp_path / "sshd") as server:
         server.kill()
-        server_settings = server.settings
-        text = CONFIG_TEMPLATE.format(
-            port=server_settings["port"],
-            user=server_settings["user"],
-            key=server_settings["key_file"],
-            host_key=server_settings["host_key"],
-        )
-        (folder / "bridge.yaml").write_text(text)
+        write_sftp_settings(folder, server)
         report = await run_once(folder, datetime(2026, 3, 3, 18, tzinfo=UTC), Console(quiet=True), bars=False)
     assert (report["exit"], report["waiting_for"]) == (1, "TRANSPORT_UNAVAILABLE")
     assert [file["status"] for file in report["trusts"]["999"]["files"]] == ["complete"]

@@ -40,7 +40,7 @@ async def run_night(outbound, number, people=()):
 @pytest.fixture
 async def outbound(bench, request):
     """A trust of 40, with a limit of 3 and a ceiling of 8."""
-    settings = {"defaults": "0.5", "accounts": {"max_suspensions_always": 3}} | getattr(request, "param", {})
+    settings = {"accounts": {"max_suspensions_always": 3}} | getattr(request, "param", {})
     async with bench(**settings) as opened:
         await opened.sync_people(*staff(range(40)))
         yield opened

@@ -35,6 +35,8 @@ from tests.support.trust_settings import build_bridge_config
 
 WHO = {"who": "a.nother", "why": "a test"}
 FERN, IDNUMBER = "9000001", "999-9000001"
+OWNS_IDNUMBERS = {"owners": {"idnumber": "bridge"}}
+"""The section ``accounts`` of a trust that has edited ID numbers repaired. By default they stay as they were typed."""
 
 
 class Outbound:

@@ -13,7 +13,7 @@ from shared.contracts.lms import reconciliation as contract
 from shared.lms.writer_port import OperationResult
 from shared.network.service_client import RefusedError
 from tests.service.outbound.bench import FEED, VPD
-from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER
+from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER, OWNS_IDNUMBERS
 
 LEFT = {"state": "leaver", "termination_date": "2026-01-31"}
 STAFF = [str(9_000_001 + number) for number in range(8)]
@@ -63,16 +63,16 @@ async def test_dry_run_changes_nothing_and_status_is_not_green(start) -> None:
 async def test_what_administrators_own_is_left_alone(start) -> None:
     outbound = await start(accounts={"link": {"by": "email"}})
     site = outbound.site
-    site.add_account("", "fern", "Fern", "Placeholder", "p9000001@trust.example")
+    site.add_account("own", "fern", "Fern", "Placeholder", "p9000001@trust.example")
     site.add_account("999-stranger")
     await outbound.receive(outbound.person(), outbound.person("2"), outbound.person("3", email=""))
-    site.edit_account(IDNUMBER, username="fern.p")
+    site.edit_account("own", username="fern.p")
     site.edit_account("999-2", suspended=True)
     site.edit_account("999-3", email="real@trust.example")
-    site.complete(IDNUMBER, "FIRE", date(2026, 2, 2))
-    before = [site.account(idnumber) for idnumber in (IDNUMBER, "999-2", "999-3", "999-stranger")]
+    site.complete("own", "FIRE", date(2026, 2, 2))
+    before = [site.account(idnumber) for idnumber in ("own", "999-2", "999-3", "999-stranger")]
     run = await outbound.reconcile()
-    assert (run.repairs, run.needs_attention) == ({}, 0)
+    assert (run.repairs, run.needs_attention, site.account(IDNUMBER)) == ({}, 0, None)
     assert [site.account(account.idnumber) for account in before] == before
 
 
@@ -89,7 +89,7 @@ async def test_account_lost_in_a_restore_is_created_again_with_its_training(star
 
 
 async def test_account_whose_idnumber_was_changed_is_found_not_duplicated(start) -> None:
-    outbound = await start()
+    outbound = await start(accounts=OWNS_IDNUMBERS)
     await outbound.receive(outbound.person(), outbound.achieved())
     outbound.site.edit_account(IDNUMBER, idnumber="29900001")
     run = await outbound.reconcile()
@@ -219,8 +219,9 @@ async def test_limit_counts_all_of_a_days_runs(start) -> None:
         run = await outbound.reconcile()
         assert (run.repaired, run.held) == expected
     outbound.site.edit_account(IDNUMBER, first_name="Other")
-    run = await outbound.next_night()  # a new day releases nothing, and what is on hold counts
-    assert (run.repaired, run.held) == (0, 2)
+    run = await outbound.next_night()  # a new day has its own limit, and releases nothing
+    assert (run.repaired, run.held) == (1, 1)
+    assert (outbound.site.account(IDNUMBER).first_name, outbound.site.account("999-2").last_name) == ("Fern", "Other")
 
 
 async def test_repairs_of_a_first_check_wait_for_approval(start) -> None:

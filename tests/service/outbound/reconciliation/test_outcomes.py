@@ -24,7 +24,7 @@ async def list_verified(outbound) -> list[bool]:
 
 
 async def test_file_after_the_nightly_check_is_judged_when_the_rest_is_over(start) -> None:
-    outbound = await start(defaults="0.5")
+    outbound = await start()
     unknown = outbound.achieved(key="2", certification="NONE")
     await outbound.receive(outbound.person(email=""), outbound.achieved(), unknown)
     assert await list_misses(outbound) == []
@@ -76,7 +76,7 @@ def report_work(outbound, person_id, **bases):
     return outbound.event(TrainingHistoryChanged, person_id, uncounted=work)
 
 
-@pytest.mark.parametrize(("settings", "issues"), [({}, set()), ({"defaults": "0.5"}, {("renewal-uncounted", 3, "")})])
+@pytest.mark.parametrize(("settings", "issues"), [({"defaults": "0.4"}, set()), ({}, {("renewal-uncounted", 3, "")})])
 async def test_uncounted_work_is_one_task_for_each_course_until_the_feed_clears_it(start, settings, issues) -> None:
     outbound = await start(**settings)
     await outbound.receive(outbound.person("1"), outbound.person("2"))

@@ -6,7 +6,7 @@ import pytest
 
 from shared import events
 from shared.contracts.lms import reconciliation as contract
-from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER
+from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER, OWNS_IDNUMBERS
 
 
 async def overwrite(outbound, **edits):
@@ -25,7 +25,7 @@ async def undo(outbound, **selection):
 
 
 async def test_same_edits_are_listed_on_each_day(start):
-    outbound = await start(accounts={"jobs": True})
+    outbound = await start(accounts=OWNS_IDNUMBERS | {"jobs": True})
     site = outbound.site
     employee = outbound.person(jobs=(events.Job("41", "29000001", position_name="Porter"),))
     await outbound.receive(employee, outbound.achieved(certification=""), outbound.person("9000002"))
@@ -106,7 +106,7 @@ async def test_undone_job_title_outlasts_a_return_to_the_same_job(start):
 
 
 async def test_undone_idnumber_is_settled_in_an_account_that_was_created_again(start):
-    outbound = await start()
+    outbound = await start(accounts=OWNS_IDNUMBERS)
     await outbound.receive(outbound.person())
     await overwrite(outbound, idnumber="typed")
     await outbound.receive(outbound.person(state="leaver"))

@@ -6,6 +6,7 @@ from shared import events
 from shared.contracts.lms import reconciliation as contract
 from shared.errors import DecisionError
 from tests.service.outbound.decisions import decide
+from tests.service.outbound.reconciliation.conftest import OWNS_IDNUMBERS
 
 STAFF = ("9000001", "9000002", "9000003")
 ACCOUNTS = tuple(f"999-{person}" for person in STAFF)
@@ -39,7 +40,7 @@ async def test_rejected_repairs_need_no_attention_and_hold_no_other_back(start):
 
 @pytest.mark.parametrize(("changed", "is_linked"), [(2, False), (3, False), (3, True)])
 async def test_changed_idnumbers_are_limited_and_can_be_put_back(start, changed, is_linked):
-    outbound = await start(reconciliation=LIMIT_OF_2)
+    outbound = await start(accounts=OWNS_IDNUMBERS, reconciliation=LIMIT_OF_2)
     site = outbound.site
     await outbound.receive(*map(outbound.person, STAFF))
     if not is_linked:
@@ -60,11 +61,11 @@ async def test_changed_idnumbers_are_limited_and_can_be_put_back(start, changed,
 
     await outbound.finish((await outbound.call(contract.UNDO_REPAIRS, only=STAFF[0], expected=1)).run)
     await outbound.receive(outbound.person(first_name="Iris"))
-    assert site.account("HR9000001").first_name == ("Iris" if is_linked else "Ivy")
+    assert site.account("HR9000001").first_name == "Iris"  # the undo's check has linked every account
 
 
 @pytest.mark.parametrize(
-    ("settings", "repairs"), [({"accounts": {"owners": {"idnumber": "lms"}}}, 1), ({"defaults": "0.5"}, 0)]
+    ("settings", "repairs"), [({"defaults": "0.4", "accounts": {"owners": {"idnumber": "lms"}}}, 1), ({}, 0)]
 )
 async def test_typed_idnumber_stays_in_an_account_that_had_no_link(start, settings, repairs):
     outbound = await start(**settings)

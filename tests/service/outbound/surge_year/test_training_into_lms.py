@@ -55,7 +55,7 @@ async def test_limit_asks_at_most_twice_a_year_and_stops_accidents(bench, capsys
     trust = InventedTrust(size, seed=1)
     for days_ago in range(365, 0, -1):
         trust.train(GO_LIVE - timedelta(days_ago))
-    async with bench(defaults="0.5", learning=CountingDriver, accounts={"max_suspensions_percent": 100}) as outbound:
+    async with bench(learning=CountingDriver, accounts={"max_suspensions_percent": 100}) as outbound:
         assert await run_night(outbound, trust, GO_LIVE) == 0
         questions = []
         for number in range(1, 366):

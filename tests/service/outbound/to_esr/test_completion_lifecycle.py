@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from services.outbound.store.to_esr import case_store
+from services.outbound.store.to_esr import case_store, worklist_store
 from shared import events
 from shared.config import CompletionPolicy
 from shared.errors import DecisionError
@@ -213,6 +213,20 @@ async def test_leaver_completion_can_be_withheld_until_rehire(
         assert (withheld.code, withheld.person_id, withheld.key) == ("O102", FERN, "k")
         await bench.send_person()
         assert len(await bench.run_night()) == 1
+
+
+@pytest.mark.parametrize(("settings", "listed"), [({}, [FERN]), ({"defaults": "0.4"}, [])])
+async def test_rejection_for_a_leaver_is_on_the_worklist_except_under_earlier_defaults(
+    open_bench: BenchFactory, settings: dict[str, str], listed: list[str]
+) -> None:
+    async with open_bench(**settings) as bench:
+        await bench.send_person(state="leaver")
+        await bench.send_completion()
+        await bench.run_night()
+        await bench.confirm("B211")
+        async with bench.work.reading() as connection:
+            entries = await worklist_store.list_additions(connection, [bench.trust], bench.clock.now())
+    assert [entry.person_id for entry in entries] == listed
 
 
 async def test_withheld_completion_is_sent_after_a_policy_change(open_bench: BenchFactory) -> None:

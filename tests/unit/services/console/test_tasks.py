@@ -13,7 +13,7 @@ from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.tasks import SetAside, TaskCause
-from tests.support.trust_settings import build_bridge_config
+from tests.support.trust_settings import NEWEST_VERSION, build_bridge_config
 
 NOW = datetime(2026, 3, 2, 8, tzinfo=LONDON)
 TODAY = NOW.date()
@@ -95,10 +95,10 @@ def test_a_digest_needs_news_or_something_due_and_what_is_due_does_not_wait(hour
 @pytest.mark.parametrize(
     ("defaults", "own", "hosting", "expected"),
     [
-        ("0.5", [{}], [], ["esr hosting hr learning"]),
-        ("0.5", [], [{}], ["esr hosting hr learning"]),
-        ("0.5", [{}, {"tasks": ["hr"]}], [{}], ["esr learning", "hr", "hosting"]),
-        ("0.5", [{"alerts": [], "summary": ""}], [], [""]),
+        (NEWEST_VERSION, [{}], [], ["esr hosting hr learning"]),
+        (NEWEST_VERSION, [], [{}], ["esr hosting hr learning"]),
+        (NEWEST_VERSION, [{}, {"tasks": ["hr"]}], [{}], ["esr learning", "hr", "hosting"]),
+        (NEWEST_VERSION, [{"alerts": [], "summary": ""}], [], [""]),
         ("0.4", [{}, {"tasks": ["hr"]}], [{}], ["", "hr", ""]),
     ],
 )

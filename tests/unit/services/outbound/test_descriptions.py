@@ -91,7 +91,7 @@ def test_rollback_restores_the_method_with_the_user_name():
 )
 def test_new_address_brings_an_invitation_to_an_account_with_a_password(settings, row, emails):
     lms = MOODLE | {"driver": "moodle-plugin"}
-    trust = build_trust_config({"vpd": "999", "defaults": "0.5", "lms": lms} | settings)
+    trust = build_trust_config({"vpd": "999", "lms": lms} | settings)
     seen = replace(WAITING, username=FERN.employee_number, email="desk@agency.example", account_type="TEMP")
     decision = decide_account(trust, AccountRow("1", 1, FERN, seen, **row), SiteAbilities(), date(2026, 3, 3))
     assert [step.emails for step in decision.steps] == [emails]

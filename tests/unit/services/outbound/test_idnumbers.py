@@ -15,7 +15,7 @@ from services.outbound.rules.accounts.idnumbers import decide_idnumber, observe_
 from services.outbound.rules.accounts.unused_accounts import is_unused_copy
 from shared.events import Person
 from shared.lms.writer_port import Account, Candidate
-from tests.support.trust_settings import build_trust_config
+from tests.support.trust_settings import NEWEST_VERSION, build_trust_config
 
 LMS = {"driver": "moodle-plugin", "url": "https://moodle.example", "token_file": "token"}
 OURS = Account("999-9000001", "29000001", "Fern", "Placeholder", "fern@trust.example", "PERM", lms_id="17")
@@ -26,7 +26,7 @@ BY_NUMBER = IdnumberConvention(IdnumberPattern("employee_number"), is_general=Tr
 ROW = AccountRow("9000001", 1, FERN, OURS, convention=BY_NUMBER)
 
 
-def make_versioned_trust(defaults="0.5", **owners):
+def make_versioned_trust(defaults=NEWEST_VERSION, **owners):
     return build_trust_config({"vpd": "999", "defaults": defaults, "lms": LMS, "accounts": {"owners": owners}})
 
 
@@ -94,7 +94,7 @@ def test_only_an_employee_is_offered_to_a_feed_that_has_not_been_handed_over(sta
     assert decide_idnumber(make_versioned_trust(**owners), row, TODAY).after.offers_to_import == is_offered
 
 
-@pytest.mark.parametrize(("defaults", "is_imported"), [("0.4", True), ("0.5", False)])
+@pytest.mark.parametrize(("defaults", "is_imported"), [("0.4", True), (NEWEST_VERSION, False)])
 def test_cleared_import_flag_gives_the_bridge_no_account_by_an_upgrade(defaults, is_imported):
     observed = Candidate("17", OURS.idnumber, "fp", own_idnumber="29000001")
     row = observe_idnumber(make_versioned_trust(defaults, idnumber="lms"), replace(ROW, seen=IMPORTED), observed)

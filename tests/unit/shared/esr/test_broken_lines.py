@@ -65,12 +65,23 @@ FILES = [
 ]
 
 
+@pytest.fixture(scope="module")
+def intact_records() -> dict[str, list[Record]]:
+    """The records of each of ``FILES``, by kind."""
+    records = {}
+    for profile, kind, content in FILES:
+        _, records[kind] = parse_content(content, profile.file_name("999", kind, DAY, 15), profile)
+    return records
+
+
 @settings(max_examples=400)
 @given(data=st.data())
-def test_line_break_after_the_record_type_affects_only_that_record(data: st.DataObject) -> None:
+def test_line_break_after_the_record_type_affects_only_that_record(
+    intact_records: dict[str, list[Record]], data: st.DataObject
+) -> None:
     profile, kind, content = data.draw(st.sampled_from(FILES))
     name = profile.file_name("999", kind, DAY, 15)
-    _, intact = parse_content(content, name, profile)
+    intact = intact_records[kind]
     lines = content.split(b"\r\n")
     number = data.draw(st.integers(1, len(intact)))
     line = lines[number]

@@ -44,6 +44,8 @@ EDGE_VALUES = [
     '"',
     "\\",
 ]
+CELLS = st.sampled_from(EDGE_VALUES) | st.text(max_size=4)
+FIELDS = st.sampled_from([*EDGE_VALUES, "2024-04-31", "2024-04-01", "a~b", "\x85"]) | st.text(max_size=4)
 
 
 def read_by_column(row: RowFormat, text: str) -> tuple[dict[str, str], list[tuple[str, str | None]]]:
@@ -61,7 +63,7 @@ def test_fast_and_slow_row_reading_agree(profile: Profile, data: st.DataObject) 
     plain = plain_record(profile, code)
     text = row.line({name: plain[name] for name in plain}).split("~")
     for _ in range(data.draw(st.integers(0, 3))):
-        text[data.draw(st.integers(1, row.width - 1))] = data.draw(st.sampled_from(EDGE_VALUES) | st.text(max_size=4))
+        text[data.draw(st.integers(1, row.width - 1))] = data.draw(CELLS)
     text = [cell.replace("~", "").replace("\n", "") for cell in text]
     fields, errors = row.read("~".join(text), 7)
     assert (fields, [(error.code, error.column) for error in errors]) == read_by_column(row, "~".join(text))
@@ -76,9 +78,7 @@ def test_fast_and_slow_field_checks_agree(profile: Profile, data: st.DataObject)
     fields = dict(plain_record(profile, code))
     for _ in range(data.draw(st.integers(0, 3))):
         name = data.draw(st.sampled_from([*fields, "no_such_field"]))
-        fields[name] = data.draw(
-            st.sampled_from([*EDGE_VALUES, "2024-04-31", "2024-04-01", "a~b", "\x85"]) | st.text(max_size=4)
-        )
+        fields[name] = data.draw(FIELDS)
     assert row.check(fields) == row._check_by_column(fields)
 
 

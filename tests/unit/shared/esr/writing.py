@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
+from functools import cache
 
 from hypothesis import strategies as st
 
@@ -23,11 +24,15 @@ PLAUSIBLE = {
 """Strategies for columns in which implausible values are reported."""
 
 
-def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
-    """Return a strategy for the column's values, including "" if it is optional."""
+@cache
+def letters_of(encoding: str) -> st.SearchStrategy[str]:
     # Windows-1252 characters in the C1 control range are converted on reading, so they do not round-trip.
     c1_range = "".join(map(chr, range(0x80, 0xA0)))
-    letters = st.characters(codec=profile.encoding, exclude_characters="~\0\r\n" + c1_range)
+    return st.characters(codec=encoding, exclude_characters="~\0\r\n" + c1_range)
+
+
+def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
+    """Return a strategy for the column's values, including "" if it is optional."""
     if column.name in PLAUSIBLE:
         return PLAUSIBLE[column.name]
     strategy: st.SearchStrategy[str]
@@ -47,7 +52,7 @@ def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
     elif column.type == "L":
         strategy = st.text("0123456789", min_size=column.length, max_size=column.length)
     else:
-        strategy = st.text(letters, min_size=1, max_size=column.length)
+        strategy = st.text(letters_of(profile.encoding), min_size=1, max_size=column.length)
     if column.required:
         return strategy.filter(lambda value: bool(value.strip()))
     return strategy | st.just("")
