@@ -12,6 +12,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from io import TextIOWrapper
@@ -39,6 +40,8 @@ APPEAR_SECONDS = 10
 
 #: Higher than the maximum PID on any system.
 UNUSED_PID = 2**31 - 1
+
+_UNFINISHED = "pgdata.unfinished"
 
 #: Applied at every start. Unix sockets are disabled because their paths are limited to 107 bytes. Error details and
 #: statements are not logged because they contain names and birth dates. Six connection pools need more than the default
@@ -187,10 +190,13 @@ class Cluster:
             file.write_text(f"{UNUSED_PID}\n" + file.read_text().partition("\n")[2])
 
     def _init_data_folder(self, programs: Path) -> None:
-        """Initialise the data folder under a temporary name, so that an incomplete one is never used."""
-        unfinished = self.folder / "pgdata.unfinished"
-        shutil.rmtree(unfinished, ignore_errors=True)
-        unfinished.mkdir(mode=0o700)
+        """Initialise the data folder under a temporary name, so that an incomplete one is never used.
+
+        Each attempt has a name of its own, because the ``initdb`` of a killed run may still be writing to its folder.
+        """
+        for left_over in self.folder.glob(f"{_UNFINISHED}*"):
+            shutil.rmtree(left_over, ignore_errors=True)
+        unfinished = Path(tempfile.mkdtemp(prefix=_UNFINISHED, dir=self.folder))
         self.password.unlink(missing_ok=True)
         self.password.touch(mode=0o600)
         self.password.write_text(secrets.token_urlsafe(18))

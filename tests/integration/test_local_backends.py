@@ -168,6 +168,13 @@ subprocess.Popen.__init__ = launch_and_signal
     assert wait_until(lambda: "database system is shut down" in last_lines(log), TIMEOUT_SECONDS)
 
 
+async def test_postgres_starts_beside_a_folder_that_a_killed_run_still_fills(tmp_path, monkeypatch):
+    (tmp_path / "pgdata.unfinished" / "base").mkdir(parents=True)
+    monkeypatch.setattr("shutil.rmtree", lambda *_, **__: None)  # as when files appear during the removal
+    with postgres(tmp_path, prefer_wheel=True) as database:
+        assert await fetch_value(database.url, "select 1") == 1
+
+
 async def test_postgres_outlives_a_terminated_owner_while_another_process_uses_it(tmp_path: Path) -> None:
     with postgres(tmp_path, prefer_wheel=True) as database, start_owner(POSTGRES_OWNER, tmp_path) as owner:
         assert owner.stdout.readline() == "ready\n"
