@@ -31,7 +31,7 @@ from services.console.web.pages.overview.night_summary import (
 from shared.config import TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.declaration import Category
-from shared.contracts.attention.issues import Issue
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.task_wording import describe_totals
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
@@ -147,8 +147,16 @@ async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> d
         nights = await history.list_nights(connection, vpds, feed_days, context.site.clock.now())
     for trust in trusts:
         for night in nights[trust.vpd]:
-            night.issues = select_alarms(trust, night.issues)
+            night.issues = _select_night_issues(trust, night)
     return nights
+
+
+def _select_night_issues(trust: TrustConfig, night: Night) -> list[Issue]:
+    alarms = select_alarms(trust, night.issues)
+    if alarms or night.applied:
+        return alarms
+    # A late file is only a task, but without it the night would look like one on which no file was due.
+    return [issue for issue in night.issues if issue.what is IssueKind.FILE_LATE]
 
 
 async def _describe_tasks(context: PageRequest, needs: AttentionReport) -> str:
