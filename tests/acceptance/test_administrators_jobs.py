@@ -7,7 +7,7 @@ from pathlib import Path
 import asyncpg
 import pytest
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person, read_number
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import account
 from tests.dialects.esr.records import Person
@@ -147,8 +147,9 @@ def test_managers_entered_by_hand_and_a_choice_of_jobs_are_questions(trust):
     managed_id = add_old_account(trust, managed)
     trust.lms.add_job(managed_id, SiteJob("typed", "As typed", manager=leader_id))
     trust.run_nights()
+    starter_id = trust.lms.account(account(starter)).id
     for name in ("Fire warden", "Nurse"):
-        trust.lms.add_job(account(starter), SiteJob(name, name))
+        trust.lms.add_job(starter_id, SiteJob(name, name))
     trust.esr.hire(starter)
     for number, person in enumerate((esr_manager, managed, leader)):
         trust.esr.edit_assignment(person, assignment_id=f"77{number}")
@@ -157,8 +158,9 @@ def test_managers_entered_by_hand_and_a_choice_of_jobs_are_questions(trust):
     changes = trust.run("approvals show", "job-updates", "--json")["changes"]
     assert {change["person_id"] for change in changes} == {managed, leader, starter}
     assert trust.lms.jobs(managed_id)[0].manager == leader_id
-    assert trust.lms.jobs(account(member))[0].manager == trust.lms.account(account(esr_manager)).id
-    assert [job.name for job in trust.lms.jobs(account(starter))] == ["Fire warden", "Nurse"]
+    member_id, manager_id = (trust.lms.account(read_number(trust, person)).id for person in (member, esr_manager))
+    assert trust.lms.jobs(member_id)[0].manager == manager_id
+    assert [job.name for job in trust.lms.jobs(starter_id)] == ["Fire warden", "Nurse"]
 
 
 @pytest.mark.own_bridge

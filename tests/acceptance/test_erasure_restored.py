@@ -45,7 +45,7 @@ def test_erasures_since_the_backup_are_applied_again_unless_the_person_is_back(t
     title, *lines = records[0].read_text().splitlines(keepends=True)
     records[0].write_text("".join([f"{title[:-9]}00000000\n", *lines]))
     records[1].write_text(title + lines[0][:40])
-    trust.report = trust.run("once", "--json", code=1)
+    trust.report = trust.run("once", "--json")
 
     assert search(trust, ["Quillfeather"])
     assert list_causes(trust) == [("erasure-record", "rejected")]
@@ -53,4 +53,5 @@ def test_erasures_since_the_backup_are_applied_again_unless_the_person_is_back(t
     for record in records:
         [rejected] = record.parent.glob("erasures-rejected-*.txt")
         shutil.move(rejected, trust.folder.parent / rejected.name)
-    trust.run("once", "--json")
+    trust.report = trust.run("once", "--json")
+    assert list_causes(trust) == []

@@ -1,6 +1,6 @@
 """An LMS that was in use before the bridge is read before anything is written to it."""
 
-from tests.acceptance.trust import FIRE, RESUSCITATION, account
+from tests.acceptance.trust import FIRE, RESUSCITATION
 
 
 def test_training_that_the_lms_already_has_is_not_written_again(trust):
@@ -16,8 +16,8 @@ def test_training_that_the_lms_already_has_is_not_written_again(trust):
 
     trust.run_nights()
 
-    assert trust.lms.account(account(person)).username == "established"
-    assert trust.lms.evidence(account(person)) == []
-    assert trust.lms.completions(account(person), "FIRE") == {valid}
+    assert [user.username for user in trust.lms.accounts() if user.email == details["office_email"]] == ["established"]
+    assert trust.lms.evidence("HR-7") == []
+    assert trust.lms.completions("HR-7", "FIRE") == {valid}
     assert trust.run("mappings warnings")["codes"] == {"RW01": 1}
     assert trust.received_by_esr() == []

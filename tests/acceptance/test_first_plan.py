@@ -25,7 +25,9 @@ def test_first_plan_knows_the_completions_from_before_the_plugin(trust):
     second = trust.run("plan", "--json")
 
     assert list_items(first, "esr-row", "person_id") == [(newer_in_lms,)]
-    assert (first["items"], first["plan"]["notes"]) == (second["items"], [])
+    assert first["items"] == second["items"]
+    (note,) = first["plan"]["notes"]
+    assert note.startswith("The ID number is the employee number")
 
 
 def test_completion_in_the_future_is_named_and_the_others_go_on(trust):
@@ -34,7 +36,8 @@ def test_completion_in_the_future_is_named_and_the_others_go_on(trust):
     trust.run_nights()
 
     plan = trust.run("plan", "--json", code=None)
-    assert plan["plan"]["notes"] == []
+    (note,) = plan["plan"]["notes"]
+    assert note.startswith("The ID number is the employee number")
     assert list_items(plan, "refused", "person_id", "subject", "after") == [
         (mistyped, "FIRE", f"{future}, L110: the completion date is in the future")
     ]

@@ -26,6 +26,7 @@ def test_renamed_competence_changes_nothing_but_its_name(trust):
     trust.esr.add(from_esr, FIRE, day)
     trust.run_nights()
     trust.apply_mappings(mappings=[{"competence": FIRE_NAME, "certification": "FIRE"}])
+    trust.lms.assign(account(from_esr), "FIRE")  # as a completion does for the others
     trust.lms.complete(account(sent), "FIRE", day)
     trust.run_nights(2)
 

@@ -209,11 +209,11 @@ def test_tonight_page_refreshes_in_place_until_stopped(browser: Browser, axe: st
         page = checker.page
         page.clock.install()
         page.goto("/trusts/991/tonight")
-        expect(page.locator("#night-state")).to_have_text("There are no issues. You do not need to do anything.")
+        expect(page.locator("#night-state")).to_have_text("There are no incidents.")
         page.get_by_role("link", name="Settings").or_(page.get_by_role("link", name="Files", exact=True)).first.focus()
         console.run(console.site.add_dead_letter())
         page.clock.fast_forward(16_000)
-        expect(page.locator("#night-state")).to_have_text("1 issue needs attention.")
+        expect(page.get_by_text("1 task is open").first).to_be_visible()
         expect(page.get_by_role("link", name="Files", exact=True)).to_be_focused()
         checker.check("tonight-renewed")
         page.get_by_role("link", name="Stop updating this page").click()

@@ -17,9 +17,9 @@ def test_three_nights_in_a_folder(tmp_path):
 
     run_cli("check", tmp_path)
     with reuse_database(tmp_path):
-        for day, exit_code in zip(NIGHTS, (0, 0, 1), strict=True):  # the worklist needs attention
+        for day in NIGHTS:
             story.play_day(trust, day)
-            run_cli("once", tmp_path, "--now", f"{day}T18:30", code=exit_code)
+            run_cli("once", tmp_path, "--now", f"{day}T18:30")
         worklist = json.loads(run_cli("completions", "worklist", tmp_path, "--json").stdout)
     trust.esr.receive_files(MORNING_AFTER)
 

@@ -24,6 +24,7 @@ def person(person_id: int, **columns: str) -> tuple[str, dict[str, str]]:
         "first_name": "Staff",
         "date_of_birth": "1980-01-01",
         "ni_number": f"QQ{person_id % 1_000_000:06}A",  # without one, namesakes would wait for a decision
+        "office_email": f"staff{person_id}@trust.example",  # without one, nobody could sign in
         "hire_date": "2020-01-06",
         "system_person_type": "EMP",
         "user_person_type": "Employee",

@@ -59,9 +59,10 @@ async def test_an_achievement_that_is_known_by_name_is_repeated_and_deleted_unde
         held = open_lms(folder, trust.vpd).certifications()
         await run_file(trust, 4, f"CMD~9001~{third_name}~20260101")
         deleted = await run_file(trust, 5, DEFINITION.replace(FIRE, third_name))
+        assert count_certifications(trust) == 0
     assert (len(held["current"]), held["history"]) == (1, [])
     assert (changed["parked"], changed["needs_somebody"]) == ([], [])
-    assert [issue["code"] for issue in deleted["needs_somebody"]] == ["copy-kept"]
+    assert deleted["needs_somebody"] == []
     assert all(file["adds_up"] for file in deleted["files"])
 
 

@@ -99,6 +99,8 @@ STOP_STATES = {
     "completion: `rejected` with `B206`": "retried",  # on the day of the achievement
     # ESR holds as much already, or the person has left
     "completion: `rejected` with `B208`, `B209`, `B211`, `B213`": "policy",
+    # the worklist has what is still valid
+    "completion: `rejected` with `B203`": "policy",
     # some are sent again when the person or the mapping changes
     "completion: `rejected` with any other code": "completions",
     "completion: `overdue` at an ESR that cannot detect a repeat": "completions",

@@ -97,7 +97,7 @@ OVERDUE_SITE = ("outbound.sites", {"code": "", "pending_since": LAST_WEEK})
 FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
 PARKED_COMPLETION = {"origin": "lms", "stream": "lms", "fates": {"16": 9, "64": 1}}
 FIRE_AS_GOVERNANCE = {"competence": "NHS|CSTF|Fire Safety - 2 Years|", "certification": "IG-1Y"}
-OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
+OTHER_REFUSALS = [code for code in RecordCode if code not in ("B203", "B206", "B208", "B209", "B211", "B213")]
 
 # For each row of the page: cases, each a list of table rows, that put a trust into the state.
 FALSE_RECORD = {"source": "esr", "key": "1", "day": "2026-03-01", "is_mapping": False}
@@ -247,6 +247,7 @@ EXAMPLES = {
     "completion: `unsendable`": [[completion("unsendable", "R102", waits_for="content")]],
     "completion: `overdue`": [[("confirmations.items", {"state": "open", "overdue_at": LAST_WEEK})]],
     "completion: `overdue` after the last resend": [[completion("overdue", "O201", waits_for="operator")]],
+    "completion: `rejected` with `B203`": [[completion("rejected", "B203")]],
     "completion: `rejected` with `B206`": [[completion("rejected", "B206", waits_for="day")]],
     "completion: `rejected` with `B208`, `B209`, `B211`, `B213`": [
         [completion("rejected", code)] for code in ("B208", "B209", "B211", "B213")

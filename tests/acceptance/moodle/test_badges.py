@@ -1,7 +1,7 @@
 """Moodle's cron awards badges for training from ESR, and e-mails each."""
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
-from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, read_number
+from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
 from tests.support.acceptance.plans import apply, list_items
 
 
@@ -31,6 +31,6 @@ def test_plan_counts_the_emails_about_badges(trust):
     earlier = len(trust.lms.emails())
     apply(trust, "training")
     trust.lms.award_badges()
-    addresses = {holder: trust.lms.account(user).email, starter: trust.lms.account(account(starter)).email}
+    addresses = {holder: trust.lms.account(user).email, starter: trust.lms.account(read_number(trust, starter)).email}
     received = sorted(email.address for email in trust.lms.emails()[earlier:])
     assert received == sorted(addresses[person] for person in planned)

@@ -15,6 +15,7 @@ FAULTS = (
     "task-disabled",
     "cron-stopped",
 )
+INCIDENTS = {"completion-tracking-off", "task-disabled", "cron-stopped"}
 
 
 def list_failures(trust):
@@ -37,7 +38,7 @@ def test_broken_site_needs_attention_and_accounts_still_arrive(trust, fault):
     missing = {"certification-missing"} if fault == "idnumber-missing" else set()
     assert list_failures(trust) == {fault, *missing}
     assert set(list_issues(trust)) == {("lms-unhealthy", fault), *((kind, "") for kind in missing)}
-    assert trust.report["exit"] == 1
+    assert trust.report["exit"] == (1 if fault in INCIDENTS else 0)
     assert trust.lms.account(trust.account(starter))
 
 

@@ -1,7 +1,7 @@
 """A site goes live, or changes from ratings to course completions, through a plan that can be rolled back."""
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
-from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, read_number
+from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING
 from tests.support.acceptance.moodle_steps import list_issues, show, skip_to
 from tests.support.acceptance.plans import WHY, apply, list_items
 
@@ -21,17 +21,21 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     trust.run_nights()
     plan = trust.run("plan", "--json", "--reveal")
 
-    assert (trust.lms.checksum(), plan["plan"]["notes"]) == (checksum, [])
+    assert trust.lms.checksum() == checksum
+    (note,) = plan["plan"]["notes"]
+    assert note.startswith("The ID number is the employee number")
     planned = sorted((person, "FIRE") for person in (enrolled, trained, starter))
     assert list_items(plan, "certification", "person_id", "subject") == planned
     assert list_items(plan, "assignment", "person_id") == [(starter,)]
 
     apply(trust, "accounts")
+    new = trust.lms.account(read_number(trust, starter)).id
     emails = trust.lms.emails()
     apply(trust, "training")
     apply(trust, "completions")
 
-    assert [show(trust, person) for person in (enrolled, trained, starter)] == [(trust.ago(50), True)] * 3
+    assert [trust.lms.certified_on(user, "FIRE") for user in (*users.values(), new)] == [trust.ago(50)] * 3
+    assert all(trust.lms.is_proficient(user, "FIRE") for user in (*users.values(), new))
     assert (trust.lms.emails(), trust.received_by_esr()) == (emails, [("NEW", trust.ago(20))])
 
     for stage in ("completions", "training", "accounts"):
@@ -40,7 +44,7 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     assert [trust.lms.account(user) for user in users.values()] == before
     assert [trust.lms.certified_on(user, "FIRE") for user in users.values()] == [None, trust.ago(300)]
     assert trust.lms.record(users[enrolled], "FIRE").state == "assigned"
-    assert (trust.lms.record(account(starter), "FIRE"), show(trust, starter)) == (None, (None, False))
+    assert (trust.lms.record(new, "FIRE"), trust.lms.is_proficient(new, "FIRE")) == (None, False)
 
 
 def use_ratings(trust):

@@ -44,7 +44,6 @@ from tests.acceptance.test_outcomes import (
 )
 from tests.acceptance.test_readiness import test_readiness_by_connection_finds_one_sided_training_and_changes_nothing
 from tests.acceptance.test_restored_lms import (
-    reject_mass_removal,
     test_mass_removal_waits_and_is_rejected_after_a_restore,
     test_restore_does_not_undo_corrections,
     test_restored_lms_is_repaired_by_the_next_night,
@@ -72,6 +71,7 @@ from tests.acceptance.test_validity import (
 from tests.acceptance.trust import FIRE, account
 from tests.support.acceptance.decisions import WHY, decide, list_issues
 from tests.support.acceptance.holds import show
+from tests.support.acceptance.mass_removal import reject_mass_removal
 
 pytestmark = [pytest.mark.timeout(1800), pytest.mark.sweep(12)]  # the first test runs all the stories
 

@@ -48,12 +48,12 @@ def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     first = feed.feed(VPD, date(2026, 3, 3), 1, feed.staff(people), full=True)
     story.put(folder, VPD, feed.name(VPD, date(2026, 3, 3), 1, full=True), first)
     with keep_database_running(folder):
-        run("once", folder, *NOW, "--json", code=1)
+        run("once", folder, *NOW, "--json")
         leaver_fields = {"system_person_type": "EX_EMP", "actual_termination_date": "2026-03-03"}
         leavers = [feed.person(person_id, **leaver_fields) for person_id in list(people)[1:8]]
         second = feed.feed(VPD, date(2026, 3, 4), 2, leavers)
         story.put(folder, VPD, feed.name(VPD, date(2026, 3, 4), 2), second)
-        run("once", folder, *LATER, "--json", code=1)
+        run("once", folder, *LATER, "--json")
     return folder
 
 
@@ -68,9 +68,9 @@ def accounts_json(*arguments: str | Path) -> Any:
 
 
 def test_report_lists_pending_operator_decisions(folder: Path) -> None:
-    trust = json.loads(run("status", folder, "--json", code=1))["trusts"][VPD]
+    trust = json.loads(run("status", folder, *LATER, "--json"))["trusts"][VPD]
     assert trust["operator"] == {"matches": 1, "suspensions": 7}
-    assert "over the trust's daily limit (7 affected)" in run("status", folder, code=1)
+    assert "over the trust's daily limit (7 affected)" in run("status", folder, *LATER)
 
 
 def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path) -> None:

@@ -91,19 +91,19 @@ def story_runs(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
     story.put(folder, VPD, story.COMPLETED, story.completions(VPD) + bad_row.encode())
     story.put(folder, VPD, story.LAST_CHANGES, story.last_changes(VPD))
     inputs = _inputs(folder)
-    first = _run("once", folder, "--now", story.NOW, "--json", code=1)
+    first = _run("once", folder, "--now", story.NOW, "--json")
     outputs = _outputs(folder)
     with keep_database_running(folder):
-        second = _run("once", folder, "--now", story.NOW, "--json", code=1)
-        status = _run("status", folder, "--now", story.NOW, "--json", code=1)
-        text = _run("status", folder, "--now", story.NOW, code=1)
+        second = _run("once", folder, "--now", story.NOW, "--json")
+        status = _run("status", folder, "--now", story.NOW, "--json")
+        text = _run("status", folder, "--now", story.NOW)
     return StoryRuns(folder, inputs, outputs, first, second, status, text)
 
 
 def test_once_prints_one_json_object_and_nothing_else(story_runs: StoryRuns) -> None:
     report = json.loads(story_runs.first.stdout)
 
-    assert (report["exit"], report["waiting_for"], list(report["trusts"])) == (1, "", [VPD])
+    assert (report["exit"], report["waiting_for"], list(report["trusts"])) == (0, "", [VPD])
     assert story_runs.first.stderr == ""
 
 
@@ -260,11 +260,13 @@ def test_a_record_that_was_edited_and_replayed_is_applied(dead_letter_runs: Dead
     assert (letter["id"], letter["state"], letter["edited"]) == (dead_letter_runs.letter["id"], "resolved", True)
 
 
-def test_once_exits_0_when_every_dead_letter_is_closed(dead_letter_runs: DeadLetterRuns, story_runs: StoryRuns) -> None:
+def test_nothing_needs_attention_when_every_dead_letter_is_closed(
+    dead_letter_runs: DeadLetterRuns, story_runs: StoryRuns
+) -> None:
     report = json.loads(dead_letter_runs.once.stdout)
     trust = report["trusts"][VPD]
 
-    assert (report["exit"], trust["dead_letters"], trust["dead_letter_list"]) == (0, {}, [])
+    assert (trust["needs_somebody"], trust["dead_letters"], trust["dead_letter_list"]) == ([], {}, [])
     accounted = {file["name"]: file["accounted"] for file in trust["files"]}
     assert accounted[story.LAST_CHANGES.format(vpd=VPD)]["applied"] == 5
     assert accounted[story.COMPLETED.format(vpd=VPD)]["dead_lettered"] == 1  # the line was closed, not applied

@@ -103,7 +103,7 @@ def test_rerun_of_files_due_counts_the_current_files(folder: Path) -> None:
     (rerun,) = nights_json("run", folder, "files-due", "--day", "2026-03-03", "--why", "it came late", "--now", EVENING)
     assert rerun["result"] == {"expected": 1, "came": 1, "accounted_for": 1}
     (rerun,) = nights_json(
-        "run", folder, "files-due", "--day", "2026-03-01", "--why", "before we began", "--now", EVENING
+        "run", folder, "files-due", "--day", "2026-02-27", "--why", "before we began", "--now", EVENING
     )
     assert rerun["result"] == {"expected": 1, "came": 0, "accounted_for": 0}
 

@@ -30,7 +30,7 @@ def test_nothing_is_lost_and_the_empty_file_needs_attention_until_it_is_accepted
     with reuse_database(tmp_path):
         run_cli("once", tmp_path, "--now", "2026-03-02T06:00")
         put_full_file(tmp_path, 2, "Elm Frailty Unit")
-        assert "requirements-empty" in run_cli("once", tmp_path, "--json", *NOW, code=1).stdout
+        assert "requirements-empty" in run_cli("once", tmp_path, "--json", *NOW).stdout
         assert json.loads(run_cli("compliance", tmp_path, "--json", *NOW).stdout)["total"]["required"] == 2
         check = run_cli("requirements", "check", tmp_path, *NOW).stdout
         assert "renamed to 'Elm Frailty Unit'" in check

@@ -45,7 +45,7 @@ def folder(prepared_folder, tmp_path):
 def list_issues(folder, *options):
     result = run_cli("status", folder, "--json", *options, code=None)
     issues = json.loads(result.stdout)["trusts"][VPD]["needs_somebody"]
-    assert result.exit_code == bool(issues)
+    assert result.exit_code == any(issue["category"] == "incident" for issue in issues)
     return [(issue["what"], issue["code"]) for issue in issues if issue["what"] == "step-late"]
 
 

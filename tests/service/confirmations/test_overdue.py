@@ -98,7 +98,8 @@ async def test_weekends_without_files_and_more_days_move_the_deadline(
 async def test_on_the_nights_of_a_clock_change_the_deadline_is_uk_local_time(
     module_database: str, passwords: Mapping[str, str], sent_at: str, open_still: str, late: str
 ) -> None:
-    async with running_rigs(module_database, passwords) as (rig,):
+    every_day = {"calendar": {"days": ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]}}
+    async with running_rigs(module_database, passwords, every_day) as (rig,):
         await rig.deliver(completion_sent("R1", sent_at=sent_at))
         assert (await overdue_count_at(rig, open_still), await overdue_count_at(rig, late)) == (0, 1)
 
@@ -111,10 +112,10 @@ async def test_changed_calendar_applies_at_once_and_reports_nothing_twice(
         assert await overdue_count_at(rig, "2026-03-04T10:00") == 1
         slower = build_trust_config({"vpd": VPD, "completions": {"answer_days": 5}})
         rig.monitor = ConfirmationMonitor(rig.work, [slower])
-        assert await overdue_count_at(rig, "2026-03-09T09:59") == 1
-        assert await overdue_count_at(rig, "2026-03-09T10:00") == 2
+        assert await overdue_count_at(rig, "2026-03-11T09:59") == 1
+        assert await overdue_count_at(rig, "2026-03-11T10:00") == 2
         rig.monitor = ConfirmationMonitor(rig.work, [build_trust_config({"vpd": VPD})])
-        assert await overdue_count_at(rig, "2026-03-09T10:00") == 2
+        assert await overdue_count_at(rig, "2026-03-11T10:00") == 2
 
 
 async def test_concurrent_replicas_report_each_item_once(

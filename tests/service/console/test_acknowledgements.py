@@ -20,18 +20,20 @@ from tests.support.cli import run_cli
 
 pytestmark = pytest.mark.usefixtures("reused_database")
 
-PAGE = "/trusts/991/acknowledge/answers-odd"
+PAGE = "/trusts/991/acknowledge/answers-overdue"
 
 
-def unmatched_issue(number: int, latest=NOON):
-    return [{"vpd": "991", "what": "answers-odd", "code": "", "number": number, "since": None, "latest": str(latest)}]
+def overdue_issue(number: int, latest=NOON):
+    return [
+        {"vpd": "991", "what": "answers-overdue", "code": "", "number": number, "since": None, "latest": str(latest)}
+    ]
 
 
 @pytest.fixture
 async def console(module_database, passwords):
     async with open_console_rig(module_database, passwords["console"]) as opened:
         await opened.sign_in("operator")
-        opened.responses["confirmations/attention"] = unmatched_issue(3)
+        opened.responses["confirmations/attention"] = overdue_issue(3)
         yield opened
 
 
@@ -50,16 +52,16 @@ async def test_the_page_acknowledges_with_a_reason_and_can_undo_it(console) -> N
 
     assert (await console.form(PAGE, PAGE, number="3", why="<b>from before the restore</b>")).status_code == 303
     tonight = (await console.browser.get("/trusts/991/tonight")).text
-    assert "There are no issues." in tonight
+    assert "There are no incidents." in tonight
     assert "person-1: &lt;b&gt;from before the restore" in tonight
     assert await poll(console) == []
     async with console.site.work.reading() as connection:
         assert await acknowledgements.read_metrics(connection, (), NOON) == {
-            ACKNOWLEDGED: {("991", "answers-odd", ""): 3}
+            ACKNOWLEDGED: {("991", "answers-overdue", ""): 3}
         }
 
     assert (await console.form(PAGE, PAGE, number="3", undo="yes", why="ESR asks")).status_code == 303
-    assert await poll(console) == [("answers-odd", 3)]
+    assert await poll(console) == [("answers-overdue", 3)]
     assert [(who, action, why) for _, who, action, _, why in await console.audit_events()][-2:] == [
         ("person-1", "acknowledge", "<b>from before the restore</b>"),
         ("person-1", "undo acknowledgement", "ESR asks"),
@@ -78,14 +80,14 @@ async def test_a_viewer_cannot_acknowledge_and_an_unknown_kind_is_not_found(cons
 @pytest.mark.parametrize(
     ("history", "expected"),
     [
-        ([unmatched_issue(3)], []),
-        ([unmatched_issue(2)], []),
-        ([503, unmatched_issue(3)], []),
-        ([unmatched_issue(4)], [("answers-odd", 4)]),
-        ([unmatched_issue(3, NOON + timedelta(hours=1))], [("answers-odd", 3)]),
-        ([unmatched_issue(1), unmatched_issue(2)], [("answers-odd", 2)]),
-        ([[], unmatched_issue(1)], [("answers-odd", 1)]),
-        ([unmatched_issue(4), unmatched_issue(3)], [("answers-odd", 3)]),
+        ([overdue_issue(3)], []),
+        ([overdue_issue(2)], []),
+        ([503, overdue_issue(3)], []),
+        ([overdue_issue(4)], [("answers-overdue", 4)]),
+        ([overdue_issue(3, NOON + timedelta(hours=1))], [("answers-overdue", 3)]),
+        ([overdue_issue(1), overdue_issue(2)], [("answers-overdue", 2)]),
+        ([[], overdue_issue(1)], [("answers-overdue", 1)]),
+        ([overdue_issue(4), overdue_issue(3)], [("answers-overdue", 3)]),
     ],
     ids=["same", "fewer", "outage", "more", "newer", "fewer, then more", "ended, then back", "more, then fewer"],
 )
@@ -100,8 +102,8 @@ async def test_acknowledgement_covers_only_existing_occurrences(console, history
     ] == expected
 
 
-def test_unmatched_confirmation_fails_a_folder_only_until_acknowledged(tmp_path) -> None:
-    write_settings(tmp_path, {"999": FILES_LMS})
+def test_task_fails_a_folder_of_earlier_defaults_only_until_acknowledged(tmp_path) -> None:
+    write_settings(tmp_path, {"999": FILES_LMS | {"defaults": "0.4"}})
     story.put(tmp_path, "999", story.FULL, story.sample("999", story.FULL))
     story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
     arguments = (str(tmp_path), "--now", "2026-03-02T06:00")

@@ -242,13 +242,13 @@ async def test_the_summary_has_date_result_and_figures_in_its_subject(rig, mailb
     rig.files["991"] = [make_file(2, 1200, failed=3), make_file(5, 34), make_file(26, 999)]
     rig.sent["991"] = [{"day": day, "sent": 12, "confirmed": 11, "refused": 1} for day in ("2026-03-03", "2026-03-02")]
     await rig.advance()
-    rig.issues["outbound"] = [issue("suspensions", 212)]
+    rig.issues["outbound"] = [issue("lms-waits", 212)]
     await rig.advance(days=1)
     rig.issues |= {"outbound": [], "ingest": None}
     await rig.advance(days=1)
     assert mailbox.subjects(GOOD) == [
-        "ESR Bridge, Example Hospital, 4 Mar 2026: no issues (2 files, 1,234 records, 12 completions sent)",
-        "ESR Bridge, Example Hospital, 5 Mar 2026: 1 issue needs attention (0 files, 0 records, 0 completions sent)",
+        "ESR Bridge, Example Hospital, 4 Mar 2026: no incidents (2 files, 1,234 records, 12 completions sent)",
+        "ESR Bridge, Example Hospital, 5 Mar 2026: 1 incident (0 files, 0 records, 0 completions sent)",
         "ESR Bridge, Example Hospital, 6 Mar 2026: status unknown (0 completions sent)",
     ]
     without_issues, with_issue, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
@@ -271,7 +271,7 @@ async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(ri
     assert summary["Subject"] == (
         "ESR Bridge, all trusts, 4 Mar 2026: 1 issue needs attention (2 files, 120 records, 0 completions sent)"
     )
-    assert "Example Hospital (991): no issues (1 file, 100 records, 0 completions sent)." in summary.get_content()
+    assert "Example Hospital (991): no incidents (1 file, 100 records, 0 completions sent)." in summary.get_content()
     assert "Trust 992: No files have arrived from ESR for several days." in summary.get_content()
     assert alert.get_content().count("No files have arrived from ESR for several days.") == 2
     assert not any("Trust 992" in message.get_content() for message in mailbox.received_by(GOOD))
@@ -305,8 +305,8 @@ async def test_a_failing_channel_of_the_hosting_team_is_no_trusts_issue(rig, mai
     assert await list_failing(rig) == []
 
 
-async def test_summary_reports_a_night_without_files(rig, mailbox):
-    rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings)
+async def test_summary_reports_a_night_without_files_under_earlier_defaults(rig, mailbox):
+    rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings, defaults="0.4")
     rig.files["991"] = [make_file(26, 999)]
     await rig.advance()
     assert mailbox.subjects(GOOD) == [

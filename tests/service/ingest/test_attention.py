@@ -95,10 +95,10 @@ async def test_file_stalled_for_an_hour_needs_attention(connection: AsyncConnect
 async def test_late_file_needs_attention_until_a_newer_one_arrives(
     connection: AsyncConnection,
 ) -> None:
-    await add_file(connection, "complete", "", 48)
-    await add_alarm(connection, "late", f"{NOW - timedelta(days=1):%Y-%m-%d}")
+    await add_file(connection, "complete", "", 72)
+    await add_alarm(connection, "late", f"{NOW - timedelta(days=2):%Y-%m-%d}")
     await add_alarm(connection, "late", f"{NOW:%Y-%m-%d}")
-    assert await current_issues(connection) == {(IssueKind.FILE_LATE, 2, "")}
+    assert await current_issues(connection) == {(IssueKind.FILE_LATE, 2, "missed-night")}
     await add_file(connection, "complete", "", 24)
     assert await current_issues(connection) == {(IssueKind.FILE_LATE, 1, "")}
     await add_file(connection, "complete")

@@ -22,7 +22,7 @@ VPD = "999"
 WHO = {"who": "sam", "why": "checked"}
 NON_STAFF_CSV = (
     "reference,kind,first_name,last_name,birth_date,start\n"
-    "V1,volunteer,Orla,Mockford,1990-01-15,2026-01-01\nV2,bank,Orla,Mockford,1990-01-15,2026-02-01\n"
+    "V1,volunteer,Orla,Mockford,1990-01-15,2026-01-01\nV2,bank,Olivia,Mockford,1990-01-15,2026-02-01\n"
 )
 
 
@@ -66,7 +66,7 @@ def test_duplicates_are_listed_masked_decided_and_undone(folder: Path) -> None:
         ["birth_date", "last_name"], {"person_id": "N-V1", "state": "non_staff"},
     )  # fmt: skip
     (revealed,) = run("duplicates", folder, "--reveal")
-    assert revealed["people"][1]["first_name"] == "Orla"
+    assert revealed["people"][1]["first_name"] == "Olivia"
     assert run("same", folder, "N-V1", "N-V2", "--why", "asked her")["state"] == "same"
     assert run("show", folder, "N-V1")[0]["same_human"] == ["N-V2"]
     assert run("duplicates", folder, "--state", "same")[0]["why"] == "asked her"

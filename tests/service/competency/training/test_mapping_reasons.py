@@ -30,8 +30,8 @@ def fire_achievement(person: str, day: str, until: str = "") -> RawRecord:
     return kind, columns | overrides
 
 
-async def apply_renewal_mappings(rig: MappingRig) -> None:
-    await rig.competency.mapping_commands.save_draft(VPD, RENEWED, "sam", "it is renewed in the LMS now")
+async def apply_renewal_mappings(rig: MappingRig, mappings: MappingSet = RENEWED) -> None:
+    await rig.competency.mapping_commands.save_draft(VPD, mappings, "sam", "it is renewed in the LMS now")
     await rig.competency.mapping_commands.apply(VPD, "sam", "checked")
     await rig.run_until_idle()
 
@@ -125,17 +125,17 @@ async def test_expiry_dropped_by_the_lms_is_the_next_achievements_due_date(
         assert (event.achieved_on, event.due_on) == ("2026-03-01", "2026-01-10")
 
 
-async def test_removed_achievement_is_withdrawn_if_configured(database: str, passwords: Mapping[str, str]) -> None:
+async def test_removed_achievement_is_withdrawn_unless_the_mappings_say_report(database, passwords):
     async with running_rig(database, passwords) as rig:
         first_deletion: RawRecord = ("competency_element.delete", {"competency_element_id": f"1{FIRE}"})
         second_deletion: RawRecord = ("competency_element.delete", {"competency_element_id": f"2{FIRE}"})
         await rig.deliver_records(first_deletion)
-        await apply_renewal_mappings(rig)
+        await apply_renewal_mappings(rig, RENEWED.model_copy(update={"on_removal": "report"}))
         await rig.deliver_records(second_deletion)
         withdrawals = [
             (item.key, item.withdraw) for item in rig.published if isinstance(item, events.CompetenceWithdrawn)
         ]
-        assert withdrawals == [(f"1{FIRE}", False), (f"2{FIRE}", True)]
+        assert withdrawals == [(f"1{FIRE}", True), (f"2{FIRE}", False)]
 
 
 async def test_achievement_deleted_in_esr_is_not_sent_back_from_the_lms(

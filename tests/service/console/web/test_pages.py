@@ -36,7 +36,7 @@ async def get_text(site: ConsoleRig, path: str, status: int = 200) -> str:
 
 async def test_tonight_shows_when_nothing_needs_attention(site: ConsoleRig) -> None:
     body = await get_text(site, "/trusts/991/tonight")
-    assert "There are no issues. You do not need to do anything." in body
+    assert "There are no incidents." in body
     assert "app-check--act" not in body
 
 
@@ -47,11 +47,11 @@ async def test_unavailable_service_turns_only_its_section_red(site: ConsoleRig) 
     assert "the confirmations service did not respond" in body
 
 
-async def test_dead_letters_need_attention_and_link_to_their_list(site: ConsoleRig) -> None:
+async def test_dead_letter_is_a_task_and_links_to_its_list(site: ConsoleRig) -> None:
     await site.add_dead_letter()
     body = await get_text(site, "/trusts/991/tonight")
-    assert "1 issue needs attention." in body
-    assert "A record could not be applied." in body
+    assert "There are no incidents." in body
+    assert "1 task is open" in body
     assert 'href="/trusts/991/dead-letters"' in body
 
 

@@ -82,7 +82,7 @@ async def test_limit_applies_to_the_whole_day(bench: BenchFactory) -> None:
         await outbound.sync_people(*leavers[:6])
         await outbound.sync_people(*leavers[6:])
         assert count_suspended(outbound) == 6
-        outbound.advance_clock(days=1)
+        outbound.advance_clock(days=7)  # the changes of the six days before lower a day's limit
         await outbound.reconcile()
         assert count_suspended(outbound) == 6  # a new day releases nothing that is on hold
         await outbound.decide_hold("suspensions", "approve", 6)

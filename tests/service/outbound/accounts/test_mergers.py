@@ -75,6 +75,13 @@ class Merger:
             query = text("SELECT person_id, reason FROM outbound.matches WHERE state = 'asked'")
             return dict((await connection.execute(query)).all())
 
+    async def list_linked(self, *person_ids):
+        """Return the user IDs of the new trust's people."""
+        async with self.work.reading() as connection:
+            query = text("SELECT person_id, seen->>'lms_id' FROM outbound.accounts WHERE vpd = :vpd")
+            users = dict((await connection.execute(query, {"vpd": NEW})).all())
+        return [int(users[person_id]) for person_id in person_ids]
+
     def list_open(self):
         return sorted(item.idnumber for item in self.site.accounts() if item.idnumber and not item.suspended)
 
@@ -95,7 +102,7 @@ def make_job(assignment_id, title):
 
 @pytest.mark.parametrize("step", ["unlink_accounts", "link_accounts", "adopt_jobs", "set_idnumbers"])
 async def test_interrupted_handover_is_finished_and_audited_once_on_each_side(merger, monkeypatch, step):
-    await merger.start(jobs=True)
+    await merger.start(jobs=True, owners={"idnumber": "bridge"})
     await merger.sync(OLD, make_person("1", jobs=(make_job("11", "Porter"), make_job("12", "Nurse"))))
     user, original, audited = merger.site.account("901-1").id, getattr(PluginAccountOperations, step), []
     add_to_outbox = merger.work.outbox.add
@@ -137,7 +144,7 @@ async def test_late_handover_reopens_only_what_the_old_trust_suspended(merger):
     await merger.outbound.reconcile()
     assert merger.list_open() == []
     await merger.sync(NEW, make_person("7"), make_person("8", **STRANGER))
-    assert (merger.list_open(), merger.site.account("903-8").suspended) == (["903-7"], True)
+    assert (merger.list_open(), merger.site.account("901-2").suspended) == (["901-1"], True)
 
 
 async def test_leaver_waits_for_a_question_but_not_after_the_agreement_has_ended(merger):
@@ -212,6 +219,6 @@ async def test_table_is_imported_whole_or_not_at_all(merger):
     rows[-1]["confirmed"] = True
     assert await merger.import_rows(*rows, replace=True) == {"linked": 2, "already_linked": 0, "without_account": 1}
     await merger.outbound.reconcile()
-    assert [merger.site.account(key).id for key in ("903-6", "903-7")] == users
-    assert merger.list_open() == ["901-1", "903-6", "903-7", "903-8", "903-9"]
+    assert await merger.list_linked("6", "7") == users
+    assert merger.list_open() == ["901-1", "901-2", "902-1", "903-8", "903-9"]  # linked accounts keep their ID numbers
     assert await merger.import_rows(*rows) == {"linked": 0, "already_linked": 2, "without_account": 1}

@@ -81,7 +81,8 @@ async def test_nothing_is_forecast_for_a_trust_that_does_not_suspend(bench: Benc
 async def test_days_show_the_limit_and_only_the_next_two_weeks_are_notified(bench: BenchFactory) -> None:
     async with bench(accounts=LIMIT_OF_2 | {"max_suspensions_percent": 10}) as outbound:
         people = make_people(100)
-        last_days = [LAST_DAY] * 10 + ["2026-03-16"] * 10 + ["2026-03-17"] * 9
+        # They are announced, and so may be a fifth of the accounts.
+        last_days = [LAST_DAY] * 10 + ["2026-03-16"] * 20 + ["2026-03-17"] * 9
         leaving = [
             make_person(person.person_id, termination_date=day) for person, day in zip(people, last_days, strict=False)
         ]
@@ -89,13 +90,13 @@ async def test_days_show_the_limit_and_only_the_next_two_weeks_are_notified(benc
         assert [(day["day"], day["accounts"], day["allowed"], day["held"]) for day in await list_days(outbound)] == [
             ("2026-03-10", 100, 10, False),
             ("2026-03-17", 90, 9, True),
-            ("2026-03-18", 80, 8, True),
+            ("2026-03-18", 70, 7, True),
         ]
-        assert await list_notices(outbound) == [("2026-03-17", 10)]
+        assert await list_notices(outbound) == [("2026-03-17", 20)]
         (day,) = await list_days(outbound, day=date(2026, 3, 17), after="9000012", limit=2)
         assert (day["allowed"], [person["person_id"] for person in day["people"]]) == (9, ["9000013", "9000014"])
         assert len(await list_days(outbound, days=7)) == 1
-        await approve(outbound, 10, date(2026, 3, 17))
+        await approve(outbound, 20, date(2026, 3, 17))
         assert await list_notices(outbound) == []
 
 

@@ -42,10 +42,11 @@ async def list_issues(bench: CompletionBench) -> list[tuple[str, int]]:
     return [(issue.what, issue.number) for issue in issues if "withdrawals" in issue.what]
 
 
-async def test_withdrawals_within_the_limit_leave_each_day(bench: CompletionBench) -> None:
+async def test_withdrawals_within_the_limit_leave_each_week(bench: CompletionBench) -> None:
     for keys in (KEYS[:2], KEYS[2:]):
         await remove(bench, *keys)
         assert await run_night(bench) == ["TCD", "TCD"]
+        await bench.run_night(days=6)
 
 
 async def test_limit_counts_all_files_of_a_day(bench: CompletionBench) -> None:

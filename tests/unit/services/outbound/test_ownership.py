@@ -46,9 +46,15 @@ def test_parts_that_the_lms_owns(owners, account, expected):
 
 @pytest.mark.parametrize(
     ("owner", "account", "is_rewritten"),
-    [("auto", LINKED, True), ("auto", IMPORTED, False), ("lms", LINKED, False), ("bridge", IMPORTED, True)],
+    [
+        ("auto", LINKED, False),
+        ("auto", IMPORTED, False),
+        ("lms", LINKED, False),
+        ("bridge", LINKED, True),
+        ("bridge", IMPORTED, True),
+    ],
 )
-def test_idnumber_of_an_imported_account_is_rewritten_only_by_a_takeover(owner, account, is_rewritten):
+def test_idnumber_of_a_linked_account_is_rewritten_only_by_a_takeover(owner, account, is_rewritten):
     expected = IdnumberChange("17", "999-9000001", is_imported=False) if is_rewritten else None
     row = AccountRow("9000001", 1, Person("9000001", "employee"), account)
     change = decide_idnumber(make_trust(idnumber=owner), row, date(2026, 3, 10))
