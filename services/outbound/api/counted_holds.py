@@ -1,5 +1,6 @@
 """The routes that show one kind of hold, and decide it by its count instead of its checksum."""
 
+from collections.abc import Iterable
 from datetime import date, timedelta
 from typing import Final
 
@@ -162,25 +163,18 @@ async def describe_upcoming(
         if not days:
             return []
         active = await suspension_store.count_active(connection, trust.vpd)
+        admitted = await suspension_store.load_admitted(connection, trust, today)
         changes = await suspension_store.load_upcoming(connection, trust, today, query.day or days[0].day, last)
         for day, items in changes.items():
             hold = Hold(HoldKind.UPCOMING_SUSPENSIONS, [item for item in items if item.state in WAITING_STATES], day)
             await hold_store.save_list(connection, trust.vpd, hold, is_shown=bool(query.limit))
             changes[day] = [item for item in items if item.state != "rejected"]
-    return [
-        suspensions.UpcomingDay(
-            day=day.day,
-            suspensions=day.suspensions,
-            approved=day.suspensions - day.unapproved,
-            unapproved=day.unapproved,
-            accounts=open_accounts,
-            allowed=allowed,
-            held=day.is_held(allowed, open_accounts),
-            people=[_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
-        )
-        for day, open_accounts, allowed in suspension_store.forecast_limits(trust, days, active)
-        if changes.get(day.day)
-    ]
+    described = []
+    for forecast in suspension_store.forecast_days(trust, days, active, admitted):
+        if leavers := changes.get(forecast.counts.day):
+            page = [item for item in leavers if item.key > query.after][: query.limit]
+            described.append(_describe_day(forecast, page))
+    return described
 
 
 async def describe_withdrawals(
@@ -201,6 +195,20 @@ async def describe_withdrawals(
     ]
     allowed = trust.reconciliation.get_daily_limit(records)
     return withdrawals.SystemWithdrawals(withdrawals=len(changes), records=records, allowed=allowed, items=items)
+
+
+def _describe_day(forecast: suspension_store.DayForecast, leavers: Iterable[HeldChange]) -> suspensions.UpcomingDay:
+    counts = forecast.counts
+    return suspensions.UpcomingDay(
+        day=counts.day,
+        suspensions=counts.suspensions,
+        approved=counts.suspensions - counts.unapproved,
+        unapproved=counts.unapproved,
+        accounts=forecast.accounts,
+        allowed=forecast.limit,
+        held=forecast.is_held,
+        people=[_describe_leaver(item) for item in leavers],
+    )
 
 
 def _describe_leaver(change: HeldChange) -> suspensions.UpcomingSuspension:

@@ -2,11 +2,10 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Final
 
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.holds import ALL_GROUPS, SUSPENDED, HeldChange, HoldState, Limits, Verdict
-from services.outbound.rules.holds.admission import compute_suspension_limit
+from services.outbound.rules.holds.admission import ALL_PERCENT, compute_suspension_limit
 from services.outbound.rules.holds.announced_leavers import ANNOUNCED, UNANNOUNCED, compute_leaver_allowances
 from services.outbound.rules.holds.batches import Allowance
 from services.outbound.store.accounts import account_store, job_store
@@ -16,8 +15,6 @@ from services.outbound.store.holds import hold_store, suspension_store
 from shared import events
 from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.events.terms import NO_CAUSE
-
-_ALL_PERCENT: Final = 100
 
 
 class Suspensions(HoldSource):
@@ -47,7 +44,7 @@ class Suspensions(HoldSource):
         return await super().judge(grouped, limit)
 
     async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
-        if self.trust.accounts.max_suspensions_percent >= _ALL_PERCENT:
+        if self.trust.accounts.max_suspensions_percent >= ALL_PERCENT:
             return {}
         accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.today)
         if limit is None:
@@ -63,7 +60,7 @@ class Suspensions(HoldSource):
             await record_decision(self.connection, self.vpd, decision, self.now)
 
     async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
-        if self.trust.accounts.max_suspensions_percent >= _ALL_PERCENT:
+        if self.trust.accounts.max_suspensions_percent >= ALL_PERCENT:
             return {}  # an account that is suspended twice in a day counts twice
         accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.today)
         return {ALL_GROUPS: compute_suspension_limit(self.trust.accounts, accounts)}

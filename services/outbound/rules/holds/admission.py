@@ -13,6 +13,8 @@ from services.outbound.model.holds import ALL_GROUPS, HeldChange, Hold, HoldStat
 from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError
 
+ALL_PERCENT: Final = 100
+
 _STATES_ON_THE_DAY: Final[Mapping[HoldState, HoldState]] = {"scheduled": "approved", "withheld": "held"}
 
 

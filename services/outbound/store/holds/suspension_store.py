@@ -1,6 +1,7 @@
 """Finds the suspensions that are due, and forecasts the coming ones from the leaving dates already known."""
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from itertools import groupby
 from math import ceil
@@ -10,13 +11,20 @@ from typing import Any, Final, NamedTuple
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.holds import HeldChange, HoldState
-from services.outbound.rules.holds.admission import compute_suspension_limit
-from services.outbound.rules.holds.announced_leavers import MIN_NOTICE_DAYS, compute_ceiling
+from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldKind, HoldState
+from services.outbound.rules.holds.admission import ALL_PERCENT, compute_suspension_limit
+from services.outbound.rules.holds.announced_leavers import (
+    ANNOUNCED,
+    MIN_NOTICE_DAYS,
+    UNANNOUNCED,
+    compute_leaver_allowances,
+)
+from services.outbound.rules.holds.batches import compute_limits_after
 from services.outbound.store.conditions import ACCOUNT_BARRIER, AWAITS_ADMISSION, build_stage_condition
+from services.outbound.store.holds import hold_store
 from services.outbound.store.schema import HAS_LEAVING_DATE
 from shared.config import TrustConfig
-from shared.config.defaults import ANNOUNCED_LEAVERS
+from shared.config.defaults import ANNOUNCED_LEAVERS, SEPARATE_BATCHES
 from shared.db.bulk import to_columns
 
 NOTICE_DAYS: Final = 14
@@ -39,16 +47,18 @@ class SuspensionDay(NamedTuple):
         """Whether operators should be told of it in advance."""
         return self.has_withheld or self.unapproved > limit
 
-    def is_held(self, limit: int, accounts: int) -> bool:
-        """Whether some of them will be held on a day with this limit and this many active accounts."""
-        is_over_ceiling = self.announced > compute_ceiling(limit, accounts)
-        return self.has_withheld or is_over_ceiling or self.unapproved - self.announced > limit
+    def count_groups(self) -> Counter[str]:
+        """Count those without a decision, by the limit that applies to them."""
+        return Counter({ANNOUNCED: self.announced, UNANNOUNCED: self.unapproved - self.announced})
 
 
-class BusyDay(NamedTuple):
-    """A coming day with more suspensions than the daily limit."""
+class DayForecast(NamedTuple):
+    """How a coming day's suspensions will be judged."""
 
     counts: SuspensionDay
+    accounts: int
+    limit: int
+    """The ordinary daily limit, before the week lowers it."""
     is_held: bool
 
 
@@ -141,12 +151,26 @@ def _build_params(trusts: Sequence[TrustConfig], today: date, last: date) -> dic
     return {"day": today, "last": last, "announcing": announcing, **to_columns(("vpds", "grace"), grace)}
 
 
-def forecast_limits(
-    trust: TrustConfig, days: Iterable[SuspensionDay], active: int
-) -> Iterator[tuple[SuspensionDay, int, int]]:
-    """Yield each day with its active accounts and its limit, assuming that the earlier suspensions go ahead."""
+async def load_admitted(connection: AsyncConnection, trust: TrustConfig, today: date) -> dict[date, Counter[str]]:
+    """Return the recent suspensions that lower the limits of the coming days."""
+    if not trust.has_default(SEPARATE_BATCHES):
+        return {}
+    return await hold_store.count_by_day(connection, trust.vpd, HoldKind.SUSPENSIONS, today)
+
+
+def forecast_days(
+    trust: TrustConfig, days: Iterable[SuspensionDay], active: int, admitted: Mapping[date, Counter[str]]
+) -> Iterator[DayForecast]:
+    """Judge each day in turn, assuming that the earlier suspensions go ahead."""
+    earlier = dict(admitted)
     for day in days:
-        yield day, active, compute_suspension_limit(trust.accounts, active)
+        limit = compute_suspension_limit(trust.accounts, active)
+        is_over_limit = day.unapproved > limit
+        if trust.has_default(SEPARATE_BATCHES) and trust.accounts.max_suspensions_percent < ALL_PERCENT:
+            earlier[day.day] = day.count_groups()
+            limits = compute_limits_after(compute_leaver_allowances(limit, active), earlier, Counter(), day.day)
+            is_over_limit = any(number > limits[group] for group, number in earlier[day.day].items())
+        yield DayForecast(counts=day, accounts=active, limit=limit, is_held=day.has_withheld or is_over_limit)
         active -= day.suspensions
 
 
@@ -159,24 +183,24 @@ async def find_days_to_be_held(
 
 async def find_busy_days(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date, days_ahead: int = NOTICE_DAYS
-) -> list[BusyDay]:
+) -> list[DayForecast]:
     """Return the next days whose unapproved suspensions are over the daily limit."""
     by_vpd = {trust.vpd: trust for trust in trusts}
     busy = []
     counts = await count_upcoming(connection, trusts, today, today + timedelta(days=days_ahead))
     for vpd, group in groupby(counts, key=attrgetter("vpd")):
         days = list(group)
-        policy = by_vpd[vpd].accounts
-        most = max(day.unapproved for day in days)
+        trust = by_vpd[vpd]
+        policy = trust.accounts
         if any(day.is_busy(policy.max_suspensions_always) for day in days):
-            # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.
+            admitted = await load_admitted(connection, trust, today)
+            total = sum(day.suspensions for day in days) + sum(groups[ALL_GROUPS] for groups in admitted.values())
+            # This runs at every poll, so accounts are counted only until there are enough to allow them all.
             limit = None
             if policy.max_suspensions_percent:
-                limit = ceil((most + 1) * 100 / policy.max_suspensions_percent) + sum(day.suspensions for day in days)
+                limit = ceil((total + 1) * ALL_PERCENT / policy.max_suspensions_percent) + total
             active = await count_active(connection, vpd, limit=limit)
-            for day, accounts, allowed in forecast_limits(by_vpd[vpd], days, active):
-                if day.is_busy(allowed):
-                    busy.append(BusyDay(day, day.is_held(allowed, accounts)))
+            busy += [day for day in forecast_days(trust, days, active, admitted) if day.counts.is_busy(day.limit)]
     return busy
 
 

@@ -43,8 +43,9 @@ async def find_site_issues(connection: AsyncConnection, trusts: Sequence[TrustCo
 async def find_upcoming_holds(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the coming days on which the suspensions would be over the limit."""
     issues = []
-    for day, is_held in await suspension_store.find_busy_days(connection, trusts, now.astimezone(LONDON).date()):
-        kind = IssueKind.UPCOMING_SUSPENSIONS if is_held else IssueKind.ANNOUNCED_LEAVERS
+    for forecast in await suspension_store.find_busy_days(connection, trusts, now.astimezone(LONDON).date()):
+        kind = IssueKind.UPCOMING_SUSPENSIONS if forecast.is_held else IssueKind.ANNOUNCED_LEAVERS
+        day = forecast.counts
         issues.append(Issue(day.vpd, kind, day.unapproved, day.day.isoformat()))
     return issues
 

@@ -90,7 +90,9 @@ async def test_they_wait_above_the_ceiling_or_with_earlier_defaults(outbound, nu
 
 async def test_announced_accident_in_daily_parts_meets_the_ceiling(outbound):
     await run_night(outbound, 0, announce(DOCTORS, 7) + announce(range(6, 12), 8))
+    assert await count_issues(outbound) == {"announced-leavers": 6, "upcoming-suspensions": 6}
     await run_night(outbound, 8, leave(DOCTORS, 7))
+    assert await count_issues(outbound) == {"upcoming-suspensions": 6}
     await run_night(outbound, 9, leave(range(6, 12), 8))
     assert count_suspended(outbound) == 6
 
