@@ -132,7 +132,7 @@ def test_once_writes_files_for_esr_and_for_a_file_based_lms(story_runs: StoryRun
     ]
     operations = {Path(name).name.partition(f"_{VPD}_")[0] for name in story_runs.outputs if "/to-lms/" in name}
     operations.discard("update_account")  # only where an account was made before its person's changes were known
-    assert operations == {"ensure_account", "record_completion", "add_evidence"}
+    assert operations == {"ensure_account", "record_completion", "withdraw_completion", "add_evidence"}
 
 
 def test_a_second_run_changes_nothing(story_runs: StoryRuns) -> None:

@@ -73,7 +73,8 @@ def test_dry_run_writes_nothing_even_with_a_file_waiting_and_a_step_due(folder: 
     assert "0 repaired; 1 to repair; 0 need attention (dry run)" in output
     assert "person 9000001: the account is active, but should be suspended [account-open]" in output
     assert list_suspended(folder) == [False] * 5
-    assert "[lms-differs]" in run("status", folder, *EVENING)
+    status = json.loads(run("status", folder, "--json", *EVENING))["trusts"][VPD]
+    assert "lms-differs" in [issue["what"] for issue in status["needs_somebody"]]
     assert json.loads(run("reconcile", folder, "--json", *NEXT_MORNING))["repaired"] == 1
     assert list_suspended(folder) == [True, True, False, False, False]
     assert "1 repaired" in run("status", folder, *NEXT_MORNING)

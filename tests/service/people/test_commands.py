@@ -20,9 +20,10 @@ from tests.support.trust_settings import format_settings
 
 VPD = "999"
 WHO = {"who": "sam", "why": "checked"}
+# With any other birthday than 1 January, the two would be merged without a question.
 NON_STAFF_CSV = (
     "reference,kind,first_name,last_name,birth_date,start\n"
-    "V1,volunteer,Orla,Mockford,1990-01-15,2026-01-01\nV2,bank,Olivia,Mockford,1990-01-15,2026-02-01\n"
+    "V1,volunteer,Orla,Mockford,1990-01-01,2026-01-01\nV2,bank,Orla,Mockford,1990-01-01,2026-02-01\n"
 )
 
 
@@ -56,7 +57,7 @@ def test_people_from_a_non_staff_list_are_shown_masked(folder: Path) -> None:
     assert not any(value in json.dumps(shown) for value in ("Orla", "Mockford", "1990"))
     (revealed,) = run("show", folder, "N-V1", "--reveal")
     assert (shown["first_name"], revealed["first_name"]) == ("***", "Orla")
-    assert (revealed["birth_date"], revealed["facts"][0]["columns"]["last_name"]) == ("1990-01-15", "Mockford")
+    assert (revealed["birth_date"], revealed["facts"][0]["columns"]["last_name"]) == ("1990-01-01", "Mockford")
     assert "no one in this trust" in run("show", folder, "7", code=2)
 
 
@@ -66,7 +67,7 @@ def test_duplicates_are_listed_masked_decided_and_undone(folder: Path) -> None:
         ["birth_date", "last_name"], {"person_id": "N-V1", "state": "non_staff"},
     )  # fmt: skip
     (revealed,) = run("duplicates", folder, "--reveal")
-    assert revealed["people"][1]["first_name"] == "Olivia"
+    assert revealed["people"][1]["first_name"] == "Orla"
     assert run("same", folder, "N-V1", "N-V2", "--why", "asked her")["state"] == "same"
     assert run("show", folder, "N-V1")[0]["same_human"] == ["N-V2"]
     assert run("duplicates", folder, "--state", "same")[0]["why"] == "asked her"
@@ -167,8 +168,7 @@ def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> N
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
     assert "no data found for that person ID" in run("file", folder, "N-V9", "--why", "request 12", code=2)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)
-    result = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
-    assert result.exit_code == 1  # only a silent feed or suspected duplicates, as checked below
+    result = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json")
     assert {entry["what"] for entry in json.loads(result.stdout)["trusts"][VPD]["needs_somebody"]} <= {
         "duplicates", "feed-silent", "file-late",
     }  # fmt: skip
