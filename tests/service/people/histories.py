@@ -303,7 +303,8 @@ class Stage:
         """Return the active accounts, with employees' jobs and whether each account is due for suspension.
 
         Leavers' jobs are left out: a job that was never created is equivalent to one kept for the record. So is
-        the address of someone who has none in ESR: the account keeps an earlier one, if it ever got one.
+        the address of someone who has none in ESR: the account keeps an earlier one, if it ever got one. A cleared
+        field is equivalent to one that was never set. Over a short break an account stays open, but is not updated.
         """
         async with self.work.engine.connect() as connection:
             query = "SELECT person_id, person FROM outbound.accounts WHERE vpd = :vpd"
@@ -311,12 +312,12 @@ class Stage:
         states = {person_id: person["state"] for person_id, person in people.items()}
         with_address = {f"{self.vpd}-{person_id}" for person_id, person in people.items() if person.get("email")}
         employed = {person for person, state in states.items() if state == "employee"}
-        return {
+        accounts = {
             account["idnumber"].removeprefix(f"{self.vpd}-"): {
                 "details": [account[name] for name in ("firstname", "lastname", "account_type")],
                 "email": account["email"].replace(self.vpd, "") if account["idnumber"] in with_address else None,
                 "username": account["username"].replace(self.vpd, ""),
-                "fields": account["fields"],
+                "fields": {name: value for name, value in account["fields"].items() if value},
                 "closing": states[account["idnumber"].removeprefix(f"{self.vpd}-")] not in ("employee", "applicant"),
                 "jobs": sorted(
                     tuple(str(value).replace(f"{self.vpd}-", "") for value in job.values())
@@ -327,6 +328,10 @@ class Stage:
             for account in self.lms.accounts()
             if not account["suspended"]
         }
+        for person_id in accounts:
+            if states[person_id] == "leaver" and people[person_id].get("returns_on"):
+                accounts[person_id] = {"closing": True}
+        return accounts
 
 
 def accounts_match(ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> bool:

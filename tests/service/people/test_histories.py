@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from itertools import count
 from pathlib import Path
+from pprint import pformat
 from random import Random
 from typing import Any, ClassVar
 
@@ -188,7 +189,7 @@ class HistoryMachine(RuleBasedStateMachine):
         self.run_(check_learning(reference, theirs))
         self.run_(self.stage.site.close())
         self.run_(reference.site.close())
-        assert accounts_match(ours, theirs), (ours, theirs)
+        assert accounts_match(ours, theirs), pformat((ours, theirs))
 
 
 @pytest.mark.parametrize("part", range(PARTS))
