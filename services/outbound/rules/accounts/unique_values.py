@@ -28,12 +28,23 @@ _CHECKED_ON: Final = "checked_on"
 
 def list_claims(steps: Iterable[AccountChange]) -> set[UniqueValue]:
     """Return the values that the steps give to accounts which do not have them yet."""
-    return {value for step in steps for value in list_unique_values(step.after) - list_unique_values(step.before)}
+    claims = set()
+    for step in filter(_writes_values, steps):
+        claims |= list_unique_values(step.after) - list_unique_values(step.before)
+    return claims
 
 
 def list_releases(steps: Iterable[AccountChange]) -> set[UniqueValue]:
     """Return the values that the steps take away from accounts."""
-    return {value for step in steps for value in list_unique_values(step.before) - list_unique_values(step.after)}
+    releases = set()
+    for step in filter(_writes_values, steps):
+        releases |= list_unique_values(step.before) - list_unique_values(step.after)
+    return releases
+
+
+def _writes_values(step: AccountChange) -> bool:
+    """The other steps seem to change an edited value too, because ``before`` is what was found in the LMS."""
+    return step.operation not in ("suspend", "reactivate")
 
 
 def move_holders_first(

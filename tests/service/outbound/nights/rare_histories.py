@@ -289,6 +289,15 @@ RARE_HISTORIES = {
         ("hire", "34"),
         ("edit_account", "3", "idnumber", "a"),
     ],
+    "a plan reopens an account whose restored user name it cannot change": [
+        ("merge_or_undo", "43"),
+        NIGHT,
+        ("restore",),
+        ("leave", "34", -1),
+        NIGHT,
+        ("hire", "34"),
+        ("run_planned_night",),
+    ],
     "nobody is asked about the deleted account of a merged record": [
         ("delete_account", "12"),
         ("merge_or_undo", "12"),
