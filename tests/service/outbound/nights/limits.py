@@ -32,6 +32,7 @@ class Limits:
         """The nights since the last whole one. What was admitted before an outage is made later."""
         self._made_tonight = Counter()
         self._notices: dict[str, Notice] = {}
+        self._leavers = set()
         self._days_with_leavers = set()
 
     @property
@@ -65,16 +66,20 @@ class Limits:
     def end_night(self, *, has_leavers):
         for kind, number in self._made_tonight.items():
             self._made[kind][self._nights[0]] += number
-        if has_leavers:
-            self._days_with_leavers.add(self._nights[-1])
+        today = self._nights[-1]
+        leavers = {person for person, notice in self._notices.items() if notice.last_day and notice.last_day < today}
+        # New leavers count even if an administrator has suspended or deleted their accounts.
+        if has_leavers or leavers - self._leavers:
+            self._days_with_leavers.add(today)
+        self._leavers = leavers
         self._nights.clear()
         self._made_tonight.clear()
 
     def _compute_most(self, kind, today):
         """Batches that wait lower a limit further."""
         limit = self._policy.limit
-        if not self._policy.has(SEPARATE_BATCHES):
-            return limit
+        if not self._policy.has(SEPARATE_BATCHES) or kind == "esr-completions":
+            return limit  # completions that went ahead lower nothing
         earlier = self._count_made(kind, today, MONTH if kind == LOADS else WEEK)
         if kind == ANNOUNCED:
             return max(limit, CEILING - earlier)

@@ -269,10 +269,13 @@ class Nights:
         self.services.run()
         self.oracle.look()
         self.oracle.unblock(topics)
+        # Of a job that has been edited again, only an edit of its title or dates can be put back.
+        is_edited_again = any(fact.topic in topics for fact in list_differences(before, self.oracle.expected))
+        is_refused = is_edited_again and "manager" in repair.before
         for fact, value in before.items():
             is_as_repaired = fact.topic in topics and value and f": {value};" in f"{repair.after};"
             is_current = fact.detail in repair.subject and value == self.oracle.expected.get(fact)
-            if is_as_repaired and is_current and self.oracle.is_open(fact.person, before):
+            if is_as_repaired and is_current and not is_refused and self.oracle.is_open(fact.person, before):
                 assert f": {self.oracle.facts.get(fact)};" in f"{repair.before};", f"an undo did not restore: {fact}"
             is_unlisted = fact.name in world.JOB and _SHOWN_NAMES.get(fact.name, fact.name) not in repair.before
             if is_unlisted and value == self.oracle.expected.get(fact):

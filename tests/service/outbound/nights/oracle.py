@@ -253,10 +253,13 @@ class Oracle:
         if topic.name not in JOB or self.blocks[topic].kind != "repairs":
             return False
         was_missing = select(topic, before).keys() != select(topic, self.facts).keys()
-        manager = self._truth.get_merge(self._truth.get_record(topic.person).manager).holder
+        manager = self._find_manager(topic.person)
         changed = {fact.person for fact in list_differences(before, self.facts)}
         has_news = self._with_news & {topic.person, manager} or manager in changed
         return has_news and (was_missing or topic.name == "manager")
+
+    def _find_manager(self, person):
+        return self._truth.get_merge(self._truth.get_record(person).manager).holder
 
     def _reaches_esr_later(self, fact, before):
         """The LMS reports completions by ID number, and ESR would refuse one until a newer one has been withdrawn."""
@@ -368,7 +371,8 @@ class Oracle:
         if fact.person in self.once_merged or not before.get(account) == self.facts.get(account) == "open":
             return None
         if fact.topic in self._edited:
-            is_repair = fact.name != "manager" and fact.person not in self._with_news
+            concerned = {fact.person, self._find_manager(fact.person)} if fact.name in JOB else {fact.person}
+            is_repair = fact.name != "manager" and concerned.isdisjoint(self._with_news)
             return "repairs" if is_repair else None
         return self._find_limit_of_untouched(fact, before)
 
