@@ -183,8 +183,9 @@ class Oracle:
         managers = {predicted.get(manager), before.get(manager)}
         if any(Topic(person, "title") in self._unverified or is_renamed(person, before) for person in managers):
             return True
-        if fact == manager and self._truth.has_left(fact.person, self._clock.today()):
-            return True  # a leaver's job does not follow their manager to another job
+        has_ended = fact not in self.expected or self._truth.has_left(fact.person, self._clock.today())
+        if fact == manager and has_ended:
+            return True  # a job that has ended in ESR does not follow its manager to another job
         # The job is written without its manager until they are back, which overwrites an edit.
         account = Fact(before.get(manager), "account")
         return fact.topic in self._edited and before.get(account) != self.facts.get(account)
