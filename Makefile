@@ -147,7 +147,7 @@ moodle-matrix: .venv/.ready ## renew every shape of course on a real Moodle site
 		$(SOAK) tests/acceptance/moodle/matrix -q -rs --tb short
 
 crash-points: .venv/.ready ## crash the process before each commit, publish and acknowledgement in the sample scenario (slow)
-	@ESRBRIDGE_TEST_CRASH_POINTS=0 $(SOAK) tests/e2e/test_crash_points.py
+	@ESRBRIDGE_TEST_CRASH_POINTS=0 $(SOAK) tests/e2e/test_crash_points.py -q -n $(WORKERS) --dist load --maxschedchunk 1
 
 cluster: .venv/.ready ## run 10 trusts on three RabbitMQ nodes while one node is killed and another is partitioned (slow)
 	@ESRBRIDGE_TEST_CLUSTER_TRUSTS=$${ESRBRIDGE_TEST_CLUSTER_TRUSTS:-10} \

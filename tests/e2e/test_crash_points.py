@@ -4,6 +4,7 @@ The story runs until the n-th such point and stops; a new bridge then continues 
 each kind of point; ``make crash-points`` tries them all.
 """
 
+import asyncio
 import os
 import random
 import shutil
@@ -24,6 +25,8 @@ VPD = "999"
 KINDS = ("commit", "publish", "ack")
 SAMPLES = int(os.environ.get("ESRBRIDGE_TEST_CRASH_POINTS", "2"))
 """Points of each kind to try; 0 tries all."""
+PARTS = 1 if SAMPLES else 6
+"""All of a kind's points are shared among this many tests, which run side by side."""
 
 
 @pytest.fixture(scope="module")
@@ -37,11 +40,12 @@ def point_counts(tmp_path_factory: pytest.TempPathFactory) -> Counter[str]:
 
 
 @pytest.mark.sweep(3)
+@pytest.mark.parametrize("part", range(PARTS))
 @pytest.mark.parametrize("kind", KINDS)
 async def test_crash_before_commit_publish_or_ack_leaves_the_same_final_state(
-    tmp_path: Path, kind: str, point_counts: Counter[str]
+    tmp_path: Path, kind: str, part: int, point_counts: Counter[str]
 ) -> None:
-    points = range(1, point_counts[kind] + 1)
+    points = range(1 + part, point_counts[kind] + 1, PARTS)
     assert points
     for point in sorted(random.Random(kind).sample(points, SAMPLES)) if SAMPLES else points:
         folder = tmp_path / str(point)
@@ -59,7 +63,8 @@ async def _crash(folder: Path, kind: str, point: int) -> None:
         injector, crashed = CrashInjector(kind, point), False
         with inject_crash(injector):
             try:
-                await run_sample_story(write_settings(folder, {VPD: {}}), VPD)
+                # In a task of its own, so that the fences of its locks die with it.
+                await asyncio.create_task(run_sample_story(write_settings(folder, {VPD: {}}), VPD))
             except* SimulatedCrash:
                 crashed = True
         if crashed:
