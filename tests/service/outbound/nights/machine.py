@@ -486,6 +486,7 @@ class Nights:
         differences = []
         for view in ("attention", "accepted", "repairs"):
             for entry in call(reconciliation.LIST_DIFFERENCES, view=view):
+                assert entry.code != "copy-kept", "training that ESR removed was listed instead of withdrawn"
                 topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
                 if view == "attention" and entry.code != "job-left-over":  # nobody can have rejected that one
                     differences.append(topics)

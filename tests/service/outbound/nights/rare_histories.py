@@ -4,14 +4,14 @@ NIGHT = ("run_night",)
 
 NEW_DEFAULTS = {
     "announced leavers pass the limit, but not without notice": [
-        ("leave", "123", 5),
-        NIGHT,
-        ("skip_nights", 4),
-        NIGHT,
-        ("hire", "123"),
         ("leave", "123", 4),
         NIGHT,
         ("skip_nights", 3),
+        NIGHT,
+        ("hire", "123"),
+        ("leave", "123", 7),
+        NIGHT,
+        ("skip_nights", 6),
     ],
     "ordinary changes pass a batch, and a week's changes add up": [
         ("correct_details", "123", "last_name", "a"),
