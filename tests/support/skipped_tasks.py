@@ -25,6 +25,7 @@ from tests.support.sweeps import choose_part, is_in_part
 NIGHT_PARTS = 3
 TASK_PARTS = 5
 _WRITE = re.compile(r"\s*(INSERT|DELETE|UPDATE(?! outbound.sites SET kept_until))")  # renewing a lease is not work
+_ADVICE = "has work that its condition does not cover. Widen its `when` or `IdleRule` in the service's features/."
 _WRITES = ContextVar("writes", default=None)
 _TABLES = text("""
 SELECT schemaname || '.' || tablename FROM pg_tables
@@ -59,7 +60,7 @@ async def check_nothing_was_skipped(bridge):
         patch.setattr(conditions, "_build_query", lambda asked: build_query((conditions.ALWAYS,) * len(asked)))
         patch.setattr(people_store, "find_trusts_with_work", _find_all_trusts)
         for work in (*tasks, *idle_steps):
-            assert not await work.run(), f"{work.name} has work that its condition does not cover"
+            assert not await work.run(), f"{work.name} {_ADVICE}"
     changed = {table for table, _ in before ^ await _digest_tables(bridge)}
     assert not changed, f"a run that skips nothing changed {sorted(changed)}"
 
@@ -116,7 +117,7 @@ async def _check_has_nothing_to_do(work):
         _WRITES.reset(token)
     if has_worked or writes:
         # Not an assertion, whose text a command would hide as it does for any internal error.
-        pytest.fail(f"{work.name} has work that its condition does not cover. It wrote: {writes}")
+        pytest.fail(f"{work.name} {_ADVICE} It wrote: {writes}")
 
 
 async def _digest_tables(bridge):
