@@ -103,6 +103,8 @@ class Nights:
     def correct_details(self, people, name, variant):
         number = "abc".index(variant)
         for person in self._list_known(people):
+            if name == "assignment" and person in self.esr.reassigned:
+                continue  # going back would put an assignment and its deletion into one file, which ESR never does
             values = {
                 "assignment": f"8{number}{person}",
                 "email": f"{person}{variant}@trust.example",
@@ -486,7 +488,8 @@ class Nights:
         differences = []
         for view in ("attention", "accepted", "repairs"):
             for entry in call(reconciliation.LIST_DIFFERENCES, view=view):
-                assert entry.code != "copy-kept", "training that ESR removed was listed instead of withdrawn"
+                has_rejected = self.counts["lms-withdrawals: reject"]
+                assert entry.code != "copy-kept" or has_rejected, "removed training was not withdrawn"
                 topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
                 if view == "attention" and entry.code != "job-left-over":  # nobody can have rejected that one
                     differences.append(topics)

@@ -100,6 +100,8 @@ class Esr(ScriptedEsr):
     def __init__(self, folder, clock):
         super().__init__(folder / "esr.sqlite", VPD, clock)
         self.people, self.training = {}, {}
+        self.reassigned = set()
+        """The people whose assignment has been replaced since the last file."""
         self._from_esr, self._to_esr = folder / "esr" / "from-esr", folder / "esr" / "to-esr"
         for path in (self._from_esr, self._to_esr, folder / VPD / "from-esr", folder / VPD / "to-esr"):
             path.mkdir(parents=True)
@@ -111,6 +113,7 @@ class Esr(ScriptedEsr):
         with self._open() as stores:
             if old.assignment != record.assignment:
                 stores.ledger.remove("ASA", old.assignment)
+                self.reassigned.add(person)
             stores.ledger.put("PRA", _build_person(person, record))
             stores.ledger.put("ASA", _build_assignment(person, record))
 
@@ -126,6 +129,7 @@ class Esr(ScriptedEsr):
 
     def write_file(self):
         """An empty file would only cost time."""
+        self.reassigned.clear()
         with self._open() as stores:
             has_news = bool(stores.ledger.format_lines(("PRA", "ASA", "CMA"), changed_only=True))
         if not self.has_written_file():
