@@ -150,9 +150,11 @@ class Oracle:
         predicted = apply_plan(before, items)
         predicted |= self._check_pooled_evidence(before, evidence, items, predicted)
         surges = set()  # approving the plan would have covered these, but this night was live
+        planned = {fact.topic for fact in predicted.keys() - before.keys() if fact.name == "FIRE"}
+        still_held = self.blocks.keys() - planned  # a person's other record may be on hold already
         for hold in holds:
             for change in hold.changes if hold.kind.endswith(("updates", LOADS)) else ():
-                surges |= list_held_topics(hold.kind, change) - self.blocks.keys()
+                surges |= list_held_topics(hold.kind, change) - still_held
         surging = {topic.person for topic in surges}
         surges |= {topic for topic in self._edited if topic.person in surging}  # only that write would overwrite them
         for fact in list_differences(predicted, self.facts):
