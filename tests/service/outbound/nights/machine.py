@@ -243,6 +243,8 @@ class Nights:
             covered = [change for change in hold.changes if _as_shown(change) in unchanged]
             named = [change for change in covered if to_person(change.person_id) in people]
             only = [change.key for change in named]
+            if (hold.kind, verdict) == ("esr-withdrawals", "reject") and self._has_trained_again(named or covered):
+                return  # the old completion would be written back, and the truth has only one for each person
             self.services.call(DECISIONS[verdict], hold.id, checksum=hold.checksum, only=only)
         except RefusedError:
             self.counts["outdated decisions refused"] += 1
@@ -537,6 +539,10 @@ class Nights:
             self.oracle.rejected_keys.add(change.key)
         if verdict == "reject" and kind.endswith("withdrawals"):
             self.oracle.kept |= {Fact(*topic, change.before) for topic in topics}
+
+    def _has_trained_again(self, withdrawals):
+        days = self.truth.completions
+        return any(days.get(to_person(change.person_id), change.before) != change.before for change in withdrawals)
 
     def _list_overwritten(self):
         return self.services.call(reconciliation.LIST_OVERWRITTEN, reveal=True)

@@ -127,6 +127,7 @@ class Oracle:
             if select(topic, self.facts) != block.actual:
                 is_other_change = block.kind.endswith(("updates", "withdrawals", LOADS)) and self._is_outstanding(block)
                 is_other_change |= topic in self.unconfirmed and select(topic, self.facts) != block.wanted
+                is_other_change |= self._came_with_merge(topic, before)
                 assert is_other_change or self._came_with_job(topic, before), (
                     f"a change that was {block.state} was made: {topic}"
                 )
@@ -261,6 +262,13 @@ class Oracle:
         has_news = self._with_news & {topic.person, manager} or manager in changed
         return has_news and (was_missing or topic.name == "manager")
 
+    def _came_with_merge(self, topic, before):
+        """Whether the only change is what ESR already had under the person's other record."""
+        if topic.name != "sent" or topic.person not in self._truth.merges:
+            return False
+        changed = list_differences(select(topic, before), select(topic, self.facts))
+        return bool(changed) and all(fact._replace(person=PARTNERS[topic.person]) in before for fact in changed)
+
     def _find_manager(self, person):
         return self._truth.get_merge(self._truth.get_record(person).manager).holder
 
@@ -272,7 +280,9 @@ class Oracle:
         if any(is_renamed(person, before) for person in people):
             return True
         withdrawn = [other for other in before.keys() - self.facts.keys() if other.name == fact.name]
-        return fact not in self.facts and any(it.person in people and it.detail >= fact.detail for it in withdrawn)
+        is_after_withdrawal = any(it.person in people and it.detail >= fact.detail for it in withdrawn)
+        is_after_late_answer = fact.topic in self.unconfirmed and not select(fact.topic, self.facts)
+        return fact not in self.facts and (is_after_withdrawal or is_after_late_answer)
 
     def _start_day(self, waiting, listed, differing):
         for person in self._truth.esr.people:

@@ -27,7 +27,8 @@ def list_held_topics(kind, change):
     if kind.endswith("suspensions"):
         return list_topics(change.person_id, ["account"])
     if kind.endswith("updates"):
-        field = change.subject.split()[-2]  # as in "email changed"
+        words = change.subject.split()  # as in "email changed" or "job removed with local values"
+        field = "job" if words[0] == "job" else words[-2]
         return list_topics(change.person_id, _NAMES_BY_FIELD.get(field, [field]))
     if kind.startswith("esr-"):
         return list_topics(change.person_id, ["returned" if "Fire" in change.subject else "sent"])
