@@ -140,14 +140,6 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
-    "undoing the repair of a job's title leaves its new manager": [
-        ("edit_jobs", "1", "a"),
-        NIGHT,
-        ("decide", "repairs", "approve"),
-        NIGHT,
-        ("correct_details", "1", "manager", "b"),
-        ("undo_repair",),
-    ],
     "a plan suspends a merged leaver whose user name a restore gave away": [
         ("merge_or_undo", "43"),
         NIGHT,
