@@ -1,6 +1,7 @@
 """Runs the services' background tasks in the one-shot mode, skipping those that have nothing to do."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
@@ -15,7 +16,7 @@ from shared.platform.service.component import BackgroundTask
 
 LMS_ATTEMPTS: Final = 3
 LMS_PAUSE: Final = 0.3
-"""Retries of an unavailable LMS before a one-shot run leaves its work for the next run."""
+"""Retries of each trust's unavailable LMS before a one-shot run leaves its work for the next run."""
 
 LMS_MAX_PAUSE_SECONDS: Final = 2.4
 
@@ -42,6 +43,7 @@ class TaskRunner:
         self._conditions = conditions
         self._answers: dict[str, bool] = {}
         self._has_run_since_check = False
+        self._lms_retries: Counter[str] = Counter()
         self.failures: list[TaskFailure] = []
         """Tasks that a disk has stopped. They are not run again, and the others go on."""
 
@@ -49,21 +51,34 @@ class TaskRunner:
         """Run each task in turn until it is idle, and return the amount of work done. See ``holds`` for ``group``."""
         total = 0
         for task in tasks:
-            attempts = 0
             while await self.holds(task.get_condition(), group or tasks):
                 self._has_run_since_check = True
                 done = await self._try_task(task)
+                if task.retries_lms:
+                    self._note_outages(task)
                 if done:
                     total += done
                     self.forget_answers()
                     if task.gives_way:
                         break
-                elif task.retries_lms and attempts < LMS_ATTEMPTS and _is_lms_unavailable(task):
-                    attempts += 1
-                    await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
+                elif task.retries_lms and self._has_lms_retries_left():
+                    await self._wait_for_lms()
                 else:
                     break
         return total
+
+    def _note_outages(self, task: BackgroundTask) -> None:
+        """Count retries for each outage. If every pass had its own, one LMS would delay all trusts for minutes."""
+        down = [vpd for vpd, code in task.waiting().items() if code == LmsUnavailableError.code]
+        self._lms_retries = Counter({vpd: self._lms_retries[vpd] for vpd in down})
+
+    def _has_lms_retries_left(self) -> bool:
+        return any(retries < LMS_ATTEMPTS for retries in self._lms_retries.values())
+
+    async def _wait_for_lms(self) -> None:
+        self._lms_retries.update(list(self._lms_retries))
+        fewest = min(self._lms_retries.values())
+        await asyncio.sleep(compute_backoff(fewest, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
 
     async def _try_task(self, task: BackgroundTask) -> int:
         if any(failure.task is task for failure in self.failures):
@@ -101,7 +116,3 @@ class TaskRunner:
         conditions = [*self._conditions, *(task.get_condition() for task in self._tasks), *others]
         async with self._database.connect() as connection:
             self._answers = await check_conditions(connection, conditions, self._clock.now())
-
-
-def _is_lms_unavailable(task: BackgroundTask) -> bool:
-    return LmsUnavailableError.code in task.waiting().values()
