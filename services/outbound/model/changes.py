@@ -68,6 +68,8 @@ class AccountChange(Change[Account], frozen=True):
     """Any but the final step is followed by another."""
     emails: tuple[str, ...] = ()
     """The kinds of message that the person then needs: a password, an invitation or their new user name."""
+    own_values: dict[str, str] = {}
+    """What the bridge last wrote, for each value of ``before`` that someone else has edited."""
 
 
 ChangeT = TypeVar("ChangeT", bound=Change[Any])
@@ -117,6 +119,8 @@ class EarlierValue(msgspec.Struct, frozen=True, omit_defaults=True):
     account: Account | None = None
     is_takeover: bool = False
     """Whether the bridge had never written to ``account``."""
+    own_values: dict[str, str] = {}
+    """What the bridge last wrote, for each value of ``account`` that someone else had edited."""
     job: JobAssignment | None = None
     adopted_job: ExistingJob | None = None
     record_id: str = ""

@@ -19,6 +19,7 @@ from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.accounts.account_values import build_linked_account
 from services.outbound.rules.accounts.reversal import (
     AccountReversal,
+    build_rolled_back,
     decide_idnumber_reversal,
     decide_job_reversal,
     decide_manager_jobs,
@@ -179,10 +180,11 @@ class Reverter(SyncWorker):
         accounts: dict[str, Account | None] = {}
         for reversal in reversals:
             person_id = reversal.row.person_id
+            value = values[person_id]
             if person_id in untouched:
                 accounts[person_id] = None
-            elif person_id not in unfinished:
-                accounts[person_id] = reversal.original or replace(reversal.written, suspended=True)
+            elif value and person_id not in unfinished:
+                accounts[person_id] = build_rolled_back(value, reversal.written)
         async with self._work.engine.begin() as connection:
             await account_store.apply(connection, self._vpd, Transition.REVERT, accounts)
             await earlier_store.delete(connection, self._vpd, ("link",), untouched)

@@ -120,7 +120,8 @@ def _note_found_values(row: AccountRow, step: AccountChange, desired: Account) -
     # A rollback would take an administrator's suspension of an employee for the bridge's, and lift it.
     is_suspended = row.is_found_suspended and (desired.suspended or step.before.suspended)
     found = replace(set_values(step.before, row.edits.values_in_lms), suspended=is_suspended)
-    return structs.replace(step, before=found)
+    own_values = {edit.name: edit.written for edit in row.edits.values}
+    return structs.replace(step, before=found, own_values=own_values)
 
 
 def decide_with_taken_values(

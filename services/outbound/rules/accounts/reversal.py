@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec import structs
 
-from services.outbound.model.accounts import AccountRow
+from services.outbound.model.accounts import AccountRow, set_values
 from services.outbound.model.changes import AccountChange, Change, EarlierValue, Operation, ReplacedBy, SiteAbilities
 from services.outbound.model.drift import Drift
 from services.outbound.model.holds import make_digest
@@ -192,7 +192,8 @@ def list_replaced_values(
     if change.cause != "esr" or not is_planning:
         return
     if isinstance(change, AccountChange) or operation == "set_idnumbers":
-        yield "accounts", EarlierValue(person_id, "account", account=before)
+        own_values = change.own_values if isinstance(change, AccountChange) else {}
+        yield "accounts", EarlierValue(person_id, "account", account=before, own_values=own_values)
         if operation == "suspend" and before.suspended:
             yield "accounts", EarlierValue(person_id, "account", "suspended", before)
     elif operation in ("put_job_assignment", "remove_job_assignment"):
@@ -207,6 +208,13 @@ def find_earlier_account(values: Sequence[EarlierValue]) -> EarlierValue | None:
     if first and first.account and any((value.kind, value.key) == ("account", "suspended") for value in values):
         return structs.replace(first, account=replace(first.account, suspended=True))
     return first
+
+
+def build_rolled_back(earlier: EarlierValue, written: Account) -> Account:
+    """Return what to record as last written after a rollback. Others' edits stay theirs, so a repair lists them."""
+    if earlier.account is None:
+        return replace(written, suspended=True)
+    return set_values(earlier.account, earlier.own_values)
 
 
 def build_overwritten_value(drift: Drift, today: date) -> EarlierValue:
