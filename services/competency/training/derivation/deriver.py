@@ -264,7 +264,9 @@ def list_refusals(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[s
 
 def _as_unseen(decision: Decision) -> Decision:
     """Forget that ESR has shown a completion, so that its absence is not taken for someone else's change."""
-    return replace(decision, provenance=replace(decision.provenance, seen_in_esr=False))
+    was_seen = decision.provenance.seen_in_esr
+    provenance = replace(decision.provenance, seen_in_esr=False, seen_before_withdrawal=was_seen)
+    return replace(decision, provenance=provenance)
 
 
 def active_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:

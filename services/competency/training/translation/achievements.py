@@ -45,6 +45,8 @@ class PersonContext:
     """The last item sent to ESR, by decision key, if ESR refused its content."""
     lms_expiries: Mapping[CertificationDay, date | None]
     """The expiry that the LMS shows for each completion. Empty unless the trust has ``SHORT_RECORDS_END``."""
+    element_ids: Collection[str]
+    """The IDs of the person's records in ESR."""
 
     def is_refused(self, sent: Decision) -> bool:
         """Whether ESR refused a completion as the competence that it has now."""
@@ -178,13 +180,16 @@ def build_achievement(
     fact: Fact, element: Element, definition: Definition, day: date, context: PersonContext
 ) -> Achievement:
     """Return the achievement of a known person and competence."""
-    catalogue, previous = context.catalogue, context.lineage.by_element.get(element.competency_element_id, {})
+    catalogue, element_id = context.catalogue, element.competency_element_id
+    previous = context.lineage.by_element.get(element_id, {})
     stored = next((item.provenance.basis for item in previous.values() if item.provenance.basis), None)
     if element.misread_day and any(item.achieved_on == element.misread_day for item in previous.values()):
         stored = None  # its other dates were probably misread too
     basis = choose_basis(stored, context.person, fact.version.file_no, element.last_update)
     is_own = context.was_completed_in_lms(definition.competence_id, day)
     is_copy = context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat())
+    if context.lineage.was_entered_again(element_id, definition.competence_id, day.isoformat(), context.element_ids):
+        is_copy = False
     # The profile that misread ESR's copy of a completion also miswrote its date. Nobody trained on the day it has.
     is_copy |= context.lineage.was_sent_to_esr(definition.competence_id, element.misread_day)
     is_outdated_copy = is_copy and not is_own and (definition.competence_id, day) not in context.shared_days

@@ -100,10 +100,21 @@ def decide(
     shared_days = shared_imports.list_shared_days(imports, before)
     identities = lineage.assign_identities(lms.live)
     lms_expiries = {record.certification_day: record.last_expiry for record in lms.live} if ends_short_records else {}
-    context = PersonContext(person, catalogue, lineage, own, identities, day, shared_days, refusals or {}, lms_expiries)
     elements = mark_misread(list_elements(all_facts, catalogue, lineage), all_facts)
     if has_own_profile:
         elements = mark_miswritten(elements, catalogue, lineage)
+    context = PersonContext(
+        person=person,
+        catalogue=catalogue,
+        lineage=lineage,
+        own_completions=own,
+        identities=identities,
+        day=day,
+        shared_days=shared_days,
+        refusals=refusals or {},
+        lms_expiries=lms_expiries,
+        element_ids={fact.data["competency_element_id"] for fact in elements},
+    )
     parsed = [parse_achievement(fact, msgspec.convert(fact.data, Element), context) for fact in elements]
     decided = [item for item in parsed if isinstance(item, Decision)]
     achievements = [item for item in parsed if isinstance(item, Achievement)]

@@ -1,7 +1,7 @@
 """Tells the LMS's own completions from the bridge's copies, and follows a completion through edits. No I/O."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
 from itertools import product
 
@@ -23,14 +23,21 @@ class Lineage:
         """The keys of the completions that were live in the last round."""
         self._copied_days: set[_Day] = set()
         self._sent_days: set[_Day] = set()
+        self._awaited_days: set[_Day] = set()
+        """Sent days whose record ESR still has to show, or may keep."""
+        self._withdrawn_elements: dict[_Day, set[str]] = defaultdict(set)
+        """ESR's records of what the bridge sent and then withdrew."""
         self._by_completion: dict[str, Provenance] = {}
         self._by_day: dict[_Day, list[Provenance]] = defaultdict(list)
         # Where several decisions are about one completion, an active one that was sent takes precedence.
         for decision in sorted(before.values(), key=lambda item: (item.verdict == "removed", not item.was_sent)):
             provenance = decision.provenance
             if decision.source == "esr":
-                self.by_element[decision.key.partition("|")[0]][decision.key] = decision
+                element_id = decision.key.partition("|")[0]
+                self.by_element[element_id][decision.key] = decision
                 self._copied_days.update((copy.certification, copy.day) for copy in provenance.copies)
+                if decision.why == "taken_back" and provenance.is_copy:
+                    self._withdrawn_elements[decision.competence_id, decision.achieved_on].add(element_id)
                 continue
             if provenance.identity:
                 self.by_identity[provenance.identity][decision.key] = decision
@@ -42,10 +49,23 @@ class Lineage:
                 days = (decision.achieved_on, *provenance.earlier_days)
                 self._sent_days.update((decision.competence_id, day) for day in days)
                 self._sent_days.update(product(provenance.earlier_competences, provenance.earlier_days))
+                was_shown = provenance.seen_in_esr or provenance.seen_before_withdrawal
+                if decision.verdict != "removed" or not was_shown:
+                    self._awaited_days.add((decision.competence_id, decision.achieved_on))
 
     def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
         """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""
         return (competence_id, day) in self._sent_days
+
+    def was_entered_again(self, element_id: str, competence_id: str, day: str, in_esr: Collection[str]) -> bool:
+        """Whether a record is someone's own entry, because the bridge's copy for that day has left ESR.
+
+        ``in_esr`` has the IDs of the person's present records.
+        """
+        withdrawn = self._withdrawn_elements.get((competence_id, day))
+        if not withdrawn or not withdrawn.isdisjoint(in_esr) or (competence_id, day) in self._awaited_days:
+            return False
+        return not any(decision.provenance.is_copy for decision in self.by_element.get(element_id, {}).values())
 
     def is_known(self, completion_key: str) -> bool:
         """Whether the completion has ever been decided on."""

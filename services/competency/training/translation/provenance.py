@@ -79,6 +79,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The refused item after which it last changed version. That refusal says nothing about the present version."""
     seen_in_esr: bool = False
     """Whether ESR's files have shown the record that was sent for ``day``."""
+    seen_before_withdrawal: bool = False
+    """What ``seen_in_esr`` was, once a withdrawal has reset that. Only earlier decisions have it, as they are read."""
     is_outranked: bool = False
     """Whether ESR shows a newer record and not this one. ESR then does not load it."""
     newer_removed: int = 0

@@ -184,3 +184,40 @@ def test_completion_that_both_trusts_map_is_sent_once():
 
 def test_host_does_not_share_a_completion_that_it_does_not_map():
     assert export(completion(), link=AT_HOST, mappings=catalogue()) == []
+
+
+def withdraw_after_its_echo(exports):
+    """Return a recipient whose ESR has shown the shared training as element 777, and has since removed it."""
+    recipient = Recipient().receive(exports).receive(exports, element("777"))
+    return recipient.receive([], element("777")).receive([])
+
+
+@pytest.mark.parametrize("source", [completion(), element()], ids=["completion", "achievement"])
+def test_training_that_is_entered_in_esr_on_the_day_of_a_withdrawn_copy_counts(source):
+    recipient = withdraw_after_its_echo(export(source))
+    for _ in range(2):
+        recipient.receive([], element("778"))
+        assert (recipient.list_days("certification"), recipient.counted) == ([str(DAY)], [DAY])
+
+
+@pytest.mark.parametrize(("in_esr", "counted"), [(["778"], [DAY]), (["777", "778"], [])], ids=["gone", "still there"])
+def test_new_record_counts_from_the_file_that_removes_the_withdrawn_copy(in_esr, counted):
+    exports = export(completion())
+    recipient = Recipient().receive(exports).receive(exports, element("777")).receive([], element("777"))
+    assert recipient.receive([], *map(element, in_esr)).counted == counted
+
+
+def test_withdrawn_copy_that_esr_shows_again_does_not_count():
+    recipient = withdraw_after_its_echo(export(completion()))
+    assert recipient.receive([], element("777")).counted == []
+
+
+@pytest.mark.parametrize("is_late", [False, True], ids=["in time", "after the withdrawal"])
+def test_echo_of_training_that_was_sent_and_withdrawn_twice_does_not_count(is_late):
+    exports = export(completion())
+    recipient = withdraw_after_its_echo(exports).receive(exports).receive(exports)
+    if is_late:
+        recipient.receive([])
+    else:
+        recipient.receive(exports, element("778"))
+    assert recipient.receive([], element("778")).counted == []
