@@ -11,20 +11,18 @@ from datetime import date, datetime, time, timedelta
 from sandbox.esr.unreliable_transport import NO_FAULTS, FaultRates
 from shared.common.clock import LONDON, FixedClock
 from shared.config.defaults import REMOVALS_WITHDRAWN, SITE_IDNUMBERS
-from shared.contracts.administration.common import LIST_ISSUES
-from shared.contracts.completions import confirmations
-from shared.contracts.completions import outbound as completions
 from shared.contracts.lms import accounts, approvals, plan, reconciliation
 from shared.contracts.staff.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
 from shared.contracts.training import mappings, recalls
 from shared.network.service_client import RefusedError
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.nights import world
+from tests.service.outbound.nights.checks import NightChecks
+from tests.service.outbound.nights.console import Console
 from tests.service.outbound.nights.oracle import Oracle, is_renamed, list_differences, select
 from tests.service.outbound.nights.policy import MAPPINGS
 from tests.service.outbound.nights.screens import (
     CONTENTS,
-    Screens,
     list_differing_topics,
     list_held_topics,
     list_topics,
@@ -41,8 +39,6 @@ DAY = "2026-01-05"
 MANAGERS = {"1": "3", "2": "4", "5": "1"}
 BEFORE_RECONCILIATION, AFTER_RECONCILIATION = 3, 5
 """Hours of the day."""
-RECOVERY_NIGHTS, RECOVERY_PERIOD = 3, timedelta(days=8)
-"""After both, a lost file or answer must have been made good."""
 _SHOWN_NAMES = {"title": "full_name"}
 DECISIONS = {"approve": approvals.APPROVE_HOLD, "reject": approvals.REJECT_HOLD}
 RECALL_DECISIONS = {"approve": recalls.APPROVE_HOLD, "reject": recalls.REJECT_HOLD}
@@ -55,9 +51,10 @@ class Nights:
         self.oracle = Oracle(self.truth, lms, clock, policy)
         self._policy = policy
         self._idnumbers, self._volunteers = {}, []
-        self._unconfirmed_nights = []
+        self._console = Console(services, esr)
+        self._checks = NightChecks(esr, lms, services, clock, self.oracle, self._console)
         self.counts = Counter()
-        self._backup, self._shown = "", []
+        self._backup = ""
         self._unread_learners, self._has_unread_restore = set(), False
 
     def play(self, steps):
@@ -233,7 +230,7 @@ class Nights:
 
     def decide(self, kind, verdict, people="", age=1):
         """Decide on the last list that was shown of a kind, or of any. A greater ``age`` takes an earlier one."""
-        lists = [hold for hold in self._shown if kind in ("", hold.kind)]
+        lists = [hold for hold in self._console.shown if kind in ("", hold.kind)]
         if not lists:
             return
         hold = lists[-age:][0]
@@ -256,7 +253,7 @@ class Nights:
             for change in current.changes:
                 topics = list_held_topics(hold.kind, change) - self.oracle.approved - self.oracle.blocks.keys()
                 self.oracle.block(topics, "held", hold.kind)
-        self._shown.append(self.services.call(approvals.GET_HOLD, hold.id, reveal=True))
+        self._console.shown.append(self.services.call(approvals.GET_HOLD, hold.id, reveal=True))
 
     def approve_everything(self):
         for kind in sorted({hold.kind for hold in self.services.call(approvals.LIST_HOLDS).holds}):
@@ -264,7 +261,7 @@ class Nights:
 
     def undo_repair(self):
         self.run_night()
-        repairs = [entry for entry in self._list_overwritten() if entry.can_undo]
+        repairs = [entry for entry in self._console.list_overwritten() if entry.can_undo]
         if not repairs:
             return
         repair, before = repairs[-1], self.oracle.facts
@@ -298,7 +295,7 @@ class Nights:
         if not copies or self._unread_learners or self.oracle.unconfirmed:
             return
         recall = self.services.call(recalls.OPEN_RECALL, origin=origin, since=FIRST_DAY)
-        self._check_second_run()
+        self._checks.check_second_run()
         hold = self.services.call(recalls.GET_HOLD, recall.hold_id)
         unlisted = {fact.person for fact in copies} - {to_person(change.person_id) for change in hold.changes}
         assert not unlisted, f"a recall left people out: {unlisted}"
@@ -342,7 +339,7 @@ class Nights:
         transport = self.esr.transport
         faults = len(transport.injected_faults)
         transport.fault_rates = FaultRates(**{fault: 1})
-        self._unconfirmed_nights.clear()
+        self._checks.note_transport_fault()
         self.run_night()
         transport.fault_rates = NO_FAULTS
         self.counts["faults of the transport"] += len(transport.injected_faults) - faults
@@ -358,7 +355,7 @@ class Nights:
         assert self.oracle.facts == before, "a plan made changes"
         evidence = self.lms.count_evidence()
         self._run()
-        self.oracle.check_plan(before, evidence, items, self._read_holds())
+        self.oracle.check_plan(before, evidence, items, self._console.read_holds())
         self.counts["plans"] += 1
         self.counts.update(self.oracle.count_checked())
         self._finish_night(before)
@@ -409,13 +406,14 @@ class Nights:
             return
         self._unread_learners = {person for person in self._unread_learners if is_renamed(person, before)}
         self._has_unread_restore = False
-        self._check_edits_are_kept(before)
+        self._checks.check_edits_are_kept(before)
         has_written = self.lms.writes or self.oracle.facts != before
-        self._check_nothing_was_skipped()
+        self._checks.check_nothing_was_skipped()
         if has_written:
-            self._check_second_run()
-        self.oracle.check_morning(before, self._read_screens())
-        self._check_transport_recovers()
+            self._checks.check_second_run()
+        screens = self._console.read_screens(may_keep_copies=self.counts["lms-withdrawals: reject"] > 0)
+        self.oracle.check_morning(before, screens)
+        self._checks.check_transport_recovers()
 
     def _run(self):
         self.esr.transfer_files()  # those that were delayed until this hour
@@ -434,95 +432,11 @@ class Nights:
         self._run()
         return self.services.call(plan.LIST_PLAN_ITEMS, number, reveal=True)
 
-    def _check_edits_are_kept(self, before):
-        for fact, value in self.oracle.list_lost_edits(before).items():
-            kept = [entry.before for entry in self._list_overwritten() if entry.person_id == to_id(fact.person)]
-            assert value in "".join(kept), f"an overwritten value was not kept: {fact}"
-
     def _check_one_approval_is_enough(self, copies):
         self.run_night()
         for fact in copies & self.oracle.facts.keys():
             is_reachable = fact.name == "sent" or self.oracle.is_open(fact.person, self.oracle.facts)
             assert not is_reachable or fact.person in self.oracle.once_merged, f"a recalled copy remains: {fact}"
-
-    def _check_nothing_was_skipped(self):
-        self.lms.writes.clear()
-        self.services.check_nothing_was_skipped()
-        assert not self.lms.writes, f"a run that skips nothing wrote to the LMS: {self.lms.writes}"
-
-    def _check_transport_recovers(self):
-        nights = self._unconfirmed_nights
-        if not self.oracle.unconfirmed:
-            nights.clear()
-            return
-        assert self.esr.transport.injected_faults, f"an answer that ESR sent is awaited: {self.oracle.unconfirmed}"
-        nights.append(self.clock.today())
-        late = [night for night in nights if night >= nights[0] + RECOVERY_PERIOD]
-        assert len(late) < RECOVERY_NIGHTS, f"completions are still unconfirmed: {self.oracle.unconfirmed}"
-        for case in self._list_refused_with_file():  # as its advice says
-            self.services.call(completions.DECIDE_COMPLETION, decision="resend", reference=case.reference)
-
-    def _check_second_run(self):
-        self.lms.writes.clear()
-        facts = self.lms.list_facts()
-        self.services.call(reconciliation.START_RUN)
-        self.services.run()
-        if self.lms.writes and self._has_refused_repair():  # each run tries that again
-            assert self.lms.list_facts() == facts, "a second run changed the LMS"
-        else:
-            assert not self.lms.writes, f"a second run wrote to the LMS: {self.lms.writes}"
-        assert not self.esr.load_files(), "a second run wrote to ESR"
-
-    def _has_refused_repair(self):
-        entries = self.services.call(reconciliation.LIST_DIFFERENCES, view="attention")
-        return any(entry.state == "refused" for entry in entries)
-
-    def _read_holds(self):
-        holds = self.services.call(approvals.LIST_HOLDS).holds
-        return [self.services.call(approvals.GET_HOLD, hold.id, reveal=True) for hold in holds]
-
-    def _read_screens(self):
-        call, issues, listed = self.services.call, Counter(), set()
-        holds = self._read_holds()
-        self._shown += holds
-        for issue in call(LIST_ISSUES.on("outbound")):
-            issues[issue.what] += issue.number
-        differences = []
-        for view in ("attention", "accepted", "repairs"):
-            for entry in call(reconciliation.LIST_DIFFERENCES, view=view):
-                has_rejected = self.counts["lms-withdrawals: reject"]
-                assert entry.code != "copy-kept" or has_rejected, "removed training was not withdrawn"
-                topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
-                if view == "attention" and entry.code != "job-left-over":  # nobody can have rejected that one
-                    differences.append(topics)
-                if view != "repairs" or entry.state == "watched":  # for a day at most
-                    listed |= topics
-        return Screens(holds, issues, differences, listed | self._list_stuck_accounts(issues), self._list_unconfirmed())
-
-    def _list_refused_with_file(self):
-        return [case for case in self.services.call(completions.LIST_CASES) if case.code.startswith("F")]
-
-    def _list_unconfirmed(self):
-        """An item that was sent again stays open, so only the last one of each reference counts."""
-        items = self.services.call(confirmations.LIST_ITEMS)
-        latest = {item.sent.reference: item for item in sorted(items, key=lambda item: item.sent.sent_file)}
-        people = {item.sent.person_id for item in latest.values() if item.state == "open"}
-        people |= {case.person_id for case in self._list_refused_with_file()}
-        return {topic for person in people for topic in list_topics(person, world.IN_ESR)}
-
-    def _list_stuck_accounts(self, issues):
-        call, listed = self.services.call, set()
-        if issues["matches"]:
-            for question in call(accounts.LIST_MATCHES):
-                listed |= list_topics(question.person_id, ("account", "idnumber", *CONTENTS))
-        if issues["accounts-refused"] or issues["jobs-refused"]:
-            for person in self.esr.people:
-                account = call(accounts.GET_ACCOUNT, to_id(person))
-                if account.refused:
-                    listed |= list_topics(account.person_id, ("account", *world.VALUES))
-                if account.jobs_refused:
-                    listed |= list_topics(account.person_id, world.JOB)
-        return listed
 
     def _follow_decision(self, kind, verdict, change, *, is_named):
         topics = list_held_topics(kind, change)
@@ -543,9 +457,6 @@ class Nights:
     def _has_trained_again(self, withdrawals):
         days = self.truth.completions
         return any(days.get(to_person(change.person_id), change.before) != change.before for change in withdrawals)
-
-    def _list_overwritten(self):
-        return self.services.call(reconciliation.LIST_OVERWRITTEN, reveal=True)
 
     def _list_known(self, people):
         return [person for person in people if person in self.esr.people]

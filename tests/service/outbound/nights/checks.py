@@ -1,0 +1,53 @@
+"""The promises that are checked by asking the services or running them again. The oracle has the others."""
+
+from datetime import timedelta
+
+from shared.contracts.completions import outbound as completions
+from shared.contracts.lms import reconciliation
+from tests.service.outbound.nights.world import to_id
+
+RECOVERY_NIGHTS, RECOVERY_PERIOD = 3, timedelta(days=8)
+"""After both, a lost file or answer must have been made good."""
+
+
+class NightChecks:
+    def __init__(self, esr, lms, services, clock, oracle, console):
+        self._esr, self._lms, self._services, self._clock = esr, lms, services, clock
+        self._oracle, self._console = oracle, console
+        self._unconfirmed_nights = []
+
+    def note_transport_fault(self):
+        self._unconfirmed_nights.clear()
+
+    def check_edits_are_kept(self, before):
+        for fact, value in self._oracle.list_lost_edits(before).items():
+            kept = [entry.before for entry in self._console.list_overwritten() if entry.person_id == to_id(fact.person)]
+            assert value in "".join(kept), f"an overwritten value was not kept: {fact}"
+
+    def check_nothing_was_skipped(self):
+        self._lms.writes.clear()
+        self._services.check_nothing_was_skipped()
+        assert not self._lms.writes, f"a run that skips nothing wrote to the LMS: {self._lms.writes}"
+
+    def check_second_run(self):
+        self._lms.writes.clear()
+        facts = self._lms.list_facts()
+        self._services.call(reconciliation.START_RUN)
+        self._services.run()
+        if self._lms.writes and self._console.has_refused_repair():  # each run tries that again
+            assert self._lms.list_facts() == facts, "a second run changed the LMS"
+        else:
+            assert not self._lms.writes, f"a second run wrote to the LMS: {self._lms.writes}"
+        assert not self._esr.load_files(), "a second run wrote to ESR"
+
+    def check_transport_recovers(self):
+        nights = self._unconfirmed_nights
+        if not self._oracle.unconfirmed:
+            nights.clear()
+            return
+        assert self._esr.transport.injected_faults, f"an answer that ESR sent is awaited: {self._oracle.unconfirmed}"
+        nights.append(self._clock.today())
+        late = [night for night in nights if night >= nights[0] + RECOVERY_PERIOD]
+        assert len(late) < RECOVERY_NIGHTS, f"completions are still unconfirmed: {self._oracle.unconfirmed}"
+        for case in self._console.list_refused_with_file():  # as its advice says
+            self._services.call(completions.DECIDE_COMPLETION, decision="resend", reference=case.reference)
