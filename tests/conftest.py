@@ -4,6 +4,7 @@ import gc
 import os
 import shutil
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -73,21 +74,21 @@ def _logs_as_before() -> Iterator[None]:
     structlog.configure(**before)
 
 
-@pytest.fixture(autouse=True, scope="module")
-def _survivors_frozen() -> Iterator[None]:
-    """Caches grow from file to file, and every full garbage collection would scan them again."""
-    yield
-    gc.collect()
-    gc.freeze()
-
-
 def pytest_configure() -> None:
     """Keep temporary files in memory if there is room: PostgreSQL and RabbitMQ create and sync thousands of them."""
     if MEMORY_DISK.is_dir() and shutil.disk_usage(MEMORY_DISK).free > MIN_MEMORY_DISK_BYTES:
         os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", str(MEMORY_DISK))
 
 
+def _avoid_preemption() -> None:
+    """Tests and their servers wake each other millions of times. As batch jobs, each runs on until it has to wait."""
+    if hasattr(os, "SCHED_BATCH"):  # Linux only; the processes that tests start inherit it
+        with suppress(OSError):  # it only saves time
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+
+
 def pytest_sessionstart() -> None:
+    _avoid_preemption()
     gc.set_threshold(20_000)  # at the default of 700, importing and building applications triggers it constantly
 
 

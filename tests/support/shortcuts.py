@@ -3,6 +3,7 @@
 The shortcuts use private parts of libraries. If one stops working, delete it: tests only get slower.
 """
 
+import gc
 import sys
 from functools import cached_property, lru_cache, partial
 from importlib.util import find_spec
@@ -11,6 +12,8 @@ import jinja2
 import pytest
 import yaml
 from fastapi._compat.v2 import ModelField
+from fastapi.dependencies import models
+from sqlalchemy import Engine
 from sqlalchemy.dialects.postgresql.asyncpg import PGDialect_asyncpg
 from sqlalchemy.sql import _elements_constructors
 from sqlalchemy.util import LRUCache
@@ -33,6 +36,24 @@ def _shortcuts():
         _share_parsed_settings(patch)
         _remember_that_sniffio_is_missing(patch)
         yield
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _nothing_left_to_slow_later_files():
+    had_listeners = Engine._has_events
+    yield
+    Engine._has_events = had_listeners  # it stays set after the last listener has been removed
+    _forget_endpoints()
+    # Caches grow from file to file, and every full garbage collection would scan them again.
+    gc.collect()
+    gc.freeze()
+
+
+def _forget_endpoints():
+    """FastAPI remembers thousands of endpoints, and with them their whole services. Once frozen, they would stay."""
+    models._is_gen_callable_cached.cache_clear()
+    models._is_async_gen_callable_cached.cache_clear()
+    models._is_coroutine_callable_cached.cache_clear()
 
 
 def _build_validators_on_first_use(patch):

@@ -12,7 +12,8 @@ from functools import partial
 from typing import NamedTuple
 
 import pytest
-from sqlalchemy import Engine, event, text
+from sqlalchemy import text
+from sqlalchemy.dialects.postgresql.asyncpg import PGDialect_asyncpg
 
 from esrbridge.embedded import Bridge
 from services.outbound.store.accounts import people_store
@@ -45,9 +46,7 @@ class Work(NamedTuple):
 def _checked_conditions():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Bridge, "until_idle", _run_and_check)
-        event.listen(Engine, "after_cursor_execute", _record_write)
         yield
-        event.remove(Engine, "after_cursor_execute", _record_write)
 
 
 async def check_nothing_was_skipped(bridge):
@@ -112,7 +111,9 @@ async def _find_skipped(bridge, candidates):
 async def _check_has_nothing_to_do(work):
     token = _WRITES.set(writes := [])
     try:
-        has_worked = await work.run()
+        with pytest.MonkeyPatch.context() as patch:  # a listener on ``Engine`` would slow every later statement down
+            patch.setattr(PGDialect_asyncpg, "do_execute", _execute_and_record)
+            has_worked = await work.run()
     finally:
         _WRITES.reset(token)
     if has_worked or writes:
@@ -137,7 +138,12 @@ def _widen(condition):
     return condition if soon == condition else f"(({condition}) OR ({soon}))"
 
 
-def _record_write(_connection, cursor, statement, *_):
+def _execute_and_record(_dialect, cursor, statement, parameters, _context=None):
+    cursor.execute(statement, parameters)
+    _record_write(cursor, statement)
+
+
+def _record_write(cursor, statement):
     writes = _WRITES.get()
     if writes is not None and cursor.rowcount > 0 and _WRITE.match(statement):
         writes.append(statement)

@@ -201,7 +201,7 @@ async def test_full_remote_disk_is_retryable(kind: str, tmp_path: Path) -> None:
         small_disk(tmp_path / "disk", 1_000_000) as disk,
         SERVERS[kind](tmp_path / "server", root=disk / "root") as server,
     ):
-        connection = server.connection()
+        connection = server.connection(timeout_seconds=LOGIN_SECONDS)  # the FTPS server only stops reading
         with pytest.raises(TransportUnavailableError):
             await deliver(connection, "A.DAT", tmp_path / "big")
         assert not (server.root / "In" / "A.DAT").exists()

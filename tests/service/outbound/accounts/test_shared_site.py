@@ -26,6 +26,7 @@ from shared.messaging.topology import EVENTS
 from tests.acceptance import simulated_totara
 from tests.acceptance.moodle import simulated_site as simulated_moodle
 from tests.service.outbound.bench import FEED, NOON, AccountCommands, make_person
+from tests.support.e2e.lms_sites import end_moodle_listings_early
 from tests.support.trust_settings import build_bridge_config
 
 OWNER, OTHER = "991", "992"
@@ -77,7 +78,9 @@ class SharedSite:
 
 
 @pytest.fixture
-def open_shared_site(database, passwords, tmp_path):
+def open_shared_site(database, passwords, tmp_path, monkeypatch):
+    end_moodle_listings_early(monkeypatch)
+
     @asynccontextmanager
     async def open_(owner_driver, other_driver):
         clock, broker = FixedClock(NOON), MemoryBroker()
