@@ -176,20 +176,27 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     return achievement
 
 
+def _is_echo(element: Element, competence_id: str, day: str, context: PersonContext) -> bool:
+    """Whether a record is ESR's copy of one that the bridge sent. ESR does not say, so its day and history must."""
+    lineage, element_id = context.lineage, element.competency_element_id
+    if not lineage.was_sent_to_esr(competence_id, day):
+        return False
+    if lineage.was_entered_again(element_id, competence_id, day, context.element_ids):
+        return False
+    return element.renews_in_place or not lineage.was_esrs_own(element_id, competence_id, day)
+
+
 def build_achievement(
     fact: Fact, element: Element, definition: Definition, day: date, context: PersonContext
 ) -> Achievement:
     """Return the achievement of a known person and competence."""
-    catalogue, element_id = context.catalogue, element.competency_element_id
-    previous = context.lineage.by_element.get(element_id, {})
+    catalogue, previous = context.catalogue, context.lineage.by_element.get(element.competency_element_id, {})
     stored = next((item.provenance.basis for item in previous.values() if item.provenance.basis), None)
     if element.misread_day and any(item.achieved_on == element.misread_day for item in previous.values()):
         stored = None  # its other dates were probably misread too
     basis = choose_basis(stored, context.person, fact.version.file_no, element.last_update)
     is_own = context.was_completed_in_lms(definition.competence_id, day)
-    is_copy = context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat())
-    if context.lineage.was_entered_again(element_id, definition.competence_id, day.isoformat(), context.element_ids):
-        is_copy = False
+    is_copy = _is_echo(element, definition.competence_id, day.isoformat(), context)
     # The profile that misread ESR's copy of a completion also miswrote its date. Nobody trained on the day it has.
     is_copy |= context.lineage.was_sent_to_esr(definition.competence_id, element.misread_day)
     is_outdated_copy = is_copy and not is_own and (definition.competence_id, day) not in context.shared_days

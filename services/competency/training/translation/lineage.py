@@ -23,6 +23,8 @@ class Lineage:
         """The keys of the completions that were live in the last round."""
         self._copied_days: set[_Day] = set()
         self._sent_days: set[_Day] = set()
+        self._sent_lms_days: set[_Day] = set()
+        """Sent days that came from the LMS, and not from another of the person's records."""
         self._awaited_days: set[_Day] = set()
         """Sent days whose record ESR still has to show, or may keep."""
         self._withdrawn_elements: dict[_Day, set[str]] = defaultdict(set)
@@ -46,12 +48,18 @@ class Lineage:
                     self.counting.add(provenance.completion)
                 self._by_day[decision.certification, provenance.day].append(provenance)
             if decision.was_sent and (provenance.identity or provenance.shared_from):
-                days = (decision.achieved_on, *provenance.earlier_days)
-                self._sent_days.update((decision.competence_id, day) for day in days)
-                self._sent_days.update(product(provenance.earlier_competences, provenance.earlier_days))
-                was_shown = provenance.seen_in_esr or provenance.seen_before_withdrawal
-                if decision.verdict != "removed" or not was_shown:
-                    self._awaited_days.add((decision.competence_id, decision.achieved_on))
+                self._note_sent(decision)
+
+    def _note_sent(self, decision: Decision) -> None:
+        provenance = decision.provenance
+        days = {(decision.competence_id, day) for day in (decision.achieved_on, *provenance.earlier_days)}
+        days.update(product(provenance.earlier_competences, provenance.earlier_days))
+        self._sent_days |= days
+        if not provenance.shared_from:
+            self._sent_lms_days |= days
+        was_shown = provenance.seen_in_esr or provenance.seen_before_withdrawal
+        if decision.verdict != "removed" or not was_shown:
+            self._awaited_days.add((decision.competence_id, decision.achieved_on))
 
     def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
         """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""
@@ -66,6 +74,13 @@ class Lineage:
         if not withdrawn or not withdrawn.isdisjoint(in_esr) or (competence_id, day) in self._awaited_days:
             return False
         return not any(decision.provenance.is_copy for decision in self.by_element.get(element_id, {}).values())
+
+    def was_esrs_own(self, element_id: str, competence_id: str, day: str) -> bool:
+        """Whether a record counted as ESR's own before another of the person's records shared training of its day."""
+        if (competence_id, day) in self._sent_lms_days:
+            return False
+        earlier = [decision.provenance for decision in self.by_element.get(element_id, {}).values()]
+        return any(provenance.copies and not provenance.is_copy for provenance in earlier)
 
     def is_known(self, completion_key: str) -> bool:
         """Whether the completion has ever been decided on."""

@@ -221,3 +221,12 @@ def test_echo_of_training_that_was_sent_and_withdrawn_twice_does_not_count(is_la
     else:
         recipient.receive(exports, element("778"))
     assert recipient.receive([], element("778")).counted == []
+
+
+def test_own_record_is_no_echo_when_it_and_shared_training_are_corrected_to_one_day():
+    first, shared, same, last = (date(2026, 1, number) for number in (5, 7, 6, 4))
+    recipient = Recipient().receive(export(element("1", day=shared)), element("700", day=first))
+    for shared_day in (same, same, last):
+        recipient.receive(export(element("1", day=shared_day)), element("700", day=same))
+    own = recipient.active["esr", "700"]
+    assert (own.verdict, own.achieved_on) == ("certification", str(same))
