@@ -307,6 +307,8 @@ class Nights:
             self.truth.recalls[recall.number] = named or copies
             for person in only or self.esr.people:
                 self.oracle.approve(list_topics(person, names))
+                if origin == "lms":  # a repair that would have put the recalled completion back is a new change
+                    self.oracle.unblock(list_topics(person, [OWN]))
             self._check_one_approval_is_enough(named or copies)
 
     def undo_recall(self):
@@ -373,6 +375,7 @@ class Nights:
                 self.services.call(plan.APPROVE_STAGE, stage=stage)
                 self._run()
             self.counts["rollbacks"] += self.oracle.facts != before
+            self.oracle.note_stages_written(before)
             for stage in ("training", "accounts"):
                 self.services.call(plan.ROLL_BACK_STAGE, stage=stage)
                 self._run()

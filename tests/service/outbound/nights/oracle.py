@@ -1,6 +1,7 @@
 """The promises that every night must keep, judged by what ESR and the LMS hold and by what an operator is shown."""
 
 from collections import defaultdict
+from datetime import timedelta
 from typing import NamedTuple
 
 from shared.config.defaults import SEPARATE_BATCHES, TRAINING_LIMIT
@@ -38,6 +39,9 @@ class Oracle:
         """What has changed in the LMS behind the bridge's back."""
         self._with_news = set()
         self._waiting: set[Topic] = set()
+        self._held_values = set()
+        """The key and new value of each change that was on hold yesterday."""
+        self._was_rolled_back = False
         self.unconfirmed: set[Topic] = set()
         """What a faulty transport has kept from ESR, or ESR's answer from the bridge."""
         self._admitted_training: set[Fact] = set()
@@ -54,6 +58,12 @@ class Oracle:
         for topic, block in list(self.blocks.items()):
             if block != self._build_block(topic, block.state, block.kind):
                 del self.blocks[topic]
+                if self._is_rejected_leaver_backdated(topic, block):
+                    self._waiting.add(topic)  # that waits again, whatever the limit
+
+    def _is_rejected_leaver_backdated(self, topic, block):
+        is_rejected = (block.state, block.kind) == ("rejected", "upcoming-suspensions")
+        return is_rejected and self._truth.has_left(topic.person, self._clock.today() + timedelta(days=1))
 
     def note_edits(self, before):
         self._edited |= {fact.topic for fact in list_differences(before, self.facts)}
@@ -184,6 +194,8 @@ class Oracle:
     def _is_job_unplanned(self, fact, before, predicted):
         manager = fact._replace(name="manager")
         managers = {predicted.get(manager), before.get(manager)}
+        if fact == manager and fact not in before and self._has_left_with_open_account(self.facts.get(fact)):
+            return True  # a plan shows a new job as it will be once the manager's suspension is approved
         if any(Topic(person, "title") in self._unverified or is_renamed(person, before) for person in managers):
             return True
         has_ended = fact not in self.expected or self._truth.has_left(fact.person, self._clock.today())
@@ -192,6 +204,14 @@ class Oracle:
         # The job is written without its manager until they are back, which overwrites an edit.
         account = Fact(before.get(manager), "account")
         return fact.topic in self._edited and before.get(account) != self.facts.get(account)
+
+    def _has_left_with_open_account(self, person):
+        is_open = self.facts.get(Fact(person, "account")) == "open"
+        return is_open and self._truth.has_left(person, self._clock.today())
+
+    def note_stages_written(self, before):
+        """What a stage wrote still counts towards the day's limits after its rollback."""
+        self._was_rolled_back = self.facts != before
 
     def check_rollback(self, before):
         for fact in list_differences(before, self.facts):
@@ -236,6 +256,8 @@ class Oracle:
                 is_needed = any(self._matters(fact) for fact in differences if fact.topic == topic)
                 assert not is_needed, f"a change left its hold undecided: {topic}"
         self.unconfirmed = screens.unconfirmed
+        self._held_values = {(change.key, change.after) for hold in screens.holds for change in hold.changes}
+        self._was_rolled_back = False
         self._end_night(before, screens)
         self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
 
@@ -333,9 +355,10 @@ class Oracle:
         new = [change for change in held if self._is_first_held_tonight(hold.kind, change)]
         counted = held
         if self._policy.has(SEPARATE_BATCHES):
-            counted = [change for change in held if self._is_from_today(change)]
+            counted = [change for change in held if self._is_from_today(change) or self._is_altered(change)]
         people = [to_person(change.person_id) for change in new]
-        is_doubtful = hold.kind == "esr-completions" and self._truth.mistyped.intersection(people)
+        records = [record for person in people for record in self._truth.list_records(person)]
+        is_doubtful = hold.kind == "esr-completions" and self._truth.mistyped.intersection(records)
         if len(new) < len(counted) or is_doubtful:
             return
         groups = defaultdict(list)
@@ -347,7 +370,7 @@ class Oracle:
 
     def _has_used_no_limit(self, before, screens):
         is_in_transit = self.unconfirmed or screens.unconfirmed
-        return before == self.facts and not (self._limits.is_after_outage or is_in_transit)
+        return before == self.facts and not (self._limits.is_after_outage or is_in_transit or self._was_rolled_back)
 
     def _is_first_held_tonight(self, kind, change):
         is_known = list_held_topics(kind, change) & (self._waiting | self.blocks.keys())
@@ -355,6 +378,9 @@ class Oracle:
 
     def _is_from_today(self, change):
         return change.since is not None and str(change.since).startswith(str(self._clock.today()))
+
+    def _is_altered(self, change):
+        return (change.key, change.after) not in self._held_values
 
     def _list_settled(self, kind):
         return {topic for topic, block in self.blocks.items() if block.state != "held" and kind in block.kind}
@@ -383,6 +409,8 @@ class Oracle:
         account = Fact(fact.person, "account")
         if fact.person in self.once_merged or not before.get(account) == self.facts.get(account) == "open":
             return None
+        if fact.name in JOB and fact not in before and self.approved & list_topics(fact.person, JOB):
+            return None  # an approved update writes the whole job, even one that has been removed since
         if fact.topic in self._edited:
             concerned = {fact.person, self._find_manager(fact.person)} if fact.name in JOB else {fact.person}
             is_repair = fact.name != "manager" and concerned.isdisjoint(self._with_news)
@@ -431,6 +459,10 @@ class Oracle:
         if fact.name != "manager" or not record.manager:
             return True
         manager = self._truth.get_merge(record.manager).holder
+        if self.expected[fact] and self._truth.get_merge(record.manager).current != record.manager:
+            last_day = self._truth.esr.people[record.manager].last_day
+            if last_day and last_day < self._clock.today():
+                return False  # the post that ESR names has ended, although its holder stays under another record
         if self.expected[fact]:
             title = Topic(manager, "title")
             return self._is_open(manager) and select(title, self.facts).keys() == select(title, self.expected).keys()
