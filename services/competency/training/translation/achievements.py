@@ -183,7 +183,7 @@ def _is_echo(element: Element, competence_id: str, day: str, context: PersonCont
         return False
     if lineage.was_entered_again(element_id, competence_id, day, context.element_ids):
         return False
-    return element.renews_in_place or not lineage.was_esrs_own(element_id, competence_id, day)
+    return bool(element.renews_in_place) or not lineage.was_esrs_own(element_id, competence_id, day)
 
 
 def build_achievement(
