@@ -218,6 +218,8 @@ class Oracle:
             account = Fact(fact.person, "account")
             if fact.topic in self._unverified or fact.name == OWN:
                 continue
+            if fact.topic in self.unconfirmed:
+                continue  # a delayed file from an earlier night may reach ESR meanwhile
             if fact.name == "manager" and self.facts.get(fact) == "" and self._is_job_at_rest(fact.person, before):
                 continue  # a limit that go-live.md states
             if account not in before and fact.name in ("account", "idnumber", *VALUES):
