@@ -12,7 +12,7 @@ from services.competency.training.translation.holdings import compute_holdings
 from services.competency.training.translation.lms_records import read_lms_records
 from services.competency.training.translation.shared_exports import TrainingSource, list_exports
 from services.competency.training.translation.shared_training import ENTITY, PersonLinks
-from shared.events import TrainingCopy
+from shared.events import ConflictCode, TrainingCopy
 from shared.facts import Fact, Version
 from tests.support.competency.facts import (
     DAY,
@@ -230,3 +230,13 @@ def test_own_record_is_no_echo_when_it_and_shared_training_are_corrected_to_one_
         recipient.receive(export(element("1", day=shared_day)), element("700", day=same))
     own = recipient.active["esr", "700"]
     assert (own.verdict, own.achieved_on) == ("certification", str(same))
+
+
+def test_record_entered_for_a_day_that_the_lms_removed_needs_attention_at_once_and_does_not_count():
+    removed = completion(withdrawn="yes", line=2)
+    recipient = Recipient().receive([], completion()).receive([], completion(), element("777"))
+    recipient.receive([], removed, element("777"))
+    assert recipient.active["esr", "777"].provenance.conflict is None  # its withdrawal is on its way
+    recipient.receive([], removed).receive([], removed, element("778"))
+    code, _ = recipient.active["esr", "778"].provenance.conflict
+    assert (code, recipient.counted) == (ConflictCode.STILL_IN_ESR, [])
