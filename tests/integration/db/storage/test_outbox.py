@@ -104,12 +104,26 @@ async def test_the_sweeper_leaves_young_rows_to_the_process_that_wrote_them(
 
 @pytest.mark.usefixtures("empty_outbox")
 async def test_two_sweepers_share_the_rows_and_publish_each_once(
-    engine: AsyncEngine, vpd: str, broker: RabbitBroker, queues: Topology
+    engine: AsyncEngine, vpd: str, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     box = Outbox("people", engine, broker)
     for number in range(3 * outbox.SWEEP_ROWS):
         async with engine.begin() as connection:
             await box.add(connection, [message(queues, vpd, number)])
+
+    # Left to chance, one sweeper may finish before the other has a connection.
+    holders = set()
+    both_hold_rows = asyncio.Event()
+    publish = broker.publish
+
+    async def publish_together(messages: Sequence[Message]) -> None:
+        holders.add(asyncio.current_task())
+        if len(holders) == 2:
+            both_hold_rows.set()
+        await both_hold_rows.wait()
+        await publish(messages)
+
+    monkeypatch.setattr(broker, "publish", publish_together)
 
     async def sweeper() -> int:
         total = 0
@@ -117,7 +131,8 @@ async def test_two_sweepers_share_the_rows_and_publish_each_once(
             total += swept
         return total
 
-    shares = await asyncio.gather(sweeper(), sweeper())
+    async with asyncio.timeout(30):
+        shares = await asyncio.gather(sweeper(), sweeper())
     assert sum(shares) == 3 * outbox.SWEEP_ROWS
     assert all(shares)
     await wait_for_depth(broker, people_queue(queues), 3 * outbox.SWEEP_ROWS)
