@@ -107,6 +107,7 @@ nav:
           - reference/data-protection.md
       - Training:
           - reference/mapping.md
+          - reference/catalogue.md
           - reference/framework.md
           - reference/renewal.md
           - reference/completions.md

@@ -7,7 +7,7 @@ from typing import Final
 
 from shared.errors import DecisionError
 
-RELEASE: Final = "0.5.0"
+RELEASE: Final = "0.6.0"
 
 UNRECORDED: Final = "0.2.0"
 """The release of a process that does not state its own. It may also be an earlier one."""

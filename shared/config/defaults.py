@@ -13,7 +13,7 @@ from shared.config.accounts import AccountPolicy
 from shared.config.lms import LmsSettings
 from shared.lms.product import Capability
 
-Version = Literal["0.4", "0.5"]
+Version = Literal["0.4", "0.5", "0.6"]
 VERSIONS: Final[tuple[Version, ...]] = get_args(Version)
 FIRST_VERSION: Final = VERSIONS[0]
 
@@ -181,6 +181,20 @@ REMOVALS_WITHDRAWN: Final = ChangedDefault(
     concerns=lambda trust: not trust.sets_on_removal,
 )
 
+LINKED_CATALOGUE: Final = ChangedDefault(
+    "linked-catalogue",
+    "0.6",
+    "a certification or course keeps its mappings when its ID number is edited (docs/reference/catalogue.md)",
+    concerns=lambda trust: trust.lms.stores_links,
+)
+
+EVERY_FATE: Final = ChangedDefault(
+    "every-fate",
+    "0.6",
+    "the outcomes count training that is not mapped, and a change of the LMS's catalogue that affects ESR's subjects "
+    "is a task (docs/reference/catalogue.md)",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -198,6 +212,8 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     LEAVERS_WORKLIST,
     STARTERS_NO_JUMP,
     REMOVALS_WITHDRAWN,
+    LINKED_CATALOGUE,
+    EVERY_FATE,
 )
 
 

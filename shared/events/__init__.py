@@ -60,6 +60,8 @@ from shared.events.ingest import (
     PeopleAbsent,
     SnapshotRequested,
     Told,
+    UnmappableEntry,
+    UnmappableWork,
 )
 from shared.events.month_ends import CutOffSet, LmsChecked, MonthStaffListed, MonthStaffRequested, SourcesApplied
 from shared.events.outbound import (
@@ -183,6 +185,8 @@ __all__ = [
     "TrainingCopy",
     "TrainingHistoryChanged",
     "UncountedWork",
+    "UnmappableEntry",
+    "UnmappableWork",
     "UnseenRecordDeleted",
     "WithdrawalRejected",
     "decode",

@@ -111,6 +111,7 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     """A certification as defined in the LMS. Periods use Totara's format, such as ``3 year``."""
 
     idnumber: str
+    """What every event and record calls it: the ID number that it had when it was first listed."""
     name: str
     renewal: str
     """The basis of the next expiry: ``completion``, ``expiry`` or ``fixed``.
@@ -123,6 +124,38 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     """Counts for ``fixed`` only."""
     counts_early_renewals: bool = False
     """Whether, under ``expiry``, training that the bridge records from before the window starts a new period."""
+    id: int = 0
+    """The LMS's own ID, or 0 if the driver gives none."""
+    created: int = 0
+    """When it was made, in epoch seconds. A restored or replaced LMS may give an ``id`` to something else."""
+    is_hidden: bool = False
+    """Whether learners cannot find or open it."""
+    renamed_to: str = ""
+    """Its ID number in the LMS, if that is no longer ``idnumber``."""
+
+
+class UnmappableEntry(msgspec.Struct, frozen=True, gc=False):
+    """Something that the LMS teaches, and that no mapping can name.
+
+    In Totara, that is a programme, a course outside every certification and programme, or a certification without an ID
+    number. In Moodle, it is a course that has no ID number or does not track completion.
+    """
+
+    kind: str
+    """``certification``, ``programme`` or ``course``. IDs are unique within a kind."""
+    id: int
+    name: str
+    idnumber: str = ""
+    is_hidden: bool = False
+
+
+class UnmappableWork(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """An account's assignment to an ``UnmappableEntry``, or its pass there, from the last 400 days."""
+
+    kind: str
+    id: int
+    completed_on: date | None = None
+    """None while it is still to be done."""
 
 
 class CertificationsListed(Event, frozen=True, kw_only=True):
@@ -131,6 +164,8 @@ class CertificationsListed(Event, frozen=True, kw_only=True):
     number: int
     """Incremented whenever the list changes."""
     certifications: tuple[ListedCertification, ...]
+    unmappable: tuple[UnmappableEntry, ...] = ()
+    """The rest of the LMS's catalogue, if its plugin lists that."""
 
 
 class ListedAssignment(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
@@ -170,6 +205,8 @@ class AssignmentsChanged(Event, frozen=True, kw_only=True):
     ended_on: dict[int, date] = msgspec.field(default_factory=dict)
     """The days on which assignments have ended or been dismissed since the previous read, by ``id``, if known."""
     deleted_on: date | None = None
+    unmappable: tuple[UnmappableWork, ...] = ()
+    """Only for an account with a person. These are no requirements, and ``assignments`` may be empty."""
 
 
 class AssignmentsRead(Event, frozen=True, kw_only=True):
