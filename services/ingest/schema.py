@@ -297,6 +297,7 @@ TOTARA_READS: Final = Table(
     Column("certifications", JSONB, nullable=False, server_default="[]", comment="the last list of the site's"),
     Column("mapped", JSONB, nullable=False, server_default="[]", comment="the certifications to renew"),
     Column("mapped_number", BigInteger, nullable=False, server_default="0"),
+    Column("unmappable", JSONB, nullable=False, server_default="[]", comment="the rest of the last list"),
 )
 
 LMS_ASSIGNMENTS: Final = Table(

@@ -207,6 +207,8 @@ class AssignmentsChanged(Event, frozen=True, kw_only=True):
     deleted_on: date | None = None
     unmappable: tuple[UnmappableWork, ...] = ()
     """Only for an account with a person. These are no requirements, and ``assignments`` may be empty."""
+    sees_training: bool | None = None
+    """Whether the person finds any training in the LMS. None if ``assignments`` implies the answer."""
 
 
 class AssignmentsRead(Event, frozen=True, kw_only=True):
@@ -218,7 +220,7 @@ class AssignmentsRead(Event, frozen=True, kw_only=True):
     checksum: int
     """The sum of the last ``AssignmentsChanged.number`` of each user and person. A lower sum means missing events."""
     assigned: tuple[int, ...] | None = None
-    """The LMS's IDs of the people's accounts that have an assignment which is neither dismissed nor the bridge's."""
+    """The LMS's IDs of the people's accounts that show them training, apart from what only the bridge assigned."""
 
 
 class ArchivePurged(Event, frozen=True, kw_only=True):

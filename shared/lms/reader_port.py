@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Protocol
 
-from shared.events import ListedCertification
+from shared.events import ListedCertification, UnmappableEntry
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +64,8 @@ class Changes:
     """Whether the LMS did not recognise the cursor. If it was restored, ``statuses`` may be out of date."""
     certifications: Sequence[ListedCertification] | None = None
     """All of the site's certifications. None if they were not read."""
+    unmappable: Sequence[UnmappableEntry] = ()
+    """The rest of the catalogue. It counts only with ``certifications``."""
 
 
 @dataclass(frozen=True, slots=True, order=True)

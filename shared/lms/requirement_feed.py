@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from shared.common.clock import LONDON
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.events import ListedAssignment
+from shared.events import ListedAssignment, UnmappableWork
 
 log = structlog.get_logger(__name__)
 
@@ -26,6 +26,8 @@ class ListedAccount(msgspec.Struct, frozen=True, gc=False):
     assignments: tuple[ListedAssignment, ...]
     ended_on: dict[int, date]
     deleted_on: date | None
+    unmappable: tuple[UnmappableWork, ...] = ()
+    sees_training: bool | None = None
 
 
 class AccountPage(NamedTuple):

@@ -7,7 +7,7 @@ list also reveals who is no longer assigned.
 from collections.abc import Awaitable, Callable, Sequence
 from typing import NamedTuple
 
-from shared.events import ListedCertification
+from shared.events import ListedCertification, UnmappableEntry
 from shared.lms.files import REMOVED
 from shared.lms.reader_port import Changes, ReaderStore, ReadStatus
 
@@ -21,12 +21,19 @@ class StatusPage(NamedTuple):
     is_restarted: bool
 
 
+class Catalogue(NamedTuple):
+    """Everything that the LMS teaches, under its present ID numbers."""
+
+    certifications: Sequence[ListedCertification]
+    unmappable: Sequence[UnmappableEntry] = ()
+
+
 async def read_status_feed(
     store: ReaderStore,
     fetch_page: Callable[[str], Awaitable[StatusPage]],
-    list_certifications: Callable[[], Awaitable[Sequence[ListedCertification]]],
+    list_catalogue: Callable[[], Awaitable[Catalogue]],
 ) -> None:
-    """Save all changes since the stored cursor, and the list of certifications."""
+    """Save all changes since the stored cursor, and the catalogue."""
     cursor = await store.load_cursor()
     statuses: list[ReadStatus] = []
     is_first_read, is_relisted, has_more = not cursor, False, True
@@ -36,13 +43,15 @@ async def read_status_feed(
             is_relisted, statuses = True, []
         statuses += page.statuses
         cursor, has_more = page.cursor, page.has_more
+    catalogue = await list_catalogue()
     await store.save_changes(
         Changes(
             cursor,
             statuses=_drop_superseded(statuses),
             is_full=is_first_read or is_relisted,
             is_relisted=is_relisted,
-            certifications=await list_certifications(),
+            certifications=catalogue.certifications,
+            unmappable=catalogue.unmappable,
         )
     )
 

@@ -24,9 +24,10 @@ from shared.lms.requirement_feed import AccountPage, AssignmentRead, ListedAccou
 _COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
 _UPSERT: Final = build_bulk_insert(ACCOUNTS, _COLUMNS, on_conflict="update")
 _DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
-_HAS_REQUIREMENT: Final = text(r"""
-CAST(replace(CAST(content AS text), '\u0000', '\u0020') AS jsonb)
-    @? '$.assignments[*] ? (!(@.is_bridge_made == true || @.is_dismissed == true))'
+_SEES_TRAINING: Final = text(r"""
+CAST(replace(CAST(content AS text), '\u0000', '\u0020') AS jsonb) @? '$ ? (@.sees_training == true
+    || (!(@.sees_training == false)
+        && exists(@.assignments[*] ? (!(@.is_bridge_made == true || @.is_dismissed == true)))))'
 """)
 """A title in the LMS may contain a NUL, which jsonb refuses."""
 
@@ -81,6 +82,8 @@ class DatabaseAssignmentStore:
             person_id = ""
         # On a shared site, an account without a person may be another trust's.
         has_name = not (person_id or self._neighbours)
+        has_requirement = any(not (item.is_bridge_made or item.is_dismissed) for item in account.assignments)
+        is_implied = not person_id or account.sees_training == has_requirement
         return AssignmentsChanged(
             vpd=self.vpd,
             cause=NO_CAUSE,
@@ -92,6 +95,8 @@ class DatabaseAssignmentStore:
             assignments=account.assignments,
             ended_on=account.ended_on,
             deleted_on=account.deleted_on,
+            unmappable=account.unmappable if person_id else (),
+            sees_training=None if is_implied else account.sees_training,
         )
 
 
@@ -111,17 +116,27 @@ async def republish_assignments(uow: UnitOfWork, vpd: str, after: str, limit: in
 def _find_changes(
     stored: list[AssignmentsChanged], listed: Mapping[int, AssignmentsChanged], number: int
 ) -> Iterator[AssignmentsChanged]:
-    """Yield the accounts that differ, and an empty one for each that has lost its assignments or its person."""
-    unchanged = set()
-    for old in stored:
-        if not old.assignments:
+    """Yield the accounts that differ, and an empty one for each that has lost its training or its person."""
+    changed = {user_id: new for user_id, new in listed.items() if _has_training(new)}
+    for old in filter(_has_training, stored):
+        new = listed.get(old.user_id) or _clear(replace(old, number=number, ended_on={}))
+        if not _has_training(new) or new.person_id != old.person_id:
+            yield _clear(replace(new, person_id=old.person_id))
             continue
-        new = listed.get(old.user_id) or replace(old, number=number, assignments=(), ended_on={})
-        if not new.assignments or new.person_id != old.person_id:
-            yield replace(new, person_id=old.person_id, name="", assignments=())
-        elif replace(new, number=old.number, ended_on=old.ended_on) == old:
-            unchanged.add(old.user_id)
-    yield from (new for new in listed.values() if new.assignments and new.user_id not in unchanged)
+        comparable = replace(new, number=old.number, ended_on=old.ended_on)
+        if comparable == old:
+            del changed[old.user_id]
+        elif replace(comparable, unmappable=old.unmappable, sees_training=old.sees_training) == old:
+            changed[old.user_id] = replace(new, ended_on={})  # no requirement has changed, so none has ended
+    yield from changed.values()
+
+
+def _has_training(account: AssignmentsChanged) -> bool:
+    return bool(account.assignments or account.unmappable or account.sees_training)
+
+
+def _clear(account: AssignmentsChanged) -> AssignmentsChanged:
+    return replace(account, name="", assignments=(), unmappable=(), sees_training=None)
 
 
 async def _load_published(uow: UnitOfWork, vpd: str, condition: ColumnElement[bool]) -> list[AssignmentsChanged]:
@@ -138,7 +153,7 @@ async def _publish_end_if_complete(uow: UnitOfWork, vpd: str, reads: FromClause)
     """``reads`` is the table of reads, or an update that returns its rows."""
     checksum = select(func.sum(ACCOUNTS.c.number)).where(ACCOUNTS.c.vpd == vpd).scalar_subquery()
     assigned = select(func.array_agg(ACCOUNTS.c.user_id))
-    assigned = assigned.where(ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id != "", _HAS_REQUIREMENT)
+    assigned = assigned.where(ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id != "", _SEES_TRAINING)
     query = select(reads.c.number, reads.c.read_at, checksum, assigned.scalar_subquery())
     query = query.where(reads.c.vpd == vpd, reads.c.last_user_id.is_(None))
     for number, read_at, total, user_ids in await uow.connection.execute(query):

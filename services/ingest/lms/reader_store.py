@@ -23,6 +23,7 @@ from shared.events import CertificationsMapped
 from shared.lms.files import FIELDS, HISTORY, REMOVED
 from shared.lms.product import Feed
 from shared.lms.reader_port import Changes, KnownCompletion, ReadCompletion, ReadStatus, ReportProgress, ReportRow
+from shared.lms.status_feed import Catalogue
 
 STATUS_COLUMNS: Final = (
     "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
@@ -70,7 +71,7 @@ class DatabaseReaderStore:
             for kind, content in files:
                 await self._archive(uow, self._describe(kind, content), content)
             if changes.certifications is not None:
-                await publish_if_changed(uow, self._vpd, changes.certifications)
+                await publish_if_changed(uow, self._vpd, Catalogue(changes.certifications, changes.unmappable))
             if changes.cursor is not None:
                 row = insert(TOTARA_READS).values(vpd=self._vpd, cursor=changes.cursor)
                 upsert = row.on_conflict_do_update(index_elements=["vpd"], set_={"cursor": row.excluded.cursor})

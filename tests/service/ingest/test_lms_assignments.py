@@ -12,6 +12,7 @@ from services.competency.schema import LMS_ASSIGNMENTS
 from services.ingest.lms.assignment_store import DatabaseAssignmentStore, republish_assignments
 from shared import events
 from shared.db.engine import make_engine
+from shared.lms.requirement_feed import AccountPage, ListedAccount
 from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import DataSubject
 from tests.support.ingest.report_rig import ingest
@@ -32,6 +33,13 @@ class AssignmentRig(TotaraRig):
 
     async def read(self, neighbours=()):
         await self.poll(assignment_stores={"999": DatabaseAssignmentStore(self.rig.work, "999", neighbours)})
+        return self.take_events()
+
+    async def list_accounts(self, *accounts):
+        """Do the next day's read without an LMS."""
+        self.wait(1)
+        reader = DatabaseAssignmentStore(self.rig.work, "999", ())
+        await reader.save_page(await reader.begin_read(), AccountPage(list(accounts), 0, None))
         return self.take_events()
 
     def take_events(self):
@@ -174,3 +182,41 @@ async def test_replaced_versions_are_deleted_after_two_years(site):
             await store.prune_history(connection, "999", site.clock.today())
         assert ("Fern" in await site.load_stored_text()) == is_stored
         assert await site.list_people() == ["1", "2"]
+
+
+FIRE = events.ListedAssignment(1, "FIRE", "Fire safety")
+INDUCTION = events.UnmappableWork("programme", 2)
+
+
+def make_account(user_id, *assignments, key=None, **values):
+    key = f"999-{user_id}" if key is None else key
+    return ListedAccount(user_id, key, "Fern Ash", False, assignments, {}, None, **values)
+
+
+async def test_work_that_cannot_be_mapped_is_published_and_is_no_requirement(site):
+    unlinked = make_account(2, FIRE, key="", unmappable=(INDUCTION,))
+    received = await site.list_accounts(make_account(1, unmappable=(INDUCTION,)), unlinked)
+    assert [event.unmappable for event in received[:-1]] == [(INDUCTION,), ()]
+    await site.deliver(received)
+    assert await site.list_people() == ["Fern Ash"]
+    async with site.engine.connect() as connection:
+        assert not await store.has_linked_accounts(connection, "999")
+        assert await store.list_unread(connection, ["999"], site.clock.now())
+    passed = events.UnmappableWork("programme", 2, TODAY)
+    for work, changes in (((INDUCTION,), []), ((passed,), [(passed,)]), ((), [()]), ((), [])):
+        *changed, _ = await site.list_accounts(make_account(1, unmappable=work), unlinked)
+        assert [event.unmappable for event in changed] == changes
+
+
+async def test_people_count_as_assigned_if_they_see_training(site):
+    *_, end = await site.list_accounts(
+        make_account(1, FIRE),
+        make_account(2, FIRE, sees_training=True),
+        make_account(3, FIRE, sees_training=False),
+        make_account(4, sees_training=True),
+        make_account(5, unmappable=(INDUCTION,), sees_training=False),
+        make_account(6, key="", sees_training=True),
+    )
+    assert end.assigned == (1, 2, 4)
+    *_, end = await site.list_accounts(make_account(3, FIRE, sees_training=True), make_account(4, sees_training=False))
+    assert end.assigned == (3,)

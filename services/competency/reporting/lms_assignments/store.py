@@ -33,6 +33,9 @@ HAS_OLD_HISTORY: Final = has_rows(READS.fullname, f"read_at < CAST(:today AS dat
 
 _READ_DAY: Final = func.date(func.timezone(LONDON.key, READS.c.read_at))
 
+_HAS_ASSIGNMENTS: Final = """strpos(CAST(content AS text), '"assignments":[{') > 0"""
+"""SQL condition. An account is also stored for work that is no requirement. JSON's operators refuse a NUL."""
+
 
 class _Version(msgspec.Struct, frozen=True, gc=False):
     """A stored version of an account."""
@@ -94,7 +97,7 @@ async def has_linked_accounts(connection: AsyncConnection, vpd: str) -> bool:
     arrived = select(func.max(READS.c.number)).where(READS.c.vpd == vpd, READS.c.has_arrived).scalar_subquery()
     accounts = LMS_ASSIGNMENTS.c
     query = select(accounts.user_id).where(accounts.vpd == vpd, accounts.person_id != "", accounts.number <= arrived)
-    return await connection.scalar(query.limit(1)) is not None
+    return await connection.scalar(query.where(text(_HAS_ASSIGNMENTS)).limit(1)) is not None
 
 
 async def save_events(connection: AsyncConnection, received: Sequence[ReadEvent]) -> None:
@@ -183,12 +186,13 @@ DELETE FROM competency.lms_assignments old WHERE old.vpd = :vpd AND old.number <
         AND a.number > old.number AND a.number <= :number)
 """)
 
-_UNREAD: Final = text("""
+_UNREAD: Final = text(f"""
 SELECT t.vpd, v.content, newest.read_at FROM unnest(CAST(:vpd AS text[])) AS t(vpd)
 LEFT JOIN LATERAL (SELECT r.read_at FROM competency.lms_assignment_reads r
     WHERE r.vpd = t.vpd AND r.has_arrived
-        AND (EXISTS (SELECT FROM competency.lms_assignments a WHERE a.vpd = t.vpd AND a.person_id <> '')
-            OR NOT EXISTS (SELECT FROM competency.lms_assignments a WHERE a.vpd = t.vpd))
+        AND (EXISTS (SELECT FROM competency.lms_assignments a
+                WHERE a.vpd = t.vpd AND a.person_id <> '' AND {_HAS_ASSIGNMENTS})
+            OR NOT EXISTS (SELECT FROM competency.lms_assignments a WHERE a.vpd = t.vpd AND {_HAS_ASSIGNMENTS}))
     ORDER BY r.number DESC LIMIT 1) newest ON true
 LEFT JOIN competency.requirement_state s ON s.vpd = t.vpd
 LEFT JOIN competency.requirement_versions v ON (v.vpd, v.version) = (s.vpd, s.version)

@@ -18,7 +18,7 @@ from shared.lms.products.totara.plugin_client import (
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.reader_port import ReadStatus
 from shared.lms.requirement_feed import read_assignments
-from shared.lms.status_feed import StatusPage, read_status_feed
+from shared.lms.status_feed import Catalogue, StatusPage, read_status_feed
 
 
 class StatusReader:
@@ -44,7 +44,7 @@ class StatusReader:
         self._page_count = 0
         protocol = int((await self._plugin.describe_site(refresh=True))["protocol"])
         fetch_page = partial(self._fetch_page, protocol)
-        await read_status_feed(self._store, fetch_page, partial(self._list_certifications, protocol))
+        await read_status_feed(self._store, fetch_page, partial(self._list_catalogue, protocol))
         if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, partial(self._plugin.request, "requirement_list"))
         return False
@@ -73,12 +73,12 @@ class StatusReader:
         self._page_count += 1
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
-    async def _list_certifications(self, protocol: int) -> list[ListedCertification]:
+    async def _list_catalogue(self, protocol: int) -> Catalogue:
         if self._page_count > 1:  # a later page may name a new certification
             self._certifications = await self._plugin.request("certifications")
         items = self._certifications["items"]
         ability = {"counts_early_renewals": protocol >= ASSIGNMENTS_PROTOCOL_VERSION}
-        return [msgspec.convert(item | ability, ListedCertification) for item in items]
+        return Catalogue([msgspec.convert(item | ability, ListedCertification) for item in items])
 
 
 @lru_cache(maxsize=4096)

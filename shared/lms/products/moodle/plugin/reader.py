@@ -9,7 +9,7 @@ from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.responses import Course, Page, Status
 from shared.lms.reader_port import ReaderStore, ReadStatus
 from shared.lms.requirement_feed import AssignmentStore, read_assignments
-from shared.lms.status_feed import StatusPage, read_status_feed
+from shared.lms.status_feed import Catalogue, StatusPage, read_status_feed
 
 BASIS_PROTOCOL_VERSION: Final = 5
 """From this version on, the feed has each completion's basis. An older plugin refuses a call that asks for it."""
@@ -40,10 +40,11 @@ class StatusReader:
         courses = await self._plugin.request("list_courses", list[Course])
         has_basis = any(course.protocol >= BASIS_PROTOCOL_VERSION for course in courses)
 
-        async def list_certifications() -> list[ListedCertification]:
-            return [_to_certification(course) for course in sorted(courses, key=lambda course: course.idnumber)]
+        async def list_catalogue() -> Catalogue:
+            ordered = sorted(courses, key=lambda course: course.idnumber)
+            return Catalogue([_to_certification(course) for course in ordered])
 
-        await read_status_feed(self._store, partial(self._fetch_page, has_basis=has_basis), list_certifications)
+        await read_status_feed(self._store, partial(self._fetch_page, has_basis=has_basis), list_catalogue)
         if self._assignments and any(course.protocol >= ENROLMENTS_PROTOCOL_VERSION for course in courses):
             await read_assignments(self._assignments, self._list_requirements, resets_early=True)
         return False
