@@ -24,6 +24,8 @@ SCHEMA: Final = """
 create table if not exists course (
     id integer primary key autoincrement, idnumber text not null, shortname text not null, criteria text not null,
     aggregation integer not null, tracks_completion integer not null, has_manual_enrolment integer not null);
+alter table course add column created integer not null default 0;
+alter table course add column is_hidden integer not null default 0;
 create table if not exists enrolment (
     course integer not null, user integer not null, method text not null, primary key (course, user, method));
 alter table enrolment add column created integer not null default 0;
@@ -104,7 +106,7 @@ class Courses:
         criteria |= {"date": after} if after else {}
         with database.transaction(self._state) as db:
             cursor = db.execute(
-                "insert into course values (null, ?, ?, ?, ?, ?, ?)",
+                "insert into course values (null, ?, ?, ?, ?, ?, ?, ?, 0)",
                 (
                     idnumber,
                     shortname or idnumber,
@@ -112,6 +114,7 @@ class Courses:
                     2 if any_of else 1,
                     tracks_completion,
                     has_manual_enrolment,
+                    int(self._clock()),
                 ),
             )
             return int(cursor.lastrowid or 0)
@@ -121,8 +124,8 @@ class Courses:
         with database.transaction(self._state) as db:
             cursor = db.execute(
                 "insert into course select null, '', shortname || ' copy', criteria, aggregation, tracks_completion, "
-                "has_manual_enrolment from course where id = ?",
-                (course,),
+                "has_manual_enrolment, ?, is_hidden from course where id = ?",
+                (int(self._clock()), course),
             )
             return int(cursor.lastrowid or 0)
 
@@ -317,6 +320,14 @@ def delete_progress(db: sqlite3.Connection, course: int, user: int) -> None:
     """Delete a user's activities, met criteria and completion."""
     for table in ("activity", "criterion", "completion"):
         db.execute(f"delete from {table} where course = ? and user = ?", (course, user))  # noqa: S608
+
+
+def delete_course(db: sqlite3.Connection, course: int) -> None:
+    """Delete a course with its enrolments and all of the work in it."""
+    work = ("visit", "activity", "criterion", "completion", "attempt", "certificate", "mark", "saving", "register")
+    for table in ("enrolment", *work):
+        db.execute(f"delete from {table} where course = ?", (course,))  # noqa: S608
+    db.execute("delete from course where id = ?", (course,))
 
 
 def _complete_activity(db: sqlite3.Connection, course: int, user: int, name: str, at: int) -> None:

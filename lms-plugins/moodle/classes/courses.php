@@ -46,7 +46,7 @@ final class courses {
     public static function load(bool $isfresh = false): array {
         global $DB;
         if (self::$cache === null || $isfresh) {
-            $sql = "SELECT c.id, c.idnumber, c.fullname, c.enablecompletion, c.visible, p.months
+            $sql = "SELECT c.id, c.idnumber, c.fullname, c.enablecompletion, c.visible, c.timecreated, p.months
                       FROM {course} c
                  LEFT JOIN {local_esrbridge_course} p ON p.courseid = c.id
                      WHERE c.idnumber <> '' AND c.id <> ?
@@ -86,11 +86,25 @@ final class courses {
      * @return array
      */
     public static function describe(): array {
-        return array_values(array_map(fn($course) => [
+        $tracked = array_filter(self::by_idnumber(), fn($course) => $course->enablecompletion);
+        return array_values(array_map(self::describe_course(...), $tracked));
+    }
+
+    /**
+     * Describes a course.
+     *
+     * @param \stdClass $course
+     * @return array
+     */
+    public static function describe_course(\stdClass $course): array {
+        return [
+            'id' => (int) $course->id,
             'idnumber' => $course->idnumber,
             'name' => format_string($course->fullname, true, ['context' => \context_system::instance(), 'escape' => false]),
             'period' => $course->period,
-        ], array_filter(self::by_idnumber(), fn($course) => $course->enablecompletion)));
+            'created' => (int) $course->timecreated,
+            'visible' => (bool) $course->visible,
+        ];
     }
 
     /**

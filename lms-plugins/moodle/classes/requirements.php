@@ -45,6 +45,10 @@ final class requirements {
         $enrolments = self::load_enrolments(array_keys($users), array_keys($courses));
         $unenrolments = self::load_unenrolments(array_keys($users), $since);
         $starts = self_enrolment::load_starts(array_keys($users));
+        $presentids = array_keys(array_filter($users, fn($user) => !$user->deleted));
+        $work = unmappable::load_work($presentids);
+        $enrolled = array_flip(unmappable::list_enrolled($presentids));
+        $isseen = fn($assignment) => !$assignment['is_bridge_made'] && $courses[$assignment['id']]->visible;
         $records = [];
         foreach ($users as $user) {
             $assignments = [];
@@ -68,6 +72,8 @@ final class requirements {
                 'assignments' => $assignments,
                 'ended_on' => (object) array_map(self::to_day(...), array_filter($ends, fn($end) => $end >= $since)),
                 'deleted_on' => $user->deleted ? self::to_day($user->timemodified) : null,
+                'unmappable' => $work[$user->id] ?? [],
+                'sees_training' => isset($enrolled[$user->id]) || array_filter($assignments, $isseen),
             ];
         }
         return [
@@ -75,6 +81,15 @@ final class requirements {
             'cursor' => (string) (array_key_last($users) ?? $cursor),
             'more' => count($users) === self::USERS_PER_PAGE,
         ];
+    }
+
+    /**
+     * Returns the ids of the roles that Moodle's completion report lists.
+     *
+     * @return array
+     */
+    public static function list_learner_roles(): array {
+        return array_keys(get_roles_with_capability('moodle/course:isincompletionreports', CAP_ALLOW));
     }
 
     /**
@@ -86,8 +101,7 @@ final class requirements {
      */
     private static function load_enrolments(array $userids, array $courseids): array {
         global $DB;
-        $learnerroles = get_roles_with_capability('moodle/course:isincompletionreports', CAP_ALLOW);
-        [$rolein, $roleids] = $DB->get_in_or_equal(array_keys($learnerroles), onemptyitems: 0);
+        [$rolein, $roleids] = $DB->get_in_or_equal(self::list_learner_roles(), onemptyitems: 0);
         [$userin, $userids] = $DB->get_in_or_equal($userids, onemptyitems: 0);
         [$coursein, $courseids] = $DB->get_in_or_equal($courseids, onemptyitems: 0);
         $sql = "SELECT ue.userid, e.courseid, ue.status, e.status AS methodstatus, ue.timestart, ue.timeend, ue.timecreated,

@@ -108,7 +108,7 @@ $functions = [
     'local_esrbridge_list_courses' => [
         'classname' => local_esrbridge\external\training::class,
         'methodname' => 'list_courses',
-        'description' => 'Returns the courses that have an ID number and track completion.',
+        'description' => 'Returns the courses that have an ID number and track completion, and the others if asked.',
         'type' => 'read',
         'capabilities' => 'local/esrbridge:exchange',
     ],

@@ -15,7 +15,7 @@ from sandbox.moodle.competencies import add_framework
 from sandbox.moodle.plugin import api, certificates, competencies, health, renewals, resets, work
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users, list_ledgers, record_loss
 from sandbox.moodle.plugin.context import EXCHANGE, Context
-from sandbox.moodle.plugin.ledger import REMOVED, Record
+from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN, Record
 from sandbox.moodle.plugin.training import remove_record
 from sandbox.site_calendar import SiteCalendar
 
@@ -129,6 +129,16 @@ class Plugin:
                     context.db.execute(f"{_MARK_RESET} and origin <> 'bridge'", (course, user))
             context.db.execute(_MARK_CLEARED, (context.caller.now, course))
             record_loss(context.db, course)
+
+    def delete_course(self, course: int) -> None:
+        """Delete a course, whose event the plugin observes. Its period stays with its idnumber."""
+        with database.transaction(self._state) as db:
+            courses.delete_course(db, course)
+            db.execute("delete from plugin_reset where course = ?", (course,))
+            db.execute("delete from plugin_enrolment where course = ?", (course,))
+            db.execute(
+                "delete from plugin_record where course = ? and state not in (?, ?)", (course, REMOVED, WITHDRAWN)
+            )
 
     def start_renewal(self, course: int, user: int) -> bool:
         """Start a renewal as a learner. Return False if that is not on offer."""

@@ -62,7 +62,7 @@ _BY_SHORT_NAME: Final = {
     "send_login_messages": Function(
         accounts.send_login_messages, _values(rows=_rows("user", "kind")), _UPDATING, takes_lock=False
     ),
-    "list_courses": _lookup(listing.list_courses, {}),
+    "list_courses": _lookup(listing.list_courses, {"withunmappable": ScalarParam("bool")}),
     "record_completions": Function(training.record_completions, _COMPLETIONS),
     "preview_completions": Function(partial(training.record_completions, is_preview=True), _COMPLETIONS, writes=False),
     "withdraw_completions": Function(training.withdraw_completions, _values(rows=_rows("user", "course", "completed"))),

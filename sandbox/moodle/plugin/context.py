@@ -62,6 +62,7 @@ class Course(NamedTuple):
     name: str
     tracks_completion: bool
     has_manual_enrolment: bool
+    is_hidden: bool
     months: int | None
 
 
@@ -84,7 +85,8 @@ class Context:
     def courses(self) -> dict[int, Course]:
         """The courses that have an idnumber, by id. A period follows its idnumber to a course that has none."""
         rows = self.db.execute(
-            "select id, idnumber, shortname, tracks_completion, has_manual_enrolment, coalesce(months, (select months "
+            "select id, idnumber, shortname, tracks_completion, has_manual_enrolment, is_hidden, "
+            "coalesce(months, (select months "
             "from plugin_period_idnumber p join plugin_course using (course) where p.idnumber = c.idnumber)) "
             "from course c left join plugin_course on course = id where idnumber <> '' order by id"
         )

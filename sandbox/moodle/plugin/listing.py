@@ -14,7 +14,11 @@ from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN
 from shared.common.json_types import Json
 
-PROTOCOL: Final = 7
+PROTOCOL: Final = 8
+CATALOGUE_PROTOCOL: Final = 8
+IS_UNMAPPABLE: Final = "(idnumber = '' or not tracks_completion)"
+"""An SQL condition on a course."""
+
 MAX_ACCOUNTS_PER_PAGE: Final = 1000
 MIN_RECORDS_PER_PAGE: Final = 4000
 """A page of training ends with the batch of users that takes it past this size."""
@@ -40,18 +44,23 @@ def get_site(context: Context) -> Json:
     }
 
 
-def list_courses(context: Context) -> list[Json]:
-    """Return the courses that have an idnumber and track completion."""
-    return [
-        {
-            "idnumber": course.idnumber,
-            "name": course.name,
-            "period": f"{course.months} month" if course.months else "",
-            "protocol": PROTOCOL,
-        }
-        for course in context.courses_by_idnumber.values()
-        if course.tracks_completion
-    ]
+def list_courses(context: Context, *, withunmappable: bool = False) -> list[Json]:
+    """Return the courses that have an idnumber and track completion, and the others if asked."""
+    mappable = {course.id: course for course in context.courses_by_idnumber.values() if course.tracks_completion}
+    listed = []
+    for row in context.db.execute(f"select *, {IS_UNMAPPABLE} as is_unmappable from course order by id"):  # noqa: S608
+        course = mappable.get(row["id"])
+        if course or (withunmappable and row["is_unmappable"]):
+            names = {"idnumber": row["idnumber"], "name": row["shortname"], "protocol": PROTOCOL}
+            period = f"{course.months} month" if course and course.months else ""
+            link = {
+                "id": row["id"],
+                "created": row["created"],
+                "visible": not row["is_hidden"],
+                "mappable": bool(course),
+            }
+            listed.append(names | {"period": period} | (link if PROTOCOL >= CATALOGUE_PROTOCOL else {}))
+    return listed
 
 
 def find_accounts(

@@ -1,10 +1,11 @@
-"""Lists each user's enrolments in the courses that the bridge can map."""
+"""Lists each user's enrolments in the courses that the bridge can map, and their recent work in the others."""
 
 import sqlite3
 from functools import partial
 from typing import Final
 
 from sandbox import plugin_requirements
+from sandbox.moodle.plugin import listing
 from sandbox.moodle.plugin.context import Context, Course
 from shared.common.json_types import Json
 
@@ -29,6 +30,21 @@ where (made.user, made.course) = (:user, :course)
 """When a user whom the bridge enrolled began a course that they could otherwise have joined themselves."""
 _ENDS: Final = "select course, time from unenrolment where user = ? and time >= ?"
 
+_WORK_SECONDS: Final = 400 * 86_400
+_OWN_ENROLMENTS: Final = """
+from enrolment e join course c on c.id = e.course left join plugin_enrolment made using (user, course)
+where e.user = :user and (e.method <> 'manual' or made.user is null or made.created < e.created)
+"""
+"""A user's enrolments, except the bridge's."""
+_UNMAPPABLE_WORK: Final = f"""
+select course, completed from completion done join course c on c.id = done.course
+where user = :user and completed >= :since and {listing.IS_UNMAPPABLE} and not exists (
+    select 1 from plugin_record r where (r.user, r.course, r.completed) = (:user, c.id, done.completed))
+union select c.id, null {_OWN_ENROLMENTS} and e.created >= :since and {listing.IS_UNMAPPABLE} and not exists (
+    select 1 from completion done where (done.user, done.course) = (:user, c.id) and done.completed > 0)
+order by 1
+"""  # noqa: S608
+
 
 def list_requirements(context: Context, cursor: str, since: str) -> Json:
     """Return a page of users."""
@@ -39,10 +55,24 @@ def _describe_user(context: Context, since: str, user: int) -> Json:
     courses = {course.id: course for course in context.courses_by_idnumber.values() if course.tracks_completion}
     rows = [row for row in context.db.execute(_ENROLMENTS, (user,)) if row["course"] in courses]
     ends = context.db.execute(_ENDS, (user, int(since))).fetchall() if since else []
-    return {
-        "assignments": [_describe_enrolment(context, courses[row["course"]], row) for row in rows],
+    assignments = [_describe_enrolment(context, courses[row["course"]], row) for row in rows]
+    described = {
+        "assignments": assignments,
         "ended_on": {course: context.calendar.to_day(time) for course, time in ends},
     }
+    if listing.PROTOCOL < listing.CATALOGUE_PROTOCOL:
+        return described
+    is_enrolled = context.db.execute(f"select 1 {_OWN_ENROLMENTS} and not is_hidden", {"user": user}).fetchone()
+    has_taken = any(not (item["is_bridge_made"] or courses[item["id"]].is_hidden) for item in assignments)
+    return described | {"unmappable": _list_work(context, user), "sees_training": bool(is_enrolled or has_taken)}
+
+
+def _list_work(context: Context, user: int) -> list[Json]:
+    rows = context.db.execute(_UNMAPPABLE_WORK, {"user": user, "since": context.caller.now - _WORK_SECONDS})
+    return [
+        {"kind": "course", "id": course, "completed_on": context.calendar.to_day(completed) if completed else None}
+        for course, completed in rows
+    ]
 
 
 def _describe_enrolment(context: Context, course: Course, row: sqlite3.Row) -> Json:

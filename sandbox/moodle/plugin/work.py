@@ -116,7 +116,8 @@ def _list_old_parts(ledger: Ledger, record: Record, name: str, passed: int) -> l
 def _notify_learner(ledger: Ledger, record: Record) -> None:
     db, key = ledger.context.db, (ledger.user, ledger.course.id, record.completed)
     is_enabled = db.execute("select 1 from meta where name = ?", (MESSAGE_ENABLED,)).fetchone()
-    if not (is_enabled and record.is_present and is_enrolled(db, ledger.course.id, ledger.user)):
+    can_open = not ledger.course.is_hidden and is_enrolled(db, ledger.course.id, ledger.user)
+    if not (is_enabled and record.is_present and can_open):
         return
     was_sent = db.execute("select 1 where (?, ?, ?) in plugin_notified", key).fetchone()
     if not was_sent and mail.send(db, ledger.user, mail.COURSE_RESET.format(course=ledger.course.name)):

@@ -32,7 +32,7 @@ use local_esrbridge\profile_fields;
  */
 final class site extends base {
     /** @var int Raised when a function is added or changed. */
-    public const PROTOCOL = 7;
+    public const PROTOCOL = 8;
 
     /** @var string[] What the driver moodle-plugin needs, besides what this function does. */
     private const CAPABILITIES = ['local/esrbridge:exchange', 'moodle/user:create', 'moodle/user:update'];

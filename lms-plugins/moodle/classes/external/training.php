@@ -26,6 +26,7 @@ use local_esrbridge\evidence;
 use local_esrbridge\feed;
 use local_esrbridge\listing;
 use local_esrbridge\requirements;
+use local_esrbridge\unmappable;
 use local_esrbridge\writes;
 
 /**
@@ -42,18 +43,21 @@ final class training extends base {
      * @return external_function_parameters
      */
     public static function list_courses_parameters(): external_function_parameters {
-        return new external_function_parameters([]);
+        return new external_function_parameters(self::values(['withunmappable']));
     }
 
     /**
-     * Returns the courses that have an ID number and track completion.
+     * Returns the courses that have an ID number and track completion, and the others if asked.
      *
+     * @param bool $withunmappable
      * @return array
      */
-    public static function list_courses(): array {
-        self::begin(__FUNCTION__, func_get_args());
+    public static function list_courses(bool $withunmappable): array {
+        [$withunmappable] = self::begin(__FUNCTION__, func_get_args());
+        $mappable = array_map(fn($course) => $course + ['mappable' => true], courses::describe());
+        $others = array_map(fn($course) => $course + ['mappable' => false], $withunmappable ? unmappable::describe() : []);
         // The protocol spares each read of the feed a check of the whole site.
-        return array_map(fn($course) => $course + ['protocol' => site::PROTOCOL], courses::describe());
+        return array_map(fn($course) => $course + ['protocol' => site::PROTOCOL], [...$mappable, ...$others]);
     }
 
     /**
@@ -62,7 +66,7 @@ final class training extends base {
      * @return external_multiple_structure
      */
     public static function list_courses_returns(): external_multiple_structure {
-        return self::rows(['idnumber', 'name', 'period', 'protocol']);
+        return self::rows(['id', 'idnumber', 'name', 'period', 'created', 'visible', 'mappable', 'protocol']);
     }
 
     /**

@@ -1,10 +1,12 @@
 """Reads changes in people's course completions from the plugin."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from shared.events import ListedCertification
+from msgspec.structs import replace
+
+from shared.events import ListedCertification, UnmappableEntry
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.responses import Course, Page, Status
 from shared.lms.reader_port import ReaderStore, ReadStatus
@@ -15,6 +17,9 @@ BASIS_PROTOCOL_VERSION: Final = 5
 """From this version on, the feed has each completion's basis. An older plugin refuses a call that asks for it."""
 
 ENROLMENTS_PROTOCOL_VERSION: Final = 5
+
+CATALOGUE_PROTOCOL_VERSION: Final = 8
+"""From this version on, the plugin lists the courses that cannot be mapped. An older one refuses to be asked."""
 
 
 class StatusReader:
@@ -38,20 +43,25 @@ class StatusReader:
     async def read(self) -> bool:
         """Save all changes since the stored cursor, the list of courses and, once a day, the enrolments."""
         courses = await self._plugin.request("list_courses", list[Course])
-        has_basis = any(course.protocol >= BASIS_PROTOCOL_VERSION for course in courses)
-
-        async def list_catalogue() -> Catalogue:
-            ordered = sorted(courses, key=lambda course: course.idnumber)
-            return Catalogue([_to_certification(course) for course in ordered])
-
-        await read_status_feed(self._store, partial(self._fetch_page, has_basis=has_basis), list_catalogue)
-        if self._assignments and any(course.protocol >= ENROLMENTS_PROTOCOL_VERSION for course in courses):
+        protocol = courses[0].protocol if courses else (await self._plugin.fetch_site()).protocol
+        fetch_page = partial(self._fetch_page, has_basis=protocol >= BASIS_PROTOCOL_VERSION)
+        await read_status_feed(self._store, fetch_page, partial(self._list_catalogue, courses, protocol))
+        if self._assignments and protocol >= ENROLMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, self._list_requirements, resets_early=True)
         return False
 
     async def close(self) -> None:
         """Close connections."""
         await self._plugin.close()
+
+    async def _list_catalogue(self, courses: Sequence[Course], protocol: int) -> Catalogue:
+        if protocol >= CATALOGUE_PROTOCOL_VERSION:
+            courses = await self._plugin.request("list_courses", list[Course], withunmappable=True)
+        ordered = sorted(courses, key=lambda course: (course.idnumber, course.id))
+        return Catalogue(
+            [_to_certification(course) for course in ordered if course.mappable],
+            [_to_unmappable(course) for course in ordered if not course.mappable],
+        )
 
     async def _list_requirements(self, params: Mapping[str, str]) -> Mapping[str, Any]:
         return await self._plugin.request("list_requirements", dict[str, Any], **params)
@@ -86,6 +96,18 @@ def _to_certification(course: Course) -> ListedCertification:
 
     The window is the shortest possible: unlike Totara, the plugin can store training whose renewal is already due.
     """
-    if not course.period:
-        return ListedCertification(course.idnumber, course.name, renewal="", active_period="", window_period="")
-    return ListedCertification(course.idnumber, course.name, "completion", course.period, "1 day")
+    listed = ListedCertification(
+        course.idnumber,
+        course.name,
+        renewal="",
+        active_period=course.period,
+        window_period="",
+        id=course.id,
+        created=course.created,
+        is_hidden=not course.visible,
+    )
+    return replace(listed, renewal="completion", window_period="1 day") if course.period else listed
+
+
+def _to_unmappable(course: Course) -> UnmappableEntry:
+    return UnmappableEntry("course", course.id, course.name, course.idnumber, is_hidden=not course.visible)

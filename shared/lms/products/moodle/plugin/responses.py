@@ -41,13 +41,17 @@ class Site(msgspec.Struct, frozen=True):
 
 
 class Course(msgspec.Struct, frozen=True):
-    """A course that mappings can name as a certification."""
+    """A course. Mappings can name it as a certification if it is ``mappable``."""
 
     idnumber: str
     name: str
     period: str
     protocol: int = 0
     """The plugin's protocol version, from 5 on."""
+    id: int = 0
+    created: int = 0
+    visible: bool = True
+    mappable: bool = True
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):
