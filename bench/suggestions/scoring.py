@@ -32,8 +32,8 @@ class Score:
         return self.right - len(self.missed)
 
 
-def score_split(split: str) -> Score:
-    """Match one half of the catalogue against all of its competences."""
+def score_split(split: str, suffix: str = "") -> Score:
+    """Match one half of the catalogue against all of its competences, with ``suffix`` after each course's name."""
     with CATALOGUE.open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))
     definitions = [
@@ -43,7 +43,7 @@ def score_split(split: str) -> Score:
     score = Score()
     for row in rows:
         if row["split"] == split:
-            _add_course(score, row["course"], row["competence"], definitions)
+            _add_course(score, row["course"] + suffix, row["competence"], definitions)
     return score
 
 

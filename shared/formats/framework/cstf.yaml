@@ -7,9 +7,10 @@ no_period: [No Specified Renewal]
 
 # "Assessment" is left out, because such a course may as well teach how to assess risks.
 words: [
-  all staff, annual, annually, awareness, classroom, core, core skills, course, cstf,
-  e learning, eassessment, elearning, elfh, england, essentials, face to face, general, introduction, lecture,
-  mandatory, nhs, online, recertification, refresher, stat, statutory, study day, training, update, virtual, workbook,
+  all staff, annual, annually, awareness, certificate, classroom, core, core skills, course, cstf,
+  e learning, eassessment, elearning, elfh, england, essentials, face to face, general, introduction,
+  learning path, learning pathway, lecture, mandatory, nhs, online, package, recertification, refresher, seminar,
+  stat, statutory, study day, training, update, virtual, workbook,
 ]
 
 patients:
@@ -82,7 +83,6 @@ subjects:
       - {level: basic, covers: 1-2, names: [Basic Prevent Awareness], aliases: [basic, bpat]}
       - level: "3"
         names: [Prevent Awareness]
-        assumption: Prevent Awareness is above the basic course. No public source that we found gives its level
         hints: [wrap, workshop raise awareness]
       - {level: "4"}
       - {level: "5"}

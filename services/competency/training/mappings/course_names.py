@@ -30,6 +30,10 @@ _NUMERALS: Final = {"one": 1, "two": 2, "three": 3, "four": 4, "five": 5, "i": 1
 _LEVEL_IN_WORDS: Final = re.compile(rf"\blevel\s+({'|'.join(_NUMERALS)})\b", re.IGNORECASE)
 _NUMBERED_PARTS: Final = frozenset({"day", "module", "part", "session", "tier", "unit", "v", "version", "year"})
 _STOP_WORDS: Final = frozenset({"and", "the", "of", "for", "in", "to", "level"})
+KINDS: Final = frozenset({"cert", "certification", "course", "module", "program", "programme"})
+"""What an LMS calls the things that it offers, which says nothing about their subject."""
+_PART_OR_AWARD: Final = re.compile(r"\bmodules?(?=\s*\d{1,2}\b)|\bcert(?:ificate)?(?=\s+in\b)", re.IGNORECASE)
+"""*Module 12* is only a part of something, and a *Certificate in* a subject is a qualification."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +96,8 @@ def find_groups(name: str, groups: Iterable[WordGroup]) -> set[str]:
 
 def read_subject(name: str, subject: FrameworkSubject, framework: Framework) -> SubjectReading:
     """Read a whole name as one subject."""
-    words = split_words(_LEVEL.sub(" ", remove_periods(name)))
+    plain = _LEVEL.sub(" ", remove_periods(name))
+    words = split_words(plain)
     names = _match(_list_names(subject), words)
     given, hinted = set(), set()
     for entry in subject.levels:
@@ -103,12 +108,23 @@ def read_subject(name: str, subject: FrameworkSubject, framework: Framework) -> 
     known += [phrase for _, phrase in given | hinted]
     if names:  # an alias may be only a part of the full name
         known += [split_words(full_name) for full_name in (subject.title, *subject.names)]
-    other_words = words.difference(*known)
+    other_words = words.difference(*known, KINDS) | _find_part_or_award(plain)
     if find_levels(name) is None and (trailing := find_trailing_level(name)):
         other_words -= {str(trailing[0])}
     # A longer number is a year or a code, but a single digit may be a level or a part.
     other_words = frozenset(word for word in other_words if not (word.isdecimal() and len(word) > 1))
     return SubjectReading(bool(names), _keep_longest(given), _keep_longest(hinted), other_words)
+
+
+def is_same_name(name: str, expected: Words) -> bool:
+    """Whether a name has these words, and no others except for the kind of thing that it is."""
+    plain = remove_periods(name)
+    words = split_words(plain)
+    return expected <= words and words - expected <= KINDS - _find_part_or_award(plain)
+
+
+def _find_part_or_award(name: str) -> Words:
+    return split_words(" ".join(_PART_OR_AWARD.findall(name)))
 
 
 def _spell_levels(name: str) -> str:

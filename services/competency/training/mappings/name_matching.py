@@ -10,12 +10,14 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 from services.competency.training.mappings.course_names import (
+    KINDS,
     SubjectReading,
     Words,
     find_groups,
     find_levels,
     find_subjects,
     find_trailing_level,
+    is_same_name,
     read_subject,
     remove_periods,
     split_words,
@@ -241,11 +243,12 @@ class CertificationMatcher:
     def _match_by_name(self, title: str) -> CertificationMatch:
         """Find the certification with the same words and numbers, or else with only the words of any course besides."""
         expected = split_words(remove_periods(title))
-        ordinary = frozenset[str]().union(*map(split_words, self._framework.document.words))
+        ordinary = frozenset[str]().union(*map(split_words, self._framework.document.words), KINDS)
         if not expected - ordinary:
             return CertificationMatch()
         names = {option.idnumber: split_words(remove_periods(option.name)) for option in self._options}
         same = [idnumber for idnumber, words in names.items() if words == expected]
+        same = same or [option.idnumber for option in self._options if is_same_name(option.name, expected)]
         if len(same) == 1:
             return CertificationMatch(same[0], sure=True, reason="Same name")
         similar = same or [idnumber for idnumber, words in names.items() if words ^ expected <= ordinary]

@@ -122,6 +122,18 @@ def test_catalogue_has_no_wrong_certain_mapping_and_nine_in_ten_suggested(split:
     assert (len(score.wrong), score.suggested >= 0.9 * score.right) == (0, True)
 
 
+@pytest.mark.parametrize("kind", ["Certification", "Programme"])
+def test_kind_of_thing_changes_no_result_of_the_catalogue(kind: str) -> None:
+    plain, named = score_split("tuning"), score_split("tuning", f" {kind}")
+    assert (named.certain, named.wrong) == (plain.certain, [])
+
+
+def test_prevent_awareness_is_level_3() -> None:
+    name = "NHS|CSTF|Preventing Radicalisation - Prevent Awareness - 3 Years|"
+    prevent = Definition(competence_id="1", competence_name=name, date_from=TODAY)
+    assert CertificationMatcher([CertificationOption("A", "Prevent Level 3")], [prevent]).best_match(prevent).sure
+
+
 def test_whole_name_outranks_a_shared_word() -> None:
     panel, safety = CertificationOption("A", "Fire Alarm Panels", "2 year"), CertificationOption("B", "Fire Safety")
     assert best_match(FIRE, panel, safety)[:2] == ("B", True)
@@ -136,6 +148,17 @@ def test_whole_name_outranks_a_shared_word() -> None:
         (FIRE, "Fire Risk Assessor", False),
         (SGA1, "Safeguarding Adults at Risk Assessment Level 1", False),
         (FIRE, "Fire Safety e-Assessment", True),
+        (SGA1, "Safeguarding Adults Level 1 eLearning Certification", True),
+        (SGA1, "Programme: Safeguarding Adults Level 1", True),
+        (FIRE, "Fire Safety Module 2026", True),
+        (FIRE, "Fire Safety Certificate", True),
+        (GASES, "Ward Medical Gases Certification", True),
+        (FIRE, "Fire Warden Certification", False),
+        (FIRE, "Fire Safety Module 2", False),
+        (FIRE, "Fire Safety - Module 12", False),
+        (FIRE, "Certificate in Fire Safety", False),
+        (SGA1, "Safeguarding Adults Certification", False),
+        (GASES, "Ward Medical Gases Introduction Programme", False),
     ],
 )
 def test_name_that_may_be_other_training_is_only_possible(competence_id: str, name: str, sure: bool) -> None:
