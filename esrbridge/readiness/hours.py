@@ -1,6 +1,6 @@
 """Estimates the hours that a transfer would save, with the requirements and durations of the starters' report."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date
 from typing import Final
@@ -14,6 +14,8 @@ from esrbridge.readiness.planning import find_expiry
 from esrbridge.readiness.sheets import HOURS
 from services.competency.reporting.compliance.loading import build_requirements
 from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
+from services.competency.reporting.requirements.requirements import list_limits
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.starters.assessment import Durations
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.holdings import Holding, latest_expiries
@@ -46,8 +48,10 @@ class HoursEstimate:
             individuals = await load_individuals(connection, VPD, page, details=False)
             for person in sorted(individuals, key=lambda person: person.person_id):
                 in_lms = dict.fromkeys(self._list_valid_in_lms(person.person_id), self.today)
-                transferred = self._find_transferred(person.person_id, holdings.get(person.human, []))
-                for requirement in requirements.for_traits(person.traits):
+                needs = requirements.for_traits(person.traits)
+                own = limit_holdings(holdings.get(person.human, []), list_limits(needs))
+                transferred = self._find_transferred(person.person_id, own)
+                for requirement in needs:
                     if requirement.valid_until(transferred) and not requirement.valid_until(in_lms):
                         own_minutes = durations.estimate_minutes(requirement, transferred)
                         minutes = own_minutes or self.settings.assumed_minutes
@@ -56,7 +60,7 @@ class HoursEstimate:
                         total_minutes += minutes
         return round(total_minutes / 60, 1)
 
-    def _find_transferred(self, person_id: str, holdings: list[Holding]) -> dict[str, date]:
+    def _find_transferred(self, person_id: str, holdings: Iterable[Holding]) -> dict[str, date]:
         competences = set(self._list_competences(self.transfers[person_id]))
         expiries = latest_expiries(holdings, self.today)
         return {key: until for key, until in expiries.items() if key in competences and until >= self.today}

@@ -39,7 +39,8 @@ class FigureCache:
         # Read before counting: if the data changes meanwhile, this version never matches again.
         requirements = await build_requirements(connection, vpd, settings, scope.day, person_ids=())
         row_versions = await load_row_versions(connection, vpd)
-        version = (settings, requirements.from_esr, requirements.definitions, requirements.lms, row_versions)
+        sources = (requirements.from_esr, requirements.definitions, requirements.lms, requirements.period_sources)
+        version = (settings, sources, row_versions)
         if key in self._entries and self._entries[key][0] == version:
             self._entries.move_to_end(key)
             return self._entries[key][1]

@@ -14,13 +14,14 @@ from services.competency.reporting.lms_assignments.store import has_linked_accou
 from services.competency.reporting.requirements.organisations import OrganisationTree
 from services.competency.reporting.requirements.personal import LmsRequirements, index_due_dates
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
-from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
+from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements, list_limits
 from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.versions import has_differing_versions
 from services.competency.reporting.statistics.counting import count_members
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.figures import Figures
 from services.competency.reporting.statistics.scope import ComplianceScope, select_members
-from services.competency.training.store.definitions import load_definitions
+from services.competency.training.store.definitions import load_catalogue, load_definitions
 from services.competency.training.store.mapping_versions import load_mappings_on
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
@@ -55,7 +56,9 @@ async def count_people(
 ) -> Figures:
     """Count these people's figures, with the training that they had achieved by the scope's day."""
     members = await asyncio.to_thread(select_members, individuals, requirements, scope, keep_all=scope.subject is None)
-    expiries = expiries or await load_expiries(connection, vpd, [member.individual for member in members], scope.day)
+    if expiries is None:
+        counted = [member.individual for member in members]
+        expiries = await load_expiries(connection, vpd, counted, scope.day, list_limits(requirements.variants))
     figures = await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
     gaps = await asyncio.to_thread(find_post_gaps, individuals, requirements)
     return msgspec.structs.replace(figures, post_gaps=gaps.to_json())
@@ -100,7 +103,13 @@ async def build_requirements(
     if settings.uses_lms:
         lms = await load_lms_requirements(connection, vpd, day, person_ids, mappings)
     exemptions = await load_exemptions(connection, vpd, day)
-    return Requirements(settings, required, definitions, day, organisations, names, lms=lms, exemptions=exemptions)
+    catalogue = None
+    if has_differing_versions(definitions):
+        mappings = lms.mappings if lms else mappings or await load_mappings_on(connection, vpd, day)
+        catalogue = await load_catalogue(connection, vpd, mappings, settings.base_framework)
+    return Requirements(
+        settings, required, definitions, day, organisations, names, lms=lms, exemptions=exemptions, catalogue=catalogue
+    )
 
 
 async def load_lms_requirements(

@@ -7,11 +7,13 @@ import asyncio
 from collections.abc import Sequence
 from datetime import date
 from functools import partial
+from itertools import chain
 
 from services.competency.reporting.compliance.figure_cache import FigureCache
 from services.competency.reporting.compliance.loading import build_requirements, count_figures, load_started
 from services.competency.reporting.compliance.store import month_ends
 from services.competency.reporting.compliance.store.individuals import load_expiries
+from services.competency.reporting.requirements.requirements import list_limits
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.notes import choose_basis
 from services.competency.reporting.statistics.people import PeopleTables
@@ -94,7 +96,8 @@ async def compute_people_matrix(
 
 
 async def _load_expiries(connection: Connection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
-    return await load_expiries(connection, vpd, [member.individual for member in members], day)
+    limits = list_limits(chain.from_iterable({member.needs for member in members}))
+    return await load_expiries(connection, vpd, [member.individual for member in members], day, limits)
 
 
 async def _load_figure_tables(

@@ -68,7 +68,7 @@ class CauseFinder:
         """By certification, the requirements that an assignment to it stands for."""
         self._served: dict[str, list[Requirement]] = {}
         """The same, with those to which its competences contribute."""
-        needs = requirements.by_target.values()
+        needs = requirements.variants
         for name, targets in self._targets.items():
             competences = self._competences[name]
             self._same[name] = [need for need in needs if need.target in targets]

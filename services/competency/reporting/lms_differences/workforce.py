@@ -12,9 +12,10 @@ import msgspec
 
 from services.competency.reporting.requirements.organisations import OrganisationTree
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
-from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.requirements import Requirements, list_limits
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.requirements.status import status_on
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.statistics.figures import (
     Counts,
     extract_rules,
@@ -64,7 +65,7 @@ class Workforce:
 
 
 def _assess(member: Member, holdings: Mapping[str, Sequence[Holding]], day: date) -> Assessment:
-    own = holdings.get(member.individual.human, ())
+    own = limit_holdings(holdings.get(member.individual.human, ()), list_limits(member.needs))
     expiries = latest_expiries(own, day)
     return Assessment(member, own, [need.valid_until(expiries) for need in member.needs])
 

@@ -18,13 +18,14 @@ from services.competency.reporting.month_closing.store.open_months import OpenMo
 from services.competency.reporting.month_closing.terms import MonthTerms
 from services.competency.reporting.month_closing.training import RecordedAchievement, join_training, record_achievements
 from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
-from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
+from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements, list_limits
 from services.competency.reporting.requirements.staff import Individual, combine_records, to_staff
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.starters.assessment import StarterAssessor
 from services.competency.reporting.starters.selection import select_starts
 from services.competency.reporting.starters.store import load_decisions
 from services.competency.reporting.starters.views import count_groups
-from services.competency.reporting.statistics.expiries import ExpiryTable
+from services.competency.reporting.statistics.expiries import Column, ExpiryTable
 from services.competency.reporting.statistics.figures import Figures, StarterGroup
 from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.training.store import people as store
@@ -81,7 +82,7 @@ class MonthCount:
         month, requirements = self.month, self.requirements
         people = self.people if holdings is None else dataclasses.replace(self.people, holdings=holdings)
         staff = combine_records(people.records)
-        expiries = await asyncio.to_thread(_tabulate_expiries, staff, people.holdings, month.day)
+        expiries = await asyncio.to_thread(_tabulate_expiries, staff, people.holdings, requirements, month.day)
         scope = ComplianceScope(month.day)
         figures = await count_people(self.connection, month.vpd, staff, requirements, scope, expiries)
         starters = _count_starters(month, people, staff, requirements)
@@ -127,11 +128,17 @@ async def _load_people(connection: Connection, month: OpenMonth, terms: MonthTer
     return people
 
 
-def _tabulate_expiries(staff: Sequence[Individual], holdings: Mapping[str, list[Holding]], day: date) -> ExpiryTable:
-    held: dict[str, dict[str, int]] = defaultdict(dict)
+def _tabulate_expiries(
+    staff: Sequence[Individual], holdings: Mapping[str, list[Holding]], requirements: Requirements, day: date
+) -> ExpiryTable:
+    limits = list_limits(requirements.variants)
+    held: dict[Column, dict[str, int]] = defaultdict(dict)
     for person_id, own in holdings.items():
         for competence_id, until in latest_expiries(own, day).items():
             held[competence_id][person_id] = until.toordinal()
+        for limit in limits:
+            if limited := latest_expiries(limit_holdings(own, [limit]), day).get(limit.competence_id):
+                held[limit][person_id] = limited.toordinal()
     return ExpiryTable(staff, [(key, list(ends), list(ends.values())) for key, ends in held.items()])
 
 

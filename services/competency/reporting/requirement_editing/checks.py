@@ -18,7 +18,7 @@ from shared.contracts.staff.post_gaps import name_facts
 
 def measure_rules(requirements: Requirements, population: Population) -> list[RuleEffect]:
     """Return the effect of each rule."""
-    needed = [requirements.for_traits(person.traits) for person in population.people]
+    needed = [{need.target for need in requirements.for_traits(person.traits)} for person in population.people]
     replaced = {
         index for index, person in enumerate(population.people) if requirements.are_rules_replaced(person.traits)
     }
@@ -27,7 +27,7 @@ def measure_rules(requirements: Requirements, population: Population) -> list[Ru
         target = requirements.subjects.resolve_rule(rule)
         people = set.intersection(*map(population.find, list_conditions(rule)))
         requirement = requirements.by_target.get(target) or requirements.build_requirement(target)
-        covered = sum(requirement not in needed[index] for index in people - replaced)
+        covered = sum(target not in needed[index] for index in people - replaced)
         effect = RuleEffect(
             number=number,
             requirement=requirement.title,

@@ -5,8 +5,9 @@ from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.requirements import Requirements, list_limits
 from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.statistics.notes import describe_source
 from services.competency.training.translation.holdings import Holding, latest_expiries
 from shared.contracts.reporting.requirements import RequirementChange, RequirementTotals
@@ -41,8 +42,8 @@ def compare_requirements(
     for individual in individuals:
         if not individual.traits:
             continue
-        expiries = latest_expiries(holdings.get(individual.human, ()), day)
-        old, new = (_assess(requirements, individual, expiries, day) for requirements in (before, after))
+        own = holdings.get(individual.human, ())
+        old, new = (_assess(requirements, individual, own, day) for requirements in (before, after))
         for total, assessed in zip(totals, (old, new), strict=True):
             total.required += len(assessed)
             total.valid += sum(assessed.values())
@@ -63,13 +64,12 @@ def compare_requirements(
 
 
 def _assess(
-    requirements: Requirements, individual: Individual, expiries: Mapping[str, date], day: date
+    requirements: Requirements, individual: Individual, holdings: Sequence[Holding], day: date
 ) -> dict[str, bool]:
     """Return whether each of a person's requirements is met, by title."""
-    return {
-        requirement.title: (requirement.valid_until(expiries) or date.min) >= day
-        for requirement in requirements.for_person(individual).needs
-    }
+    needs = requirements.for_person(individual).needs
+    expiries = latest_expiries(limit_holdings(holdings, list_limits(needs)), day)
+    return {need.title: (need.valid_until(expiries) or date.min) >= day for need in needs}
 
 
 def _classify(was_valid: bool | None, is_valid: bool | None) -> tuple[str, ...]:

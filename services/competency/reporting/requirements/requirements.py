@@ -6,7 +6,7 @@ and from the trust's rules and the LMS's assignments. An exemption lifts one, wh
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from itertools import count, permutations
 from typing import Final, NamedTuple
@@ -20,9 +20,10 @@ from services.competency.reporting.requirements.staff import EVERYONE, Individua
 from services.competency.reporting.requirements.subjects import Parts, SubjectCatalogue
 from services.competency.reporting.requirements.targets import ANY_LEVEL, Target, make_level_key
 from services.competency.reporting.requirements.unit_names import UnitNames
-from services.competency.training.translation.catalogue import Definition
+from services.competency.reporting.requirements.versions import Limit, Limits, VersionLimits, rank_strictness
+from services.competency.training.translation.catalogue import Catalogue, Definition
 from services.competency.training.translation.holdings import NEVER_EXPIRES
-from shared.config.compliance import ComplianceSettings
+from shared.config.compliance import ComplianceRule, ComplianceSettings
 
 _FALSE_FLAGS: Final = ("N", "NO")
 
@@ -62,18 +63,25 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
         return "" if self.job_id else EVERYONE
 
 
-@dataclass(frozen=True, slots=True, order=True)
+class _Demand(NamedTuple):
+    """A target as one source requires it. Different posts may need the same subject with different periods."""
+
+    target: Target
+    limits: Limits
+
+
+@dataclass(frozen=True, slots=True)
 class TraitRequirement:
-    """A target required of everyone with a trait. ``by_esr`` means it replaces the trust's rules for them."""
+    """What is required of everyone with a trait. ``by_esr`` means it replaces the trust's rules for them."""
 
     trait: str
-    target: Target
+    demand: _Demand
     by_esr: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Requirement:
-    """One thing that a person needs. ``Requirements`` makes one instance for each target."""
+    """One thing that a person needs. ``Requirements`` makes one instance for each target and set of limits."""
 
     target: Target
     subject: str
@@ -86,11 +94,13 @@ class Requirement:
     """The ways to meet it. Empty if ESR has defined nothing that does."""
     competence_ids: frozenset[str]
     """All competences that can contribute."""
+    limits: Limits = ()
+    """The competences that count for less than their own period."""
 
     def valid_until(self, expiries: Mapping[str, date]) -> date | None:
         """Return the last valid day, given each held competence's latest expiry; None if it was never met.
 
-        Training in several parts lasts until the first part expires.
+        Training in several parts lasts until the first part expires. The expiries must be within the ``limits``.
         """
         # Plain comparisons: min, max and comprehensions would triple the time of a report on a large trust.
         best = None
@@ -111,6 +121,11 @@ class Requirement:
         return best
 
 
+def list_limits(needs: Iterable[Requirement]) -> set[Limit]:
+    """Return the limits of some requirements, such as one person's."""
+    return {limit for need in needs for limit in need.limits}
+
+
 class PersonalNeeds(msgspec.Struct, frozen=True, gc=False):
     """What one person needs, and what they would need but for an exemption, in order of subject and level."""
 
@@ -121,7 +136,7 @@ class PersonalNeeds(msgspec.Struct, frozen=True, gc=False):
 class _ResolvedRule(NamedTuple):
     """What a rule requires of the people who have a trait from each of its conditions."""
 
-    target: Target
+    demand: _Demand
     conditions: list[list[str]]
 
 
@@ -139,38 +154,46 @@ class Requirements:
         *,
         lms: LmsRequirements | None = None,
         exemptions: Iterable[ActiveExemption] = (),
+        catalogue: Catalogue | None = None,
     ) -> None:
-        """Combine the sources according to the trust's settings."""
+        """Combine the sources according to the trust's settings. Without a ``catalogue``, no version is limited."""
         self.settings = settings
         self.definitions = definitions
         self.organisations = organisations or OrganisationTree()
         self.subjects = SubjectCatalogue(settings, definitions)
+        self._versions = VersionLimits(catalogue, day) if catalogue else None
+        self.period_sources = (catalogue.mapping_set, catalogue.listed) if catalogue else None
+        """What the limits depend on, besides the definitions."""
         self.expander = TraitExpander(self.organisations, names)
         self.from_esr = [requirement for requirement in required if settings.uses_esr and requirement.applies_on(day)]
         self.rules = () if settings.esr_requirements == "only" else settings.effective_rules
-        ruled = [_ResolvedRule(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in self.rules]
-        self.needs = sorted({*self._list_esr_needs(), *_list_simple_needs(ruled)})
+        ruled = [_ResolvedRule(self._resolve_rule(rule), list_conditions(rule)) for rule in self.rules]
+        self.needs = sorted({*self._list_esr_needs(), *_list_simple_needs(ruled)}, key=lambda need: need.trait)
         self.lms = lms if lms and settings.uses_lms else LmsRequirements()
         self.is_lms_unread = settings.uses_lms and not self.lms.is_read
         self._assigned_through = self._index_certifications(day)
-        self.targets = sorted(
-            {need.target for need in self.needs} | {rule.target for rule in ruled} | self._assigned_through.keys()
-        )
+        assigned = self._resolve_certifications()
+        demands = {need.demand for need in self.needs} | {rule.demand for rule in ruled} | assigned.keys()
+        ordered = sorted(demands, key=lambda demand: (demand.target, rank_strictness(demand.limits)))
+        self.targets = sorted({demand.target for demand in demands})
         self._subjects_with_levels = {target.subject for target in self.targets if target.level}
         self.by_target = {target: self.build_requirement(target) for target in self.targets}
+        """Without limits, so only for what a target is called and what meets it."""
+        self.variants = [replace(self.by_target[target], limits=limits) for target, limits in ordered]
+        """Each requirement that somebody can need. Of those with one target, the strictest is first."""
         self._implied = self._find_implied()
-        # A set of targets is a bit mask, with a second set of bits for those by which ESR replaces the rules. People
+        # A set of variants is a bit mask, with a second set of bits for those by which ESR replaces the rules. People
         # with the same mask share one result, which keeps a trust of 20,000 within a few hundredths of a second.
         self._masks: dict[str, int] = defaultdict(int)
-        bits = {target: bit for bit, target in enumerate(self.targets)}
+        bits = {demand: bit for bit, demand in enumerate(ordered)}
         for need in self.needs:
-            self._masks[need.trait] |= 1 << (bits[need.target] + need.by_esr * len(bits))
+            self._masks[need.trait] |= 1 << (bits[need.demand] + need.by_esr * len(bits))
         self._compound_rules: list[tuple[int, int]] = []
         self._add_compound_rules([rule for rule in ruled if len(rule.conditions) > 1], bits)
         self._target_bits = (1 << 2 * len(bits)) - 1
         self._expanded_masks: dict[str, int] = {}
         self._by_mask: dict[int, tuple[Requirement, ...]] = {}
-        self._assigned_masks = self._index_assignments(bits)
+        self._assigned_masks = self._index_assignments(assigned, bits)
         self._exemptions: dict[str, list[ActiveExemption]] = {}
         for exemption in exemptions:
             self._exemptions.setdefault(exemption.person_id, []).append(exemption)
@@ -194,8 +217,8 @@ class Requirements:
         if self._exemptions.keys().isdisjoint(person.person_ids):
             return PersonalNeeds(needs)
         # Someone who is exempt from one level still needs any lower one that it had covered.
-        for bit, target in enumerate(self.targets):
-            if self.find_exemption_end(person, target):
+        for bit, variant in enumerate(self.variants):
+            if self.find_exemption_end(person, variant.target):
                 mask &= ~(1 << bit)
         remaining = self._list_needs(mask)
         return PersonalNeeds(remaining, tuple(need for need in needs if need not in remaining))
@@ -215,7 +238,7 @@ class Requirements:
 
     def are_rules_replaced(self, traits: Iterable[str]) -> bool:
         """Whether ESR's requirements replace the trust's rules for a person with these traits."""
-        return self.settings.esr_requirements == "only" or bool(self._combine_masks(traits) >> len(self.targets))
+        return self.settings.esr_requirements == "only" or bool(self._combine_masks(traits) >> len(self.variants))
 
     def resolve_esr_requirement(self, requirement: EsrRequirement) -> Target:
         """Return what an ESR requirement requires."""
@@ -240,7 +263,7 @@ class Requirements:
             competence_ids=frozenset(competence for parts in options for part in parts for competence in part),
         )
 
-    def _add_compound_rules(self, rules: Iterable[_ResolvedRule], bits: Mapping[Target, int]) -> None:
+    def _add_compound_rules(self, rules: Iterable[_ResolvedRule], bits: Mapping[_Demand, int]) -> None:
         """Give each condition of these rules a further bit. A rule applies to those who have all of its bits."""
         free_bits = count(2 * len(bits))
         for rule in rules:
@@ -250,7 +273,7 @@ class Requirements:
                 all_conditions |= condition_bit
                 for trait in traits:
                     self._masks[trait] |= condition_bit
-            self._compound_rules.append((all_conditions, 1 << bits[rule.target]))
+            self._compound_rules.append((all_conditions, 1 << bits[rule.demand]))
 
     def _index_certifications(self, day: date) -> dict[Target, list[str]]:
         """Return the assigned certifications that stand for each target."""
@@ -261,10 +284,31 @@ class Requirements:
                 certifications.setdefault(target, []).append(certification)
         return certifications
 
-    def _index_assignments(self, bits: Mapping[Target, int]) -> dict[str, int]:
-        masks: dict[str, int] = defaultdict(int)
+    def _resolve_certifications(self) -> dict[_Demand, list[str]]:
+        assigned = defaultdict(list)
         for target, certifications in self._assigned_through.items():
-            target_bit = 1 << bits[target]
+            for name in certifications:
+                limits = self._versions.for_certification(name, self._list_meeting(target)) if self._versions else ()
+                assigned[_Demand(target, limits)].append(name)
+        return assigned
+
+    def _resolve_rule(self, rule: ComplianceRule) -> _Demand:
+        return self._limit(self.subjects.resolve_rule(rule), rule.competence_id, rule.competence)
+
+    def _limit(self, target: Target, competence_id: str, name: str) -> _Demand:
+        """Add the limits of the competence by which a target is required, if there is one."""
+        if self._versions is None:
+            return _Demand(target, ())
+        required = self.subjects.find_definition(competence_id, name)
+        return _Demand(target, self._versions.for_competence(required, self._list_meeting(target)))
+
+    def _list_meeting(self, target: Target) -> set[str]:
+        return {competence for parts in self.subjects.list_options(target) for part in parts for competence in part}
+
+    def _index_assignments(self, assigned: Mapping[_Demand, list[str]], bits: Mapping[_Demand, int]) -> dict[str, int]:
+        masks: dict[str, int] = defaultdict(int)
+        for demand, certifications in assigned.items():
+            target_bit = 1 << bits[demand]
             for certification in certifications:
                 for person_id in self.lms.due_dates[certification]:
                     masks[person_id] |= target_bit
@@ -272,13 +316,16 @@ class Requirements:
 
     def _find_trait_mask(self, traits: Iterable[str]) -> int:
         mask = self._combine_masks(traits)
-        return mask >> len(self.targets) or mask
+        return mask >> len(self.variants) or mask
 
     def _list_needs(self, mask: int) -> tuple[Requirement, ...]:
         if mask not in self._by_mask:
-            needed = [target for bit, target in enumerate(self.targets) if mask >> bit & 1]
+            needed: dict[Target, Requirement] = {}
+            for bit, variant in enumerate(self.variants):
+                if mask >> bit & 1:
+                    needed.setdefault(variant.target, variant)
             covered = {general for specific in needed for general in self._implied.get(specific, ())}
-            self._by_mask[mask] = tuple(self.by_target[target] for target in needed if target not in covered)
+            self._by_mask[mask] = tuple(need for target, need in needed.items() if target not in covered)
         return self._by_mask[mask]
 
     def _combine_masks(self, traits: Iterable[str]) -> int:
@@ -317,11 +364,15 @@ class Requirements:
 
     def _list_esr_needs(self) -> list[TraitRequirement]:
         replaces_rules = self.settings.esr_requirements == "first"
-        return [
-            TraitRequirement(requirement.audience_trait, self.resolve_esr_requirement(requirement), replaces_rules)
-            for requirement in self.from_esr
-            if requirement.audience_trait
-        ]
+        demands: dict[tuple[str, str], _Demand] = {}  # thousands of positions require the same few competences
+        needs = []
+        for requirement in self.from_esr:
+            competence = (requirement.competence_id, requirement.competency_name)
+            if competence not in demands:
+                demands[competence] = self._limit(self.resolve_esr_requirement(requirement), *competence)
+            if requirement.audience_trait:
+                needs.append(TraitRequirement(requirement.audience_trait, demands[competence], replaces_rules))
+        return needs
 
 
 def _list_simple_needs(rules: Iterable[_ResolvedRule]) -> Iterator[TraitRequirement]:
@@ -329,4 +380,4 @@ def _list_simple_needs(rules: Iterable[_ResolvedRule]) -> Iterator[TraitRequirem
     for rule in rules:
         if len(rule.conditions) == 1:
             for trait in rule.conditions[0]:
-                yield TraitRequirement(trait, rule.target)
+                yield TraitRequirement(trait, rule.demand)

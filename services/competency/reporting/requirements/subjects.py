@@ -79,9 +79,13 @@ class SubjectCatalogue:
             return Target(rule.subject, level, self.framework.normalise_topic(rule.topic))
         return self.resolve_competence(rule.competence_id, rule.competence)
 
+    def find_definition(self, competence_id: str, name: str) -> Definition | None:
+        """Return the competence with an ID, or else the latest with a name."""
+        return self._definitions.get(competence_id) if competence_id else self._by_name.get(name)
+
     def resolve_competence(self, competence_id: str, name: str) -> Target:
         """Return the target. One in the framework maps to its subject, level and topic, so any version meets it."""
-        definition = self._definitions.get(competence_id) if competence_id else self._by_name.get(name)
+        definition = self.find_definition(competence_id, name)
         known_id = competence_id
         if definition:
             name, known_id = definition.competence_name, definition.competence_id

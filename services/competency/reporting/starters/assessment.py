@@ -5,7 +5,8 @@ from datetime import date, timedelta
 
 import msgspec
 
-from services.competency.reporting.requirements.requirements import Requirement, Requirements
+from services.competency.reporting.requirements.requirements import Requirement, Requirements, list_limits
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.starters.brought import Brought, TransferReader
 from services.competency.reporting.starters.selection import Start
 from services.competency.training.translation.decision import Decision
@@ -74,14 +75,17 @@ class StarterAssessor:
         day = start.person.starts_on
         if day is None or (start.is_expected and day < self._today):
             day = self._today + timedelta(days=1)
-        brought = self._reader.list_brought(decisions, holdings, day)
+        required = self._requirements.for_person(start.person).needs
+        limits = list_limits(required)
+        brought = self._reader.list_brought(decisions, holdings, day, limits)
+        holdings = limit_holdings(holdings, limits)
         accepted = {item.competence_id: item for item in brought if item.result == "accepted"}
         transferred = {key: item.valid_until for key, item in accepted.items()}
         not_repeated = {key: item.valid_until for key, item in accepted.items() if item.repeated_on is None}
         # Training on the first day is induction, so it does not make anyone trained on day one.
         held = latest_expiries(holdings, day - timedelta(days=1))
         needs = []
-        for requirement in self._requirements.for_person(start.person).needs:
+        for requirement in required:
             if requirement.valid_until(transferred):
                 is_saved = len(not_repeated) == len(transferred) or requirement.valid_until(not_repeated)
                 minutes = self._durations.estimate_minutes(requirement, not_repeated) if is_saved else 0

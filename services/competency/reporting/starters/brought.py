@@ -6,6 +6,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.reporting.requirements.versions import Limit
 from services.competency.training.translation.catalogue import Definition, version_family
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
@@ -37,7 +38,9 @@ class TransferReader:
         self._families = {key: version_family(definition) for key, definition in definitions.items()}
         self._today = today
 
-    def list_brought(self, decisions: Collection[Decision], holdings: Sequence[Holding], day: date) -> list[Brought]:
+    def list_brought(
+        self, decisions: Collection[Decision], holdings: Sequence[Holding], day: date, limits: Collection[Limit]
+    ) -> list[Brought]:
         """Return the best record of each competence that ESR has from before ``day``.
 
         What an applicant completes in this trust's LMS is not brought, although ESR has a copy.
@@ -54,7 +57,7 @@ class TransferReader:
             if decision.achieved_on >= first_day or (is_local and not decision.provenance.shared_from):
                 own.append((decision.competence_id, date.fromisoformat(decision.achieved_on)))
             elif decision.source == "esr":
-                item, family = _judge(decision, holdings, day), self.find_family(decision.competence_id)
+                item, family = _judge(decision, holdings, day, limits), self.find_family(decision.competence_id)
                 if family not in best or _rank(item) > _rank(best[family]):
                     best[family] = item
         # Completions that the LMS never sends to ESR are only among the holdings.
@@ -78,9 +81,12 @@ class TransferReader:
         )
 
 
-def _judge(decision: Decision, holdings: Sequence[Holding], day: date) -> Brought:
+def _judge(decision: Decision, holdings: Sequence[Holding], day: date, limits: Collection[Limit]) -> Brought:
     achieved_on, until = date.fromisoformat(decision.achieved_on), decision.valid_until
     valid_until = date.fromisoformat(until) if until else NEVER_EXPIRES
+    for limit in limits:
+        if limit.competence_id == decision.competence_id:
+            valid_until = limit.shorten(achieved_on, valid_until)
     result: TrainingResult = "accepted"
     if valid_until < day:
         result = "expired"

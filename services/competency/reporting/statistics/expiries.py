@@ -1,7 +1,7 @@
 """Evaluates a requirement for many people at once."""
 
 from array import array
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from functools import cache
 from itertools import repeat
@@ -10,10 +10,14 @@ from typing import Final
 from services.competency.reporting.requirements.requirements import Requirement
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.requirements.subjects import Parts
+from services.competency.reporting.requirements.versions import Limit
 from services.competency.training.translation.holdings import NEVER_EXPIRES
 
 _NOT_HELD: Final = 0
 """Stands in for an ordinal, and is lower than any."""
+
+Column = str | Limit
+"""A competence's ID for its own expiries, or a limit for the expiries within that."""
 
 
 class ExpiryTable:
@@ -23,16 +27,16 @@ class ExpiryTable:
     """
 
     def __init__(
-        self, individuals: Sequence[Individual], held: Iterable[tuple[str, Sequence[str], Sequence[int]]]
+        self, individuals: Sequence[Individual], held: Iterable[tuple[Column, Sequence[str], Sequence[int]]]
     ) -> None:
         """Build a column of expiries for each competence.
 
-        ``held`` has, for each competence, the person ID and the expiry's ``date.toordinal`` of every holding.
+        ``held`` has, for each competence and limit, the person ID and the expiry's ``date.toordinal`` of every holding.
         """
         # A column has an ordinal for each person, and a spare last place for people who are not in the table.
         # Arrays are faster to fill and read than a dictionary of dates for each competence.
         self._places = {key: place for place, person in enumerate(individuals) for key in person.person_ids}
-        self._columns: dict[str, array[int]] = {}
+        self._columns: dict[Column, array[int]] = {}
         self._to_date = cache(_to_date)
         for competence, person_ids, ordinals in held:
             column = self._columns[competence] = array("i", [_NOT_HELD]) * (len(individuals) + 1)
@@ -51,20 +55,21 @@ class ExpiryTable:
 
     def evaluate(self, need: Requirement, places: Sequence[int]) -> list[date | None]:
         """Return a requirement's ``valid_until`` for the people at these indexes."""
-        by_option = [self._evaluate_option(parts, places) for parts in need.options]
+        limits = {limit.competence_id: limit for limit in need.limits}
+        by_option = [self._evaluate_option(parts, limits, places) for parts in need.options]
         return list(map(self._to_date, _find_latest(by_option, len(places))))
 
-    def _evaluate_option(self, parts: Parts, places: Sequence[int]) -> Iterable[int]:
+    def _evaluate_option(self, parts: Parts, limits: Mapping[str, Limit], places: Sequence[int]) -> Iterable[int]:
         """Return each person's last valid day under one way to meet a requirement.
 
         Training in several parts lasts until the first part expires.
         """
-        by_part = [self._evaluate_part(part, places) for part in parts]
+        by_part = [self._evaluate_part([limits.get(key, key) for key in part], places) for part in parts]
         if len(by_part) == 1:
             return by_part[0]
         return map(min, zip(repeat(NEVER_EXPIRES.toordinal(), len(places)), *by_part, strict=True))
 
-    def _evaluate_part(self, competences: Iterable[str], places: Sequence[int]) -> Iterable[int]:
+    def _evaluate_part(self, competences: Iterable[Column], places: Sequence[int]) -> Iterable[int]:
         by_competence = []
         for competence in self._columns.keys() & competences:
             column = self._columns[competence]

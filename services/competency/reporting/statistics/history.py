@@ -7,7 +7,8 @@ from functools import cache
 from itertools import accumulate
 from typing import NamedTuple
 
-from services.competency.reporting.requirements.requirements import Requirement
+from services.competency.reporting.requirements.requirements import Requirement, list_limits
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.statistics.scope import Member, find_exclusion
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding, latest_expiries
 from shared.config.compliance import ComplianceSettings
@@ -32,13 +33,13 @@ def count_days(
     it is evaluated then, and adds one to the range of days that it is valid for.
     """
     required_changes, valid_changes = [0] * (len(days) + 1), [0] * (len(days) + 1)
-    index_competences = cache(_index_competences)
+    index_competences, find_limits = cache(_index_competences), cache(list_limits)
     for member in members:
         first = _find_first_day(member, settings, days)
         if first == len(days):
             continue
         required_changes[first] += len(member.needs)
-        records = holdings.get(member.individual.human, ())
+        records = limit_holdings(holdings.get(member.individual.human, ()), find_limits(member.needs))
         expiries = latest_expiries(records, days[first])
         # Each requirement is valid up to the day before its end.
         ends = {need: _find_end(need, expiries, days, first) for need in member.needs}

@@ -9,7 +9,9 @@ from fastapi import APIRouter
 
 from services.competency.reporting.compliance.loading import load_requirements
 from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
+from services.competency.reporting.requirements.requirements import list_limits
 from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.statistics.notes import describe_source
 from services.competency.reporting.training_record.rows import RecordInputs, build_rows
 from services.competency.reporting.training_record.trainings import PersonDecision, group_trainings
@@ -56,7 +58,10 @@ async def _load_record(
         await versions.load_active_mappings(connection, vpd, config),
         await load_certifications(connection, vpd),
     )
-    holdings = await load_holdings(connection, vpd, [person_id, *duplicates])
+    person = individual or Individual(person_id, person_id, traits=())
+    personal = requirements.for_person(person)
+    stored = await load_holdings(connection, vpd, [person_id, *duplicates])
+    holdings = {human: limit_holdings(own, list_limits(personal.needs)) for human, own in stored.items()}
     own_holdings = holdings.pop(individual.human, []) if individual else []
     decisions = await _load_decisions(connection, vpd, person_ids)
     inputs = RecordInputs(
@@ -67,8 +72,6 @@ async def _load_record(
         latest_expiries(own_holdings, day),
         latest_expiries(chain.from_iterable(holdings.values()), day),
     )
-    person = individual or Individual(person_id, person_id, traits=())
-    personal = requirements.for_person(person)
     rows = build_rows(personal.needs, inputs)
     for row, need in zip(rows, personal.needs, strict=False):  # the required rows come first
         row.due_on = requirements.find_due_date(person, need.target)

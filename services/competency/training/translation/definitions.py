@@ -8,6 +8,8 @@ from typing import Any, Final
 import msgspec
 
 from services.competency.training.renewal.esr_expiry import Expiry, ExpiryRules, expiry_from_esr
+from services.competency.training.renewal.periods import Period
+from shared.errors import ConfigurationError
 from shared.esr.translation.vocabulary import DEFINITION, FROM_ESR
 from shared.formats.cstf import CoreSkill
 from shared.formats.framework.meanings import Framework, load_built_in
@@ -57,6 +59,15 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     def skill(self) -> CoreSkill | None:
         """The subject and level, if this is a competence of the framework. A new name does not change them."""
         return self.read_by.read_competence(self.competence_id, self.competence_name, self.all_names)
+
+    @property
+    def period(self) -> Period | None:
+        """Its current renewal period, if it has one that can be read."""
+        units = self.renewal_period_units
+        try:
+            return Period.parse(f"{self.renewal_period_frequency} {_UNITS.get(units.lower(), units)}")
+        except ConfigurationError:
+            return None
 
     def calculate_expiry(self, achieved: date, rules: ExpiryRules | None = None) -> Expiry:
         """Return the expiry by its current period."""

@@ -10,8 +10,8 @@
   it only while the LMS still has the completion.
 * The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
   none, and a later expiry over an earlier one.
-* Of several records, the one that lasts longest counts. A record that neither starts earlier nor lasts longer than
-  another never counts on any day, and is omitted.
+* Of several records, the one that lasts longest counts. A record that starts later and ends sooner than another is
+  omitted. One that ends on the same day, or never, stays, because a requirement may count from its start.
 """
 
 from collections import defaultdict
@@ -118,12 +118,6 @@ def _drop_redundant(ordered: Iterable[Holding]) -> list[Holding]:
     kept: list[Holding] = []
     for holding in ordered:
         is_first = not kept or kept[-1].competence_id != holding.competence_id
-        if is_first or _outlasts(holding, kept[-1]):
+        if is_first or (holding.expires_on or NEVER_EXPIRES) >= (kept[-1].expires_on or NEVER_EXPIRES):
             kept.append(holding)
     return kept
-
-
-def _outlasts(holding: Holding, other: Holding) -> bool:
-    if other.expires_on is None:
-        return False
-    return holding.expires_on is None or holding.expires_on > other.expires_on

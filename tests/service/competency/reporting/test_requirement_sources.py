@@ -16,6 +16,7 @@ from tests.service.competency.compliance_rig import (
     MAPPINGS,
     VPD,
     achieved,
+    definition,
     person,
     required,
 )
@@ -82,3 +83,16 @@ async def test_requirements_are_assumed_until_a_version_is_applied(database, pas
         await api.post("requirements/apply", why="agreed")
         assert not (await api.get("compliance"))["rules"]["is_assumed"]
         assert await api.count() == (0, 11)
+
+
+async def test_every_view_counts_another_version_for_the_required_period(database, passwords):
+    async with serve_requirements(database, passwords, rules=[{"competence_id": "101"}]) as api:
+        kind, columns = definition("101", "NHS|CSTF|Fire Safety - 1 Year|")
+        yearly = (kind, columns | {"renewal_period_frequency": "1", "renewal_period_units": "Year"})
+        await api.rig.deliver_people(person("1"))
+        await api.rig.deliver_records(yearly, achieved("1", FIRE, "2025-01-20", "2027-01-20"))
+        assert await api.count() == (0, 1)
+        (row,) = (await api.get("people/1/training-record"))["rows"]
+        assert (row["status"], row["expires_on"], row["counting"][0]["expires_on"]) == ("expired", *["2026-01-20"] * 2)
+        months = {month["day"]: month["valid"] for month in (await api.get("compliance/trend"))["months"]}
+        assert (months["2026-01-03"], months["2026-02-03"]) == (1, 0)

@@ -2,11 +2,11 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from datetime import date
 from functools import cache, partial
 from itertools import repeat
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from sqlalchemy import TextClause, select, text
@@ -14,7 +14,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.requirements.personal import ActiveExemption
 from services.competency.reporting.requirements.staff import Individual, Staff, combine_records
-from services.competency.reporting.statistics.expiries import ExpiryTable
+from services.competency.reporting.requirements.versions import Limit
+from services.competency.reporting.statistics.expiries import Column, ExpiryTable
 from services.competency.schema import EXEMPTIONS
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
 from shared.common.json_types import Json
@@ -60,15 +61,27 @@ def _make_holding(competence_id: str, achieved_ordinal: int, expiry_ordinal: int
 
 
 async def load_expiries(
-    connection: AsyncConnection, vpd: str, individuals: Sequence[Individual], day: date
+    connection: AsyncConnection, vpd: str, individuals: Sequence[Individual], day: date, limits: Collection[Limit]
 ) -> ExpiryTable:
-    """Return people's ``latest_expiries``. It is faster than holdings."""
+    """Return people's ``latest_expiries``, also within each of the ``limits``. It is faster than holdings."""
     people = [key for individual in individuals for key in individual.person_ids]
     is_filtered = len(people) <= MAX_PEOPLE_LOADED_BY_ID
     params = {"vpd": vpd, "day": day, "people": people if is_filtered else []}
-    rows = (await connection.execute(_EXPIRIES[is_filtered], params)).all()
-    held = ((competence, person_ids.split(_SEPARATOR), ordinals) for competence, person_ids, ordinals in rows)
-    return await asyncio.to_thread(ExpiryTable, individuals, held)
+    limited = [limit.competence_id for limit in limits]
+    rows = (await connection.execute(_EXPIRIES[is_filtered], params | {"limited": limited})).all()
+    return await asyncio.to_thread(ExpiryTable, individuals, _iter_columns(rows, limits))
+
+
+def _iter_columns(
+    rows: Iterable[Sequence[Any]], limits: Collection[Limit]
+) -> Iterator[tuple[Column, list[str], list[int]]]:
+    for competence_id, owners, expires, achieved in rows:
+        person_ids = owners.split(_SEPARATOR)
+        yield competence_id, person_ids, expires
+        for limit in limits:
+            if limit.competence_id == competence_id:
+                shortened = map(limit.shorten, map(date.fromordinal, achieved), map(date.fromordinal, expires))
+                yield limit, person_ids, [day.toordinal() for day in shortened]
 
 
 async def load_exemptions(connection: AsyncConnection, vpd: str, day: date) -> list[ActiveExemption]:
@@ -142,7 +155,8 @@ FROM competency.staff s JOIN competency.holdings h USING (vpd, person_id) WHERE 
 _EXPIRIES: Final = {
     is_filtered: text(f"""
 SELECT competence_id, string_agg(person_id, '{_SEPARATOR}'),
-    array_agg(coalesce(expires_on, DATE '{NEVER_EXPIRES}') - DATE '{date.min}' + 1)
+    array_agg(coalesce(expires_on, DATE '{NEVER_EXPIRES}') - DATE '{date.min}' + 1),
+    array_agg(achieved_on - DATE '{date.min}' + 1) FILTER (WHERE competence_id = ANY(CAST(:limited AS text[])))
 FROM competency.holdings WHERE vpd = :vpd AND achieved_on <= :day {condition} GROUP BY competence_id
 """)
     for is_filtered, condition in ((False, ""), (True, "AND person_id = ANY(CAST(:people AS text[]))"))

@@ -191,11 +191,12 @@ def test_record_outlasted_by_an_earlier_one_is_dropped() -> None:
     ]
 
 
-def test_record_is_dropped_after_one_with_equal_or_no_expiry() -> None:
+def test_record_is_dropped_only_after_one_that_lasts_longer() -> None:
     same = (element("E1", "1", "2025-01-01", "2027-01-01"), element("E2", "1", "2025-06-01", "2027-01-01"))
-    assert [item.achieved_on for item in holdings(*same)] == [date(2025, 1, 1)]
+    assert [item.achieved_on for item in holdings(*same)] == [date(2025, 1, 1), date(2025, 6, 1)]
     unlimited = (element("E1", "4", "2025-01-01"), element("E2", "4", "2025-06-01", "2027-01-01"))
-    assert holdings(*unlimited, element("E3", "4", "2025-07-01")) == [Holding("4", date(2025, 1, 1), None)]
+    kept = holdings(*unlimited, element("E3", "4", "2025-07-01"))
+    assert kept == [Holding("4", date(2025, 1, 1), None), Holding("4", date(2025, 7, 1), None)]
 
 
 Record = tuple[date, date | None]
@@ -278,7 +279,7 @@ def test_esr_requirements_can_be_first_added_only_or_ignored() -> None:
     results = {}
     for choice in ("first", "added", "only", "ignored"):
         required = requirements(rules({"subject": "fire_safety"}, esr_requirements=choice), by_esr)
-        results[choice] = [(item.target.subject, item.by_esr) for item in required.needs]
+        results[choice] = [(item.demand.target.subject, item.by_esr) for item in required.needs]
     assert results == {
         "first": [("fire_safety", False), (NAMES["4"], True)],
         "added": [("fire_safety", False), (NAMES["4"], False)],
