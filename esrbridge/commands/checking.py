@@ -49,6 +49,7 @@ def check(
     """
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
+    from esrbridge.settings.local_competences import find_local_warnings
     from esrbridge.settings.newer_defaults import find_newer_defaults
     from esrbridge.settings.profiles import check_profiles, write_samples
     from esrbridge.settings.requirements import find_rule_warnings, find_target_warnings
@@ -61,7 +62,7 @@ def check(
         trusts, errors = validate_settings(file, secrets=secrets)
         reading = read_settings(file)
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
-        warnings += find_target_warnings(reading)
+        warnings += [*find_target_warnings(reading), *find_local_warnings(reading)]
         changes = preview_upgrade(reading, is_requested=upgrade)
         defaults = find_newer_defaults(reading)
         profiles = list(check_profiles(reading, with_built_in=samples is not None))

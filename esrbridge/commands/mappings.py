@@ -25,7 +25,7 @@ from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from shared.config.mappings import MappingRow, MappingSet
+    from shared.config.mappings import MappingSet
 
 
 Checksum = Annotated[
@@ -34,6 +34,10 @@ Checksum = Annotated[
 _SAVED_TEXT: Final = (
     "Saved the draft as version {version}, with {mappings:mapping}.",
     "next: esrbridge mappings preview {target}",
+)
+_NOT_SENT_TEXT: Final = (
+    "warning: This competence is local, so completions will not be sent to ESR (MW03). "
+    "To send them, run the same command again with --for-esr."
 )
 
 
@@ -105,12 +109,15 @@ def add(
     until: Annotated[datetime | None, date_option("--until", help="Latest achievement date covered.")] = None,
     expiry: Annotated[str, typer.Option("--expiry", help="Expiry date to send to ESR: lms, esr or local.")] = "lms",
     period: Annotated[str, typer.Option("--period", help="Period for --expiry local, for example '2 years'.")] = "",
+    for_esr: Annotated[bool, typer.Option("--for-esr", help="Send this local competence to ESR.")] = False,
     trust: Trust = "",
     json_: JsonOption = False,
 ) -> None:
     """Add one mapping to the draft. A new draft starts from the active mappings.
 
     Needs --competence or --competence-id. With --expiry local and no --period, the competence never expires.
+
+    ESR is sent a local competence only after --for-esr. To do that for an existing mapping, add it again with it.
     """
     from shared.config.mappings import mappings_from_json
 
@@ -125,9 +132,17 @@ def add(
         "until": until.date().isoformat() if until else None,
     }
 
-    _edit_draft(
-        target, trust, why, lambda rows: [*rows, *mappings_from_json({"mappings": [row]}).mappings], as_json=json_
-    )
+    def add_row(draft: "MappingSet") -> "MappingSet":
+        (added,) = mappings_from_json({"mappings": [row]}).mappings
+        if for_esr and not added.to_esr:
+            raise DecisionError("--for-esr needs --direction both or to-esr")
+        if for_esr:
+            draft = draft.with_for_esr(added)
+        if for_esr and added in draft.mappings:
+            return draft
+        return draft.model_copy(update={"mappings": (*draft.mappings, added)})
+
+    _edit_draft(target, trust, why, add_row, as_json=json_)
 
 
 @returns(contract.SAVE_DRAFT)
@@ -140,16 +155,17 @@ def remove(
 ) -> None:
     """Remove one mapping from the draft. A new draft starts from the active mappings."""
 
-    def remove_row(rows: list["MappingRow"]) -> list["MappingRow"]:
+    def remove_row(draft: "MappingSet") -> "MappingSet":
+        rows = draft.mappings
         if number > len(rows):
             raise DecisionError(f"mapping not found. Mappings in the draft: {len(rows)}")
-        return rows[: number - 1] + rows[number:]
+        return draft.model_copy(update={"mappings": rows[: number - 1] + rows[number:]})
 
     _edit_draft(target, trust, why, remove_row, as_json=json_)
 
 
 def _edit_draft(
-    target: str, trust: str, why: str, change: Callable[[list["MappingRow"]], list["MappingRow"]], *, as_json: bool
+    target: str, trust: str, why: str, change: Callable[["MappingSet"], "MappingSet"], *, as_json: bool
 ) -> None:
     from shared.config.mappings import mappings_to_json
 
@@ -157,14 +173,25 @@ def _edit_draft(
 
     async def work(session: "Session") -> object:
         current, checksum = await _read_editable(session)
-        draft = current.model_copy(update={"mappings": tuple(change(list(current.mappings)))})
+        draft = change(current)
         result = await session.fetch_json(
             contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft), checksum=checksum
         )
         await session.wait_until_idle()
+        if len(draft.mappings) > len(current.mappings):
+            await _warn_if_not_sent(session, len(draft.mappings))
         return result
 
     print_result(run_async(destination.run_actions(work)), _SAVED_TEXT, as_json=as_json, target=destination)
+
+
+async def _warn_if_not_sent(session: "Session", number: int) -> None:
+    """Only the service knows whether a competence is local."""
+    from shared.config.mappings import MappingCode
+
+    check = await session.call(contract.CHECK_DRAFT)
+    if any(finding.code == MappingCode.MW03 and number in finding.mappings for finding in check.findings):
+        typer.echo(_NOT_SENT_TEXT, err=True)
 
 
 async def _read_editable(session: "Session") -> tuple["MappingSet", str]:

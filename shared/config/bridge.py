@@ -27,7 +27,7 @@ from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
-from shared.config.defaults import FIRST_VERSION, WORKING_DAYS, ChangedDefault, VersionSetting
+from shared.config.defaults import FIRST_VERSION, LISTED_LOCAL_COMPETENCES, WORKING_DAYS, ChangedDefault, VersionSetting
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -193,6 +193,11 @@ class TrustConfig(MappingSet):
     def has_default(self, change: ChangedDefault) -> bool:
         """Whether the trust's version of the defaults has this behaviour. An explicit setting must win over it."""
         return change.is_in(self.defaults)
+
+    @property
+    def sends_all_mapped(self) -> bool:
+        """Whether leaving out ``for_esr`` stands for every mapped competence."""
+        return not self.has_default(LISTED_LOCAL_COMPETENCES)
 
     @property
     def file_calendar(self) -> FileCalendar:

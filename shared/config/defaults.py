@@ -49,6 +49,9 @@ class TrustSettings(Protocol):
     def sets_on_removal(self) -> bool:
         """Whether ``on_removal`` was given."""
 
+    def list_unlisted_competences(self) -> tuple[str, ...]:
+        """Return what is mapped towards ESR and may be local, if ``for_esr`` was not given."""
+
 
 @dataclass(frozen=True, slots=True)
 class ChangedDefault:
@@ -195,6 +198,14 @@ EVERY_FATE: Final = ChangedDefault(
     "is a task (docs/reference/catalogue.md)",
 )
 
+LISTED_LOCAL_COMPETENCES: Final = ChangedDefault(
+    "listed-local-competences",
+    "0.6",
+    "a local competence that is mapped in bridge.yaml is sent to ESR only if 'for_esr' lists it, as in a draft "
+    "(docs/reference/mapping.md)",
+    concerns=lambda trust: trust.list_unlisted_competences(),
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -214,6 +225,7 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     REMOVALS_WITHDRAWN,
     LINKED_CATALOGUE,
     EVERY_FATE,
+    LISTED_LOCAL_COMPETENCES,
 )
 
 

@@ -208,7 +208,7 @@ class MappingSet(_Section):
     for_esr: tuple[Name, ...] = ()
     """IDs or names of competences that the trust sends to ESR in addition to those of the framework.
 
-    If ``bridge.yaml`` leaves this out, it stands for every competence that is mapped there.
+    With defaults before 0.6, leaving it out of ``bridge.yaml`` stands for every competence that is mapped there.
     """
     dates: DateRules = DateRules()
     """How the dates of training are calculated, and which side wins where they differ."""
@@ -250,6 +250,24 @@ class MappingSet(_Section):
         return "on_removal" in self.model_fields_set
 
     @property
+    def sends_all_mapped(self) -> bool:
+        """Whether leaving out ``for_esr`` stands for every mapped competence. In settings, the defaults decide."""
+        return True
+
+    def list_unlisted_competences(self) -> tuple[str, ...]:
+        """Return what is mapped towards ESR and may be local, if ``for_esr`` was not given. An ID does not show."""
+        if "for_esr" in self.model_fields_set:
+            return ()
+        read_name = self.base_framework.read_name
+        rows = [row for row in self.mappings if row.to_esr and not read_name(row.competence)]
+        return tuple(dict.fromkeys(row.competence_reference for row in rows))
+
+    def with_for_esr(self, row: MappingRow) -> Self:
+        """Return the set with a mapping's competence among those that ESR is sent."""
+        for_esr = dict.fromkeys((*self.for_esr, row.competence_reference))
+        return self.model_copy(update={"for_esr": tuple(for_esr)})
+
+    @property
     def rules(self) -> tuple[Any, ...]:
         """The rules that affect everyone, whatever is mapped."""
         return (self.accept, self.for_esr, self.dates, self.renewals, self.basis, self.unassigned)
@@ -289,7 +307,10 @@ class MappingCode(Code):
     MW03 = (
         "MW03",
         "the competence is not in the CSTF or on the trust's own list, so completions are not sent to ESR",
-        "Add it to the local competences that ESR is sent ('for_esr'), or set the mapping to 'to-lms'.",
+        (
+            "To send them, list it under 'for_esr': tick 'Send this local competence to ESR' in the mapping's form, "
+            "or use 'mappings add --for-esr'. Otherwise set the mapping to 'to-lms'."
+        ),
     )
     MW04 = (
         "MW04",
@@ -367,11 +388,11 @@ class MappingCode(Code):
 
 
 def mappings_from_config(trust: MappingSet | None) -> MappingSet:
-    """Return the mappings among a trust's settings. Without ``for_esr``, they send every competence, as in 0.3.0."""
+    """Return the mappings among a trust's settings."""
     if trust is None:
         return MappingSet()
     values = {name: getattr(trust, name) for name in MappingSet.model_fields}
-    if "for_esr" not in trust.model_fields_set:
+    if trust.sends_all_mapped and "for_esr" not in trust.model_fields_set:
         read_name = trust.base_framework.read_name
         possibly_local = [row for row in trust.mappings if row.competence_id or not read_name(row.competence)]
         values["for_esr"] = tuple(dict.fromkeys(row.competence_reference for row in possibly_local))

@@ -198,3 +198,23 @@ def test_check_says_what_newer_defaults_would_change(tmp_path, line, is_told):
     output = run_cli("check", tmp_path).output
     assert ("returning within 14 days" in output) == is_told
     assert "ID number" not in output  # it has no plugin
+
+
+@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
+def test_check_gives_the_line_that_keeps_local_competences_going_to_esr(tmp_path, defaults):
+    settings = f"""
+trusts:
+  - vpd: '999'
+    defaults: '{defaults}'
+    mappings:
+      - {{competence: 'NHS|CSTF|Fire Safety - 2 Years|', certification: FIRE}}
+      - {{competence: '999|LOCAL|Cooking|', certification: COOK}}
+      - {{competence: '999|LOCAL|Driving|', certification: DRIVE, direction: to-lms}}
+      - {{competence_id: '31', certification: X}}
+"""
+    line = 'for_esr: ["999|LOCAL|Cooking|", "31"]'
+    (tmp_path / "bridge.yaml").write_text(settings, encoding="utf-8")
+    assert line in run_cli("check", tmp_path).output
+
+    (tmp_path / "bridge.yaml").write_text(f"{settings}    {line}\n", encoding="utf-8")
+    assert "for_esr" not in run_cli("check", tmp_path).output

@@ -29,9 +29,7 @@ NAMES = {
     COOKING: "999|LOCAL|Cooking|",
 }
 CONFIGURED = [{"competence_id": FIRE, "certification": "FIRE"}]
-BOTH = mappings_from_json(
-    {"mappings": [*CONFIGURED, {"competence_id": SAFE, "certification": "SGA"}], "for_esr": [FIRE]}
-)
+BOTH = mappings_from_json({"mappings": [*CONFIGURED, {"competence_id": SAFE, "certification": "SGA"}]})
 RawRecord = tuple[str, dict[str, str]]
 
 

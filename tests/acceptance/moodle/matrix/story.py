@@ -64,6 +64,7 @@ class Story:
             self.trust.esr.add_version(RESUSCITATION, course.competence_id, name, self.trust.ago(3650))
         self.trust.settings = {
             "mappings": [{"competence_id": each.competence_id, "certification": each.name} for each in self.courses],
+            "for_esr": [each.competence_id for each in self.courses],
             "surges": {"max_completions_always": NO_LIMIT},
             "reconciliation": {"max_changes_always": NO_LIMIT},
         }

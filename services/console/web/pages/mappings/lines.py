@@ -109,8 +109,7 @@ def with_row(content: Json, number: int, row: MappingRow | None) -> Json:
 def with_for_esr(content: Json, row: MappingRow) -> Json:
     """Return the content with a mapping's competence among those that ESR is sent."""
     mapping_set = mappings_from_json(content)
-    for_esr = dict.fromkeys((*mapping_set.for_esr, row.competence_reference))
-    return mappings_to_json(mapping_set.model_copy(update={"for_esr": tuple(for_esr)}))
+    return mappings_to_json(mapping_set.with_for_esr(row))
 
 
 def without_mappings(content: Json) -> MappingSet:
