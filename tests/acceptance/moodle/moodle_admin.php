@@ -28,7 +28,8 @@ if (isset($input['user'])) {
     $column = is_int($input['user']) ? 'id' : 'idnumber';
     $user = $DB->get_record('user', [$column => $input['user'], 'deleted' => 0], '*', MUST_EXIST);
 }
-$course = isset($input['course']) ? $DB->get_record('course', ['idnumber' => $input['course']], '*', MUST_EXIST) : null;
+$isnamed = "idnumber = ? OR (idnumber = '' AND fullname = ?)";
+$course = isset($input['course']) ? $DB->get_record_select('course', $isnamed, [$input['course'], $input['course']], '*', MUST_EXIST) : null;
 $key = isset($user, $course) ? ['userid' => $user->id, 'course' => $course->id] : [];
 
 function get_manual_instance(stdClass $course): stdClass {
@@ -88,9 +89,8 @@ switch ($argv[2]) {
         echo json_encode(['token' => $token, 'url' => $CFG->wwwroot, 'framework' => (int) get_config('local_esrbridge', 'framework')]);
         break;
     case 'add_course':
-        $name = $input['idnumber'];
         $course = create_course((object) [
-            'fullname' => "$name training", 'shortname' => $name, 'idnumber' => $name, 'category' => 1,
+            'fullname' => $input['name'], 'shortname' => $input['idnumber'] ?: $input['name'], 'idnumber' => $input['idnumber'], 'category' => 1,
             'enablecompletion' => 1, 'numsections' => 1, 'startdate' => 0,
         ]);
         $activity = create_module((object) [
@@ -320,9 +320,14 @@ switch ($argv[2]) {
         break;
     case 'copy_course':
         require_once("$CFG->dirroot/course/externallib.php");
-        $copy = core_course_external::duplicate_course($course->id, "$course->fullname copy", "$course->shortname copy", 1);
-        $DB->set_field('course', 'idnumber', '', ['id' => $course->id]);
-        $DB->set_field('course', 'idnumber', $course->idnumber, ['id' => $copy['id']]);
+        $copy = core_course_external::duplicate_course($course->id, $input['name'], $input['name'], 1);
+        update_course((object) ['id' => $copy['id'], 'idnumber' => $input['idnumber']]);
+        break;
+    case 'edit_course':
+        update_course((object) (['id' => $course->id] + $input['values']));
+        break;
+    case 'delete_course':
+        delete_course($course, false);
         break;
     case 'break_site':
         match ($input['fault']) {

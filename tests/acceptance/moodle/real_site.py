@@ -41,7 +41,7 @@ CHECKED_TABLES = (
 
 _IS_PERSON = "(u.idnumber = :'idnumber' OR CONCAT('#', u.id) = :'idnumber') AND u.deleted = 0"
 _OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
-_COURSE = "(SELECT id FROM {course} WHERE idnumber = :'course')"
+_COURSE = "(SELECT id FROM {course} WHERE idnumber = :'course' OR idnumber = '' AND fullname = :'course')"
 
 
 class SiteClock(FixedClock):
@@ -225,8 +225,23 @@ class RealSite(RealProduct, MoodleSite):
     def reset_whole_course(self, course):
         self.act("reset_whole_course", course=course)
 
-    def copy_course(self, course):
-        self.act("copy_course", course=course)
+    def copy_certification(self, certification, idnumber, name):
+        self.act("copy_course", course=certification, idnumber=idnumber, name=name)
+
+    def rename(self, entry, name):
+        self.act("edit_course", course=entry, values={"fullname": name})
+
+    def change_idnumber(self, entry, idnumber):
+        self.act("edit_course", course=entry, values={"idnumber": idnumber})
+
+    def hide(self, entry, *, is_hidden=True):
+        self.act("edit_course", course=entry, values={"visible": int(not is_hidden)})
+
+    def delete(self, entry):
+        self.act("delete_course", course=entry)
+
+    def stop_tracking(self, course):
+        self.act("edit_course", course=course, values={"enablecompletion": 0})
 
     def break_site(self, fault, course):
         self.act("break_site", fault=fault, course=course)
@@ -276,8 +291,8 @@ class RealSite(RealProduct, MoodleSite):
         rows = self.select(f"SELECT c.* FROM {{local_esrbridge_evidence}} c {_OF_PERSON}", idnumber=idnumber)
         return sorted(SiteEvidence(row["name"], to_day(row["timecompleted"])) for row in rows)
 
-    def _add_course(self, idnumber, months):
-        self.act("add_course", idnumber=idnumber, months=months)
+    def _add_course(self, idnumber, months, name):
+        self.act("add_course", idnumber=idnumber, months=months, name=name)
 
     def _set_up(self):
         set_up = json.loads(self.act("set_up"))

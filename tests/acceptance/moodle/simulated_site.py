@@ -247,10 +247,24 @@ class SimulatedSite(MoodleSite):
     def reset_whole_course(self, course):
         self.moodle.plugin.reset_whole_course(self._find_course(course))
 
-    def copy_course(self, course):
-        original = self._find_course(course)
-        self.moodle.courses.edit(original, idnumber="")
-        self.moodle.courses.edit(self.moodle.courses.copy(original), idnumber=course)
+    def copy_certification(self, certification, idnumber, name):
+        copy = self.moodle.courses.copy(self._require_course(certification))
+        self.moodle.courses.edit(copy, idnumber=idnumber, shortname=name)
+
+    def rename(self, entry, name):
+        self.moodle.courses.edit(self._require_course(entry), shortname=name)
+
+    def change_idnumber(self, entry, idnumber):
+        self.moodle.courses.edit(self._require_course(entry), idnumber=idnumber)
+
+    def hide(self, entry, *, is_hidden=True):
+        self.moodle.courses.edit(self._require_course(entry), is_hidden=is_hidden)
+
+    def delete(self, entry):
+        self.moodle.plugin.delete_course(self._require_course(entry))
+
+    def stop_tracking(self, course):
+        self.moodle.courses.edit(self._require_course(course), tracks_completion=False)
 
     def break_site(self, fault, course):
         if fault in TASK_FAULTS:
@@ -304,8 +318,8 @@ class SimulatedSite(MoodleSite):
     def restore(self, backup):
         self.moodle.restore(self._state.with_name(backup))
 
-    def _add_course(self, idnumber, months):
-        self.moodle.plugin.set_months(self.moodle.courses.add(idnumber, shortname=f"{idnumber} training"), months)
+    def _add_course(self, idnumber, months, name):
+        self.moodle.plugin.set_months(self.moodle.courses.add(idnumber, shortname=name), months)
 
     def _add_assessed_course(self, idnumber, quizzes):
         self.moodle.courses.add(idnumber, 0, quizzes=quizzes, shortname=f"{idnumber} training")
@@ -340,7 +354,13 @@ class SimulatedSite(MoodleSite):
         return self._select("select max(completed) from completion where course = ? and user = ?", course, user)[0][0]
 
     def _find_course(self, idnumber: str) -> int:
-        return self._select("select min(id) from course where idnumber = ?", idnumber)[0][0] or 0
+        query = "select min(id) from course where iif(idnumber = '', shortname, idnumber) = ?"
+        return self._select(query, idnumber)[0][0] or 0
+
+    def _require_course(self, idnumber: str) -> int:
+        course = self._find_course(idnumber)
+        assert course, f"the site has no course {idnumber}"
+        return course
 
     def _find_user(self, idnumber: Person) -> int:
         account = self.account(idnumber)
@@ -352,9 +372,7 @@ class SimulatedSite(MoodleSite):
         return user
 
     def _require_pair(self, idnumber: Person, course: str) -> tuple[int, int]:
-        course_id = self._find_course(course)
-        assert course_id, f"the site has no course {course}"
-        return course_id, self._require_user(idnumber)
+        return self._require_course(course), self._require_user(idnumber)
 
 
 @contextmanager

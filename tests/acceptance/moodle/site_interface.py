@@ -52,7 +52,8 @@ def to_work_rows(tables: Iterable[tuple[str, Iterable[Mapping[str, Any]]]]) -> s
 class MoodleSite(ABC):
     """A site on which the plugin's set-up has run, and whose time is the story's.
 
-    It has the methods of the Totara ``Site`` that the stories for both use, in which a certification is a course.
+    It has the methods of the Totara ``Site`` that the stories for both use, in which a certification is a course. A
+    course is named by its present ID number or, if it has none, by its name.
     """
 
     is_real: bool
@@ -62,13 +63,23 @@ class MoodleSite(ABC):
     """The id of the framework that the set-up made."""
 
     def __init__(self) -> None:
-        self._courses: list[tuple[str, int]] = []
+        self._courses: list[tuple[str, int, str]] = []
         self._empty_backup = self.back_up()
 
-    def add_certification(self, idnumber: str, years: int = 1) -> None:
-        """Add a course with one activity as its criterion, a welcome message, and a period unless ``years`` is 0."""
-        self._courses.append((idnumber, years))
-        self._add_course(idnumber, years * 12)
+    def add_certification(self, idnumber: str, years: int = 1, *, name: str = "") -> None:
+        """Add a course with one activity as its criterion, a welcome message, and a period unless ``years`` is 0.
+
+        With a name, it needs no ID number.
+        """
+        self._courses.append((idnumber, years * 12, name or f"{idnumber} training"))
+        self._add_course(*self._courses[-1])
+
+    def copy_course(self, course: str) -> None:
+        """Copy a course without its users, and move its ID number to the copy."""
+        name = f"{course} copy"
+        self.copy_certification(course, "", name)
+        self.change_idnumber(course, "")
+        self.change_idnumber(name, course)
 
     def add_assessed_course(self, idnumber: str, quizzes: int = 1) -> None:
         """Add a course without a period. "quiz 1" and so on are its criteria; "survey" and "practice" are not."""
@@ -106,8 +117,8 @@ class MoodleSite(ABC):
     def empty(self) -> None:
         """Replace the site with a new one that has the same courses, and no accounts or training."""
         self.restore(self._empty_backup)
-        for idnumber, years in self._courses:
-            self._add_course(idnumber, years * 12)
+        for course in self._courses:
+            self._add_course(*course)
 
     @abstractmethod
     def accounts(self) -> list[SiteAccount]:
@@ -289,8 +300,27 @@ class MoodleSite(ABC):
         """Run Moodle's own course reset, which deletes everybody's completion data."""
 
     @abstractmethod
-    def copy_course(self, course: str) -> None:
-        """Copy a course without its users, and move its ID number to the copy."""
+    def copy_certification(self, certification: str, idnumber: str, name: str) -> None:
+        """Copy a course without its users. The copy has no period of its own."""
+
+    @abstractmethod
+    def rename(self, entry: str, name: str) -> None: ...
+
+    @abstractmethod
+    def change_idnumber(self, entry: str, idnumber: str) -> None:
+        """Change or clear a course's ID number."""
+
+    @abstractmethod
+    def hide(self, entry: str, *, is_hidden: bool = True) -> None:
+        """Hide a course, or show it again."""
+
+    @abstractmethod
+    def delete(self, entry: str) -> None:
+        """Delete a course."""
+
+    @abstractmethod
+    def stop_tracking(self, course: str) -> None:
+        """Turn a course's completion tracking off."""
 
     @abstractmethod
     def break_site(self, fault: str, course: str) -> None:
@@ -337,7 +367,7 @@ class MoodleSite(ABC):
     def restore(self, backup: str) -> None: ...
 
     @abstractmethod
-    def _add_course(self, idnumber: str, months: int) -> None: ...
+    def _add_course(self, idnumber: str, months: int, name: str) -> None: ...
 
     @abstractmethod
     def _add_assessed_course(self, idnumber: str, quizzes: int) -> None: ...
