@@ -14,7 +14,7 @@ from typing import Final
 
 from sandbox import database
 from sandbox.totara import jobs, users
-from sandbox.totara.certifications.editor import TotaraCompletionEditor
+from sandbox.totara.certifications.catalogue import TotaraCatalogue
 from sandbox.totara.engine import ComplexityMeter, GraphQlEngine, RefusedError
 from sandbox.totara.hr_import import task as totara_import
 from sandbox.totara.plugin import import_offers
@@ -26,7 +26,7 @@ BAD_TOKEN: Final = "Missing, expired or invalid access token."  # noqa: S105 - a
 NO_HEADER: Final = "The request did not contain the required Authorization header."
 
 
-class SandboxTotara(TotaraCompletionEditor):
+class SandboxTotara(TotaraCatalogue):
     """One simulated site with all its interfaces. ``settings`` may be changed while it runs."""
 
     def __init__(

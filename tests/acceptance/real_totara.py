@@ -54,7 +54,9 @@ CHECKED_TABLES = (
 
 _IS_PERSON = "(u.idnumber = :'idnumber' OR CONCAT('#', u.id) = :'idnumber') AND u.deleted = 0"
 _OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
-_IN_CERTIFICATION = "JOIN {prog} p ON p.certifid = c.certifid AND p.idnumber = :'certification'"
+_IN_CERTIFICATION = (
+    "JOIN {prog} p ON p.certifid = c.certifid AND COALESCE(NULLIF(p.idnumber, ''), p.fullname) = :'certification'"
+)
 
 
 class RealSite(RealProduct, Site):
@@ -73,6 +75,37 @@ class RealSite(RealProduct, Site):
         days_ahead += self._days_ahead
         clock = ["faketime", "-f", f"{days_ahead:+d}d"] if days_ahead else []
         return run_command([*clock, "php", str(ADMIN_SCRIPT), self._server, action], json.dumps(values))
+
+    def copy_certification(self, certification, idnumber, name):
+        self.act("copy_certification", certification=certification, idnumber=idnumber, name=name)
+
+    def add_learning(self, kind, name, idnumber=""):
+        self.act("add_learning", kind=kind, name=name, idnumber=idnumber)
+
+    def rename(self, entry, name):
+        self.act("edit_entry", entry=entry, values={"fullname": name})
+
+    def change_idnumber(self, entry, idnumber):
+        self.act("edit_entry", entry=entry, values={"idnumber": idnumber})
+
+    def hide(self, entry, how="flag", *, is_hidden=True):
+        self.act("hide", entry=entry, how=how, is_hidden=is_hidden)
+
+    def delete(self, entry):
+        self.act("delete", entry=entry)
+
+    def unassign_groups(self, certification):
+        self.act("unassign_groups", certification=certification)
+
+    def enrol(self, idnumber, learning):
+        self.act("enrol", user=idnumber, entry=learning)
+
+    def pass_learning(self, idnumber, learning, day):
+        self.act("pass_learning", user=idnumber, entry=learning, time=to_timestamp(day))
+
+    def list_current_learning(self, idnumber) -> list[str]:
+        """Return the names in a learner's Current Learning block."""
+        return json.loads(self.act("list_current_learning", user=idnumber))
 
     def accounts(self):
         return [to_account(user) for user in self.select("SELECT * FROM {user} WHERE deleted = 0 ORDER BY id")]
@@ -288,8 +321,8 @@ class RealSite(RealProduct, Site):
         items = self._select_evidence(idnumber)
         return sorted(SiteEvidence(item["name"], to_day(int(item["completed"] or 0))) for item in items)
 
-    def _add_certification(self, idnumber, years, renewal):
-        self.act("add_certification", idnumber=idnumber, years=years, renewal=renewal)
+    def _add_certification(self, idnumber, years, renewal, name):
+        self.act("add_certification", idnumber=idnumber, years=years, renewal=renewal, name=name)
 
     def _add_accounts(self, users):
         return json.loads(self.act("add_accounts", users=users))

@@ -56,6 +56,33 @@ class SimulatedSite(Site):
         self.lms_settings = build_lms_settings(url, totara.settings.client_id, str(secret_file))
         super().__init__()
 
+    def copy_certification(self, certification, idnumber, name):
+        self.totara.copy_certification(certification, idnumber, name)
+
+    def add_learning(self, kind, name, idnumber=""):
+        self.totara.add_learning(kind, name, idnumber)
+
+    def rename(self, entry, name):
+        self.totara.rename(entry, name)
+
+    def change_idnumber(self, entry, idnumber):
+        self.totara.change_idnumber(entry, idnumber)
+
+    def hide(self, entry, how="flag", *, is_hidden=True):
+        self.totara.hide(entry, is_hidden=is_hidden)
+
+    def delete(self, entry):
+        self.totara.delete(entry)
+
+    def unassign_groups(self, certification):
+        self.totara.unassign_groups(certification)
+
+    def enrol(self, idnumber, learning):
+        self.totara.enrol(self._username(idnumber), learning)
+
+    def pass_learning(self, idnumber, learning, day):
+        self.totara.learner_passes(self._username(idnumber), learning, to_timestamp(day))
+
     def accounts(self):
         return [to_account(user) for user in self._find("user", deleted=0)]
 
@@ -305,8 +332,9 @@ class SimulatedSite(Site):
         self.totara.restore(self._folder / backup)
         self.totara.revoke_tokens()
 
-    def _add_certification(self, idnumber, years, renewal):
-        self.totara.add_certification(idnumber, renewal, f"{years} year", minimum="6 month" * (renewal == "fixed"))
+    def _add_certification(self, idnumber, years, renewal, name):
+        minimum = "6 month" * (renewal == "fixed")
+        self.totara.add_certification(idnumber, renewal, f"{years} year", minimum=minimum, shortname=name)
 
     def _add_accounts(self, users):
         ids = []

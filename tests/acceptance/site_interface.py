@@ -10,10 +10,14 @@ from typing import Any, Literal
 
 from sandbox.own_feeds import write_feed
 from sandbox.totara.certifications.assignments import GroupKind
+from sandbox.totara.certifications.catalogue import LearningKind
 from sandbox.totara.users import as_stored
 from shared.common.clock import LONDON
 
 Renewal = Literal["completion", "expiry", "fixed"]
+
+Hiding = Literal["flag", "audience", "dates"]
+"""By *Visible*, by the audience visibility *No users*, or by *Available until*, which courses do not have."""
 
 Person = str | int
 """An account's idnumber as Totara shows it, or its user id."""
@@ -97,20 +101,59 @@ class SiteRecord:
 
 
 class Site(ABC):
-    """A Totara site with the plugin. People are named by their account's idnumber or user id."""
+    """A Totara site with the plugin. People are named by their account's idnumber or user id.
+
+    A certification, programme or course is named by its present ID number or, if it has none, by its name.
+    """
 
     is_real: bool
     lms_settings: dict[str, Any]
     """The ``lms`` section of ``bridge.yaml``."""
 
     def __init__(self) -> None:
-        self._certifications: list[tuple[str, int, Renewal]] = []
+        self._certifications: list[tuple[str, int, Renewal, str]] = []
         self._empty_backup = self.back_up()
 
-    def add_certification(self, idnumber: str, years: int = 1, renewal: Renewal = "completion") -> None:
-        """Add a certification whose window opens a month before it expires."""
-        self._certifications.append((idnumber, years, renewal))
-        self._add_certification(idnumber, years, renewal)
+    def add_certification(self, idnumber: str, years: int = 1, renewal: Renewal = "completion", name: str = "") -> None:
+        """Add a certification whose window opens a month before it expires. With a name, it needs no ID number."""
+        self._certifications.append((idnumber, years, renewal, name or idnumber))
+        self._add_certification(*self._certifications[-1])
+
+    @abstractmethod
+    def copy_certification(self, certification: str, idnumber: str, name: str) -> None:
+        """Add a certification with another's periods, and no learners."""
+
+    @abstractmethod
+    def add_learning(self, kind: LearningKind, name: str, idnumber: str = "") -> None:
+        """Add a ``programme``, or a ``course`` that is in no certification or programme."""
+
+    @abstractmethod
+    def rename(self, entry: str, name: str) -> None:
+        """Change the name of a certification, programme or plain course."""
+
+    @abstractmethod
+    def change_idnumber(self, entry: str, idnumber: str) -> None:
+        """Change or clear an ID number. Unlike Totara's form, this allows a duplicate."""
+
+    @abstractmethod
+    def hide(self, entry: str, how: Hiding = "flag", *, is_hidden: bool = True) -> None:
+        """Hide an entry, or show it again. ``audience`` turns on audience visibility, which ignores every ``flag``."""
+
+    @abstractmethod
+    def delete(self, entry: str) -> None:
+        """Delete an entry with its assignments, records and history."""
+
+    @abstractmethod
+    def unassign_groups(self, certification: str) -> None:
+        """Remove every audience, organisation and position. ``run_cron`` unassigns their people."""
+
+    @abstractmethod
+    def enrol(self, idnumber: Person, learning: str) -> None:
+        """Assign someone to a programme, or enrol them in a plain course."""
+
+    @abstractmethod
+    def pass_learning(self, idnumber: Person, learning: str, day: date) -> None:
+        """Let a learner complete a programme or a plain course, in which they are enrolled if need be."""
 
     def add_account(self, idnumber: str, *values: str, **details: Any) -> int:
         """Add an account with the fields of ``NewAccount``, and return its user id."""
@@ -373,7 +416,7 @@ class Site(ABC):
     def restore(self, backup: str) -> None: ...
 
     @abstractmethod
-    def _add_certification(self, idnumber: str, years: int, renewal: Renewal) -> None: ...
+    def _add_certification(self, idnumber: str, years: int, renewal: Renewal, name: str) -> None: ...
 
     @abstractmethod
     def _add_accounts(self, users: Sequence[Mapping[str, Any]]) -> list[int]: ...

@@ -8,9 +8,12 @@ require_once($CFG->dirroot . '/totara/certification/lib.php');
 require_once($CFG->dirroot . '/totara/program/lib.php');
 require_once($CFG->dirroot . '/totara/cohort/lib.php');
 require_once($CFG->dirroot . '/user/lib.php');
+require_once(__DIR__ . '/totara_catalogue.php');
 require_once(__DIR__ . '/totara_courses.php');
 
 final class admin_actions {
+    use catalogue_actions;
+
     private $input;
     private $user;
     private $program;
@@ -24,7 +27,7 @@ final class admin_actions {
             $this->user = $DB->get_record('user', [$column => $input['user'], 'deleted' => 0], '*', MUST_EXIST);
         }
         if (isset($input['certification'])) {
-            $this->program = $DB->get_record('prog', ['idnumber' => $input['certification']], '*', MUST_EXIST);
+            $this->program = self::find_named('prog', $input['certification']);
             $this->terms = $DB->get_record('certif', ['id' => $this->program->certifid], '*', MUST_EXIST);
         }
     }
@@ -43,21 +46,16 @@ final class admin_actions {
     }
 
     public function add_certification() {
-        global $DB;
         $methods = ['completion' => CERTIFRECERT_COMPLETION, 'expiry' => CERTIFRECERT_EXPIRY, 'fixed' => CERTIFRECERT_FIXED];
-        $certifid = $DB->insert_record('certif', (object) [
+        $terms = [
             'learningcomptype' => CERTIFTYPE_PROGRAM,
             'activeperiod' => "{$this->input['years']} year",
             'minimumactiveperiod' => '6 month',
             'windowperiod' => '1 month',
             'recertifydatetype' => $methods[$this->input['renewal']],
             'timemodified' => time(),
-        ]);
-        $name = $this->input['idnumber'];
-        program::create([
-            'fullname' => $name, 'shortname' => $name, 'idnumber' => $name, 'certifid' => $certifid,
-            'category' => $DB->get_field_sql('SELECT MIN(id) FROM {course_categories} WHERE issystem = 0'),
-        ]);
+        ];
+        self::create_certification($terms, $this->input['idnumber'], $this->input['name']);
     }
 
     public function define_field() {
@@ -427,13 +425,13 @@ final class admin_actions {
 
     public function study() {
         $hasseminar = isset(test_course::REGISTER[$this->input['route']]) || $this->input['route'] === 'scorm';
-        $course = new test_course($this->program->idnumber, $hasseminar ? 0 : 2);
+        $course = new test_course($this->name_course(), $hasseminar ? 0 : 2);
         $course->add_to($this->program->id);
         $course->complete($this->user, $this->input['time'], $this->input['route']);
     }
 
     public function edit_course() {
-        (new test_course($this->program->idnumber))->edit($this->user, $this->input['is_rpl']);
+        (new test_course($this->name_course()))->edit($this->user, $this->input['is_rpl']);
     }
 
     public function redate() {
@@ -558,6 +556,11 @@ final class admin_actions {
         $generator->create_cohort_rule_params($setid, 'cohort', 'cohortmember', ['incohort' => 0], $excluded, 'cohortids');
         cohort_rules_approve_changes($audience);
         return $audience->id;
+    }
+
+    /** A certification's course keeps its name when the certification's ID number changes. */
+    private function name_course(): string {
+        return "Part of certification {$this->program->id}";
     }
 
     private function assignment_key(): array {

@@ -41,10 +41,10 @@ final class test_course {
             'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'moduleinstance' => $module->coursemodule]);
     }
 
-    /** Makes it the content of both paths of a certification that has none. */
-    public function add_to(int $programid) {
+    /** Makes it the content of each path of a program that has none. */
+    public function add_to(int $programid, array $paths = [CERTIFPATH_CERT, CERTIFPATH_RECERT]) {
         global $DB;
-        foreach ([CERTIFPATH_CERT, CERTIFPATH_RECERT] as $path) {
+        foreach ($paths as $path) {
             $key = ['programid' => $programid, 'certifpath' => $path];
             if (!$DB->record_exists('prog_courseset', $key)) {
                 $setid = $DB->insert_record('prog_courseset', $key + ['label' => 'Course', 'sortorder' => $path,

@@ -18,7 +18,9 @@ final class certifications {
     public static function all(array $input): array {
         global $DB;
         $visible = tenant::program_condition('p.id');
-        $sql = "SELECT p.id, p.idnumber, p.fullname, c.recertifydatetype, c.activeperiod, c.minimumactiveperiod, c.windowperiod
+        $isshown = catalogue::shown_program_condition();
+        $sql = "SELECT p.id, p.idnumber, p.fullname, c.recertifydatetype, c.activeperiod, c.minimumactiveperiod, c.windowperiod,
+                       p.timecreated, CASE WHEN $isshown THEN 1 ELSE 0 END AS isshown
                   FROM {prog} p JOIN {certif} c ON c.id = p.certifid
                  WHERE p.idnumber <> '' AND $visible
               ORDER BY p.idnumber, p.id";
@@ -31,6 +33,9 @@ final class certifications {
                 'active_period' => (string) $row->activeperiod,
                 'minimum_active_period' => (string) $row->minimumactiveperiod,
                 'window_period' => (string) $row->windowperiod,
+                'id' => (int) $row->id,
+                'created' => (int) $row->timecreated,
+                'is_hidden' => !$row->isshown,
             ];
         }
         return ['items' => $items];

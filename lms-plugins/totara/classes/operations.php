@@ -11,7 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 7;
+    const PROTOCOL = 8;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 
@@ -23,6 +23,7 @@ final class operations {
         'site' => [site::class, 'describe'],
         'health' => [health::class, 'check'],
         'certifications' => [certifications::class, 'all'],
+        'catalogue' => [catalogue::class, 'list_all'],
         'accounts' => [accounts::class, 'find'],
         'deleted_accounts' => [accounts::class, 'find_deleted'],
         'account_list' => [listing::class, 'list_accounts'],

@@ -84,7 +84,7 @@ final class own_assignments {
     /**
      * Returns SQL that is true if the assignment a, of the plugin's row made, is still the bridge's.
      */
-    private static function condition(): string {
+    public static function condition(): string {
         // MySQL can give a deleted assignment's id to another, so the CASE checks whose it is.
         $type = 'CASE WHEN a.programid = made.programid AND a.assignmenttypeid = made.userid THEN a.assignmenttype END';
         return "COALESCE(a.completiontime, 0) <= 0 AND a.completionevent = 0 AND $type = " . ASSIGNTYPE_INDIVIDUAL;

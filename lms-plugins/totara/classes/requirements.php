@@ -40,6 +40,8 @@ final class requirements {
     private static function describe_users(array $users, int $since): array {
         $assignments = self::load_assignments(array_keys($users));
         $ends = self::load_ends(array_keys($users), $since);
+        $work = unmappable_work::load(array_keys($users));
+        $seeing = array_flip(shown_training::find_users(array_keys($users)));
         $records = [];
         foreach ($users as $user) {
             $records[] = [
@@ -50,6 +52,8 @@ final class requirements {
                 'assignments' => $user->deleted ? [] : $assignments[$user->id] ?? [],
                 'ended_on' => (object) ($ends[$user->id] ?? []),
                 'deleted_on' => $user->deleted ? self::to_day($user->timemodified) : null,
+                'unmappable' => $user->deleted ? [] : $work[$user->id] ?? [],
+                'sees_training' => !$user->deleted && isset($seeing[$user->id]),
             ];
         }
         return $records;
@@ -121,7 +125,10 @@ final class requirements {
         return $ends;
     }
 
-    private static function to_day(?int $time): ?string {
+    /**
+     * Returns a time as a day that the bridge can read, or null if it is not set.
+     */
+    public static function to_day(?int $time): ?string {
         return clock::day(min((int) $time, self::MAX_TIME)) ?: null;
     }
 }

@@ -18,6 +18,7 @@ final class site {
             'totara' => (string) ($CFG->totara_version ?? ''),
             'time_zone' => clock::zone()->getName(),
             'lacks' => self::lacks(),
+            'idnumbers' => catalogue::list_idnumbers(),
         ];
     }
 

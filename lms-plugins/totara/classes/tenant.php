@@ -28,12 +28,23 @@ final class tenant {
      * Returns SQL that is true for the tenant's own programs, and for shared ones unless tenants are isolated.
      */
     public static function program_condition(string $column): string {
+        return self::context_condition($column, CONTEXT_PROGRAM);
+    }
+
+    /**
+     * Returns the same for courses.
+     */
+    public static function course_condition(string $column): string {
+        return self::context_condition($column, CONTEXT_COURSE);
+    }
+
+    private static function context_condition(string $column, int $level): string {
         global $CFG;
         if (!self::id()) {
             return '1 = 1';
         }
         $visible = 'tenantid = ' . self::id() . (empty($CFG->tenantsisolated) ? ' OR tenantid IS NULL' : '');
-        return "$column IN (SELECT instanceid FROM {context} WHERE contextlevel = " . CONTEXT_PROGRAM . " AND ($visible))";
+        return "$column IN (SELECT instanceid FROM {context} WHERE contextlevel = $level AND ($visible))";
     }
 
     private static function id(): int {

@@ -24,7 +24,7 @@ from shared.common.atomic_files import write_atomically
 from shared.common.json_types import Json
 
 _PERSON: Final = (
-    "select t.*, u.username, u.idnumber as user_idnumber, c.idnumber as certification{} from {} t "
+    "select t.*, u.username, u.idnumber as user_idnumber, c.idnumber as certification, c.shortname{} from {} t "
     "join user u on u.id = t.userid join certif c on c.id = t.certifid{} order by t.id"
 )
 
@@ -51,6 +51,7 @@ class TotaraCertifications(TotaraSite):
     ) -> None:
         """Add a certification with the given renewal periods, which are not validated."""
         values = {"idnumber": idnumber, "shortname": shortname or idnumber, "method": METHODS[method]}
+        values["created"] = self._now()
         with database.transaction(self._path) as db:
             state.insert(db, "certif", values | {"active": active, "minimum": minimum, "window": window})
 
@@ -69,7 +70,7 @@ class TotaraCertifications(TotaraSite):
     ) -> None:
         """Assign an audience, organisation or position. Its people are assigned when cron next runs."""
         with database.transaction(self._path) as db:
-            certifid = state.find(db, "certif", idnumber=certification)[0]["id"]
+            certifid = certs.find_certification(db, certification)["id"]
             state.insert(db, "certif_group", {"certifid": certifid, "kind": kind, "name": name, "due": due})
 
     def set_audience(self, name: str, userids: Sequence[int]) -> None:
@@ -81,14 +82,15 @@ class TotaraCertifications(TotaraSite):
     def share_course(self, certification: str, other: str) -> None:
         """Put one course into two certifications. Whoever has one gets an exception on being assigned the other."""
         with database.transaction(self._path) as db:
-            ids = [state.find(db, "certif", idnumber=idnumber)[0]["id"] for idnumber in (certification, other)]
+            ids = [certs.find_certification(db, idnumber)["id"] for idnumber in (certification, other)]
             db.executemany("insert into certif_shared_course values (?, ?)", [ids, ids[::-1]])
 
     def purge(self, username: str, certification: str = "") -> None:
         """Purge a user's certification data for data protection, in one certification or in all."""
         with database.transaction(self._path) as db:
-            for row in state.find(db, "certif", **({"idnumber": certification} if certification else {})):
-                certs.purge(db, *self._key(db, username, row["idnumber"]), self._now())
+            userid = state.find(db, "user", username=username, deleted=0)[0]["id"]
+            for row in certs.find_named(db, "certif", certification) if certification else state.find(db, "certif"):
+                certs.purge(db, userid, row["id"], self._now())
 
     def extend(self, username: str, certification: str, expires: int) -> None:
         """Extend the expiry and the programme's due date, leaving the baseline unchanged."""
@@ -210,12 +212,12 @@ class TotaraCertifications(TotaraSite):
         """Return current records with the programme's due date, optionally filtered by certification."""
         joined = " left join prog_completion p on p.userid = t.userid and p.certifid = t.certifid"
         records = self._rows(_PERSON.format(", p.due", "certif_completion", joined))
-        return [row for row in records if certification in (None, row["certification"])]
+        return [row for row in records if certification in (None, row["certification"] or row["shortname"])]
 
     def history(self, certification: str | None = None) -> list[Json]:
         """Return history rows, optionally filtered by certification."""
         records = self._rows(_PERSON.format("", "certif_history", ""))
-        return [row for row in records if certification in (None, row["certification"])]
+        return [row for row in records if certification in (None, row["certification"] or row["shortname"])]
 
     def evidence(self) -> list[Json]:
         """Return the evidence bank items created by uploads."""
@@ -241,4 +243,4 @@ class TotaraCertifications(TotaraSite):
     @staticmethod
     def _key(db: Any, username: str, certification: str) -> tuple[int, int]:  # noqa: ANN401
         user = state.find(db, "user", username=username, deleted=0)[0]
-        return user["id"], state.find(db, "certif", idnumber=certification)[0]["id"]
+        return user["id"], certs.find_certification(db, certification)["id"]

@@ -14,6 +14,15 @@ SCHEMA: Final = """
 create table if not exists certif (
     id integer primary key autoincrement, idnumber text not null, shortname text not null, method integer not null,
     active text not null, minimum text not null, window text not null);
+alter table certif add column created integer not null default 0;
+alter table certif add column is_hidden integer not null default 0;
+-- Programmes and plain courses
+create table if not exists learning (
+    id integer primary key autoincrement, kind text not null, idnumber text not null, shortname text not null,
+    is_hidden integer not null default 0);
+create table if not exists learning_work (
+    userid integer not null, learningid integer not null, assigned integer not null, completed integer not null,
+    primary key (userid, learningid));
 create table if not exists certif_assignment (
     id integer primary key autoincrement, userid integer not null, certifid integer not null,
     unique (userid, certifid));
@@ -113,6 +122,16 @@ class CertificationRecord:
         if not self.has_dates:
             return not (self.completed or self.opens or self.expires)
         return 0 < self.completed <= self.opens <= self.expires == self.due and self.baseline > 0
+
+
+def find_named(db: sqlite3.Connection, table: str, name: str) -> list[sqlite3.Row]:
+    """Return the entries with an ID number or, if there are none, those with that name and no ID number."""
+    return state.find(db, table, idnumber=name) or state.find(db, table, idnumber="", shortname=name)
+
+
+def find_certification(db: sqlite3.Connection, name: str) -> sqlite3.Row:
+    """Return the oldest certification that ``find_named`` finds."""
+    return find_named(db, "certif", name)[0]
 
 
 def get_terms(db: sqlite3.Connection, certifid: int, zone: str) -> RenewalTerms:

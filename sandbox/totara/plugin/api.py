@@ -12,9 +12,9 @@ from sandbox.plugin_feed import create_token
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, shift_timestamp
+from sandbox.totara.certifications.rules import UnusableSettingsError, shift_timestamp
 from sandbox.totara.engine import RefusedError
-from sandbox.totara.plugin import feed, jobs, links, listing, own_assignments, requirements, tables
+from sandbox.totara.plugin import catalogue, feed, jobs, links, listing, own_assignments, requirements, tables
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.records import RecordingOptions
 from sandbox.totara.plugin.renewals import OwnWork
@@ -27,7 +27,6 @@ REFUSED: Final = (
     "Sorry, but you do not currently have permissions to do that (Exchange training records with ESR Bridge)"
 )
 
-_RENEWALS: Final = {number: name for name, number in METHODS.items()}
 _VERSIONS: Final = {
     1: "2026121800",
     2: "2026122600",
@@ -36,6 +35,7 @@ _VERSIONS: Final = {
     5: "2026122902",
     6: "2026123101",
     7: "2027010101",
+    8: "2027010400",
 }
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
@@ -44,6 +44,7 @@ _FIRST_PROTOCOL: Final = {
     "health": 4,
     "deleted_accounts": 5,
     **dict.fromkeys(("assignment_list", "remove_assignments", "requirement_list"), 6),
+    "catalogue": 8,
 }
 
 Handler = Callable[[Comparison, Json], Json]
@@ -61,7 +62,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 7
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 8
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:
@@ -98,9 +99,10 @@ class SandboxPlugin:
     def resolvers(self) -> Mapping[str, Callable[..., Json]]:
         """The resolver of each field in the schema."""
         handlers: Mapping[str, Handler] = {
-            "site": lambda *_: self._describe_site(),
+            "site": lambda comparison, _: self._describe_site(comparison.db),
             "health": partial(check_site, self._settings),
-            "certifications": lambda comparison, _: _list_certifications(comparison),
+            "certifications": catalogue.list_certifications,
+            "catalogue": catalogue.list_all,
             "accounts": listing.find_accounts,
             "deleted_accounts": listing.find_deleted_accounts,
             "account_list": listing.list_accounts,
@@ -115,7 +117,7 @@ class SandboxPlugin:
             "preview_completions": partial(_preview_completions, self._settings),
             "assignment_list": own_assignments.list_page,
             "remove_assignments": partial(_process_rows, own_assignments.remove),
-            "requirement_list": requirements.list_page,
+            "requirement_list": partial(requirements.list_page, self._settings),
             "training_list": listing.list_training,
             "standings": partial(feed.read_page, with_removals=False),
             "changes": partial(feed.read_page, with_removals=True),
@@ -138,27 +140,12 @@ class SandboxPlugin:
             comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now(), reports_extensions)
             return handler(comparison, arguments.get("input", {}))
 
-    def _describe_site(self) -> Json:
+    def _describe_site(self, db: sqlite3.Connection) -> Json:
         protocol, zone = self._settings.plugin_protocol, self._settings.zone
         may_add_evidence = "totara/evidence:manageanyevidenceonothers" in self._settings.capabilities
         versions = {"protocol": protocol, "plugin": _VERSIONS[protocol], "totara": "17.3"}
-        return versions | {"time_zone": zone, "lacks": [] if may_add_evidence else ["evidence-refused"]}
-
-
-def _list_certifications(comparison: Comparison) -> Json:
-    return {
-        "items": [
-            {
-                "idnumber": row["idnumber"],
-                "name": row["shortname"],
-                "renewal": _RENEWALS[row["method"]],
-                "active_period": row["active"],
-                "minimum_active_period": row["minimum"],
-                "window_period": row["window"],
-            }
-            for row in comparison.db.execute("select * from certif where idnumber <> '' order by idnumber, id")
-        ]
-    }
+        idnumbers = {"idnumbers": catalogue.list_idnumbers(db)} if protocol >= 8 else {}
+        return versions | idnumbers | {"time_zone": zone, "lacks": [] if may_add_evidence else ["evidence-refused"]}
 
 
 def _write_rows(write: Callable[[UserWriter, Json], Json], comparison: Comparison, params: Json) -> Json:

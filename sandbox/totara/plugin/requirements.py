@@ -8,11 +8,14 @@ from sandbox import plugin_requirements
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara.certifications import assignments
 from sandbox.totara.certifications import state as certs
+from sandbox.totara.plugin import catalogue
 from sandbox.totara.plugin.comparison import Comparison
+from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
 
 _RECORDS: Final = """
-select r.*, c.idnumber, c.shortname, p.due,
+select r.*, c.idnumber, c.shortname, c.is_hidden, p.due,
+    (r.userid, r.certifid) in (select userid, certifid from certif_exception) as has_exception,
     (select max(time) from cert_event e
         where (e.userid, e.certifid, e.name) = (r.userid, r.certifid, 'program_assigned')) as assigned,
     a.id in (select assignmentid from plugin_assignment)
@@ -24,22 +27,40 @@ left join certif_assignment a using (userid, certifid) join certif c on c.id = r
 where r.userid = ? order by c.id
 """
 _ENDS: Final = "select certifid, min(time) from certif_end where userid = ? and time >= ? group by certifid"
+_SHOWN_LEARNING: Final = (
+    "select 1 from learning_work join learning on id = learningid where userid = ? and not is_hidden"
+)
 
 
-def list_page(comparison: Comparison, params: Json) -> Json:
+def list_page(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
     """Return a page of users."""
     db, calendar = comparison.db, comparison.calendar
     find_members = cache(partial(assignments.find_due_dates, db))
 
     def describe(userid: int) -> Json:
-        records = []
+        records, required = [], []
         for row in db.execute(_RECORDS, (userid,)).fetchall():
             is_own = bool(row["is_own"]) and userid not in find_members(row["certifid"])
             records.append(_describe_record(calendar, row) | {"is_bridge_made": is_own})
+            if not (is_own or row["is_dismissed"] or row["has_exception"]):
+                required.append(row)
         ends = db.execute(_ENDS, (userid, int(params["since"]))).fetchall() if params.get("since") else []
-        return {"assignments": records, "ended_on": {certifid: calendar.to_day(time) for certifid, time in ends}}
+        account = {"assignments": records, "ended_on": {certifid: calendar.to_day(time) for certifid, time in ends}}
+        return account | _describe_learning(comparison, userid, required) if settings.plugin_protocol >= 8 else account
 
     return plugin_requirements.list_page(db, params.get("cursor") or "", describe)
+
+
+def _describe_learning(comparison: Comparison, userid: int, required: list[sqlite3.Row]) -> Json:
+    """``required`` are the records that the trust has assigned, and no exception hides."""
+    since = comparison.now - catalogue.WORK_SECONDS
+    recent = [row for row in required if not row["idnumber"] and (row["assigned"] or 0) >= since]
+    open_certifications = [row["certifid"] for row in recent if row["state"] != certs.CERTIFIED]
+    sees_certification = any(not row["is_hidden"] for row in required)
+    return {
+        "unmappable": catalogue.list_work(comparison, userid, open_certifications),
+        "sees_training": sees_certification or bool(comparison.db.execute(_SHOWN_LEARNING, (userid,)).fetchone()),
+    }
 
 
 def _describe_record(calendar: SiteCalendar, row: sqlite3.Row) -> Json:

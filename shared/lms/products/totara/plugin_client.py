@@ -40,6 +40,9 @@ ASSIGNMENTS_PROTOCOL_VERSION: Final = 6
 STARTERS_PROTOCOL_VERSION: Final = 7
 """The first protocol version that counts courses done before an assignment or a renewal window."""
 
+CATALOGUE_PROTOCOL_VERSION: Final = 8
+"""The first protocol version that lists the whole catalogue, with Totara's own IDs."""
+
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
 
@@ -97,6 +100,7 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
             "idnumber", "name", "renewal", "active_period", "minimum_active_period", "window_period"
         )},
     ),
+    "catalogue": Operation("query", "", _fields("records")),
     "accounts": Operation("query", "accounts_input", {"items": _ACCOUNT}),
     "deleted_accounts": Operation("query", "ids_input", _fields("ids")),
     "account_list": Operation("query", "list_input", {"items": _ACCOUNT, **_PAGING}),

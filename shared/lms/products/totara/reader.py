@@ -4,11 +4,14 @@ from collections.abc import Mapping
 from functools import lru_cache, partial
 
 import msgspec
+from msgspec.structs import replace
 
-from shared.events import ListedCertification
+from shared.errors import LmsUnavailableError
+from shared.events import ListedCertification, UnmappableEntry
 from shared.lms.contexts import ReaderContext
 from shared.lms.products.totara.plugin_client import (
     ASSIGNMENTS_PROTOCOL_VERSION,
+    CATALOGUE_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
     STARTERS_PROTOCOL_VERSION,
     PluginCall,
@@ -37,10 +40,10 @@ class StatusReader:
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
         self._page_count = 0
-        self._certifications: PluginResponse = {}
+        self._catalogue: PluginResponse = {}
 
     async def read(self) -> bool:
-        """Save all changes since the stored cursor, the list of certifications and, once a day, the assignments."""
+        """Save all changes since the stored cursor, the catalogue and, once a day, the assignments."""
         self._page_count = 0
         protocol = int((await self._plugin.describe_site(refresh=True))["protocol"])
         fetch_page = partial(self._fetch_page, protocol)
@@ -68,17 +71,33 @@ class StatusReader:
         if self._page_count:
             page = await self._plugin.request(operation, params)
         else:  # most polls have a single page, and this saves them a request
-            calls = PluginCall(operation, params), PluginCall("certifications")
-            page, self._certifications = await self._plugin.request_all(*calls)
+            calls = PluginCall(operation, params), PluginCall(_choose_catalogue(protocol))
+            page, self._catalogue = await self._plugin.request_all(*calls)
         self._page_count += 1
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
     async def _list_catalogue(self, protocol: int) -> Catalogue:
         if self._page_count > 1:  # a later page may name a new certification
-            self._certifications = await self._plugin.request("certifications")
-        items = self._certifications["items"]
-        ability = {"counts_early_renewals": protocol >= ASSIGNMENTS_PROTOCOL_VERSION}
-        return Catalogue([msgspec.convert(item | ability, ListedCertification) for item in items])
+            self._catalogue = await self._plugin.request(_choose_catalogue(protocol))
+        try:
+            if protocol >= CATALOGUE_PROTOCOL_VERSION:
+                listed = msgspec.json.decode(self._catalogue["records"], type=_ListedCatalogue)
+            else:
+                listed = msgspec.convert({"certifications": self._catalogue["items"]}, _ListedCatalogue)
+        except msgspec.DecodeError:
+            raise LmsUnavailableError("the plugin's catalogue cannot be read") from None
+        counts_early = protocol >= ASSIGNMENTS_PROTOCOL_VERSION
+        certifications = [replace(item, counts_early_renewals=counts_early) for item in listed.certifications]
+        return Catalogue(certifications, listed.unmappable)
+
+
+class _ListedCatalogue(msgspec.Struct, frozen=True):
+    certifications: tuple[ListedCertification, ...]
+    unmappable: tuple[UnmappableEntry, ...] = ()
+
+
+def _choose_catalogue(protocol: int) -> str:
+    return "catalogue" if protocol >= CATALOGUE_PROTOCOL_VERSION else "certifications"
 
 
 @lru_cache(maxsize=4096)

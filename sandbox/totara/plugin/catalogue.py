@@ -1,0 +1,77 @@
+"""Lists everything that the site teaches, and users' work in the part that no mapping can name."""
+
+import json
+import sqlite3
+from typing import Final
+
+from sandbox.totara.certifications.rules import METHODS
+from sandbox.totara.plugin.comparison import Comparison
+from shared.common.json_types import Json
+
+WORK_SECONDS: Final = 400 * 86_400
+
+_RENEWALS: Final = {number: name for name, number in METHODS.items()}
+_CERTIFICATIONS: Final = "select * from certif where idnumber <> '' order by idnumber, id"
+_UNMAPPABLE: Final = """
+select 'certification' as kind, id, shortname, idnumber, is_hidden from certif where idnumber = ''
+union all select kind, id, shortname, idnumber, is_hidden from learning
+"""
+_WORK: Final = """
+select 'certification' as kind, c.id, d.completed from plugin_day d join certif c on c.id = d.certifid
+where d.userid = :userid and c.idnumber = '' and d.state = 'present' and d.origin <> 'bridge' and d.completed >= :since
+union all select l.kind, l.id, w.completed from learning_work w join learning l on l.id = w.learningid
+where w.userid = :userid and iif(w.completed, w.completed, w.assigned) >= :since
+order by completed
+"""
+
+
+def list_certifications(comparison: Comparison, _: Json) -> Json:
+    """Return the certifications that have an ID number."""
+    return {"items": [_describe_certification(row) for row in comparison.db.execute(_CERTIFICATIONS)]}
+
+
+def list_all(comparison: Comparison, params: Json) -> Json:
+    """Return those, and what cannot be mapped."""
+    unmappable = [
+        {
+            "kind": row["kind"],
+            "id": row["id"],
+            "name": row["shortname"],
+            "idnumber": row["idnumber"],
+            "is_hidden": bool(row["is_hidden"]),
+        }
+        for row in comparison.db.execute(_UNMAPPABLE)
+    ]
+    certifications = list_certifications(comparison, params)["items"]
+    return {"records": json.dumps({"certifications": certifications, "unmappable": unmappable})}
+
+
+def list_idnumbers(db: sqlite3.Connection) -> str:
+    """Return the id, time of creation and ID number of each certification that has one, as JSON."""
+    rows = db.execute("select id, created, idnumber from certif where idnumber <> '' order by id")
+    return json.dumps([dict(row) for row in rows])
+
+
+def list_work(comparison: Comparison, userid: int, open_certifications: list[int]) -> list[Json]:
+    """Return a user's last recent pass in each entry, or else their open assignment to it."""
+    passes = {("certification", certifid): 0 for certifid in open_certifications}
+    for row in comparison.db.execute(_WORK, {"userid": userid, "since": comparison.now - WORK_SECONDS}):
+        passes[row["kind"], row["id"]] = row["completed"]
+    return [
+        {"kind": kind, "id": entry_id, "completed_on": comparison.calendar.to_day(time) or None}
+        for (kind, entry_id), time in sorted(passes.items())
+    ]
+
+
+def _describe_certification(row: sqlite3.Row) -> Json:
+    return {
+        "idnumber": row["idnumber"],
+        "name": row["shortname"],
+        "renewal": _RENEWALS[row["method"]],
+        "active_period": row["active"],
+        "minimum_active_period": row["minimum"],
+        "window_period": row["window"],
+        "id": row["id"],
+        "created": row["created"],
+        "is_hidden": bool(row["is_hidden"]),
+    }
