@@ -135,6 +135,7 @@ final class callbacks {
         global $DB;
         resets::discard(['courseid' => $event->objectid]);
         restored_ledgers::forget($event->objectid);
+        competencies::forget($event->objectid);
         $DB->delete_records(enrolments::TABLE, ['courseid' => $event->objectid]);
         $DB->delete_records(recorded_work::TABLE, ['courseid' => $event->objectid]);
         // The days that were no training stay, or an older backup of the course would bring them back.

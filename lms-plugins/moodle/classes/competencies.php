@@ -126,14 +126,53 @@ final class competencies {
             return self::$cache[$course->id] ?? null;
         }
         $key = ['competencyframeworkid' => $frameworkid, 'idnumber' => $course->idnumber];
-        if ($competency = competency::get_record($key)) {
+        if ($competency = competency::get_record($key) ?: self::find_earlier($course->id, $frameworkid)) {
+            self::remember($course->id, $competency);
             return self::$cache[$course->id] = $competency;
         }
         if (!$creates || !$DB->record_exists('competency_framework', ['id' => $frameworkid])) {
             return null;
         }
         $name = \core_text::substr(clean_param($course->fullname, PARAM_NOTAGS), 0, 100);
-        return (new competency(0, (object) ($key + ['shortname' => $name, 'description' => ''])))->create();
+        $competency = (new competency(0, (object) ($key + ['shortname' => $name, 'description' => ''])))->create();
+        self::remember($course->id, $competency);
+        return $competency;
+    }
+
+    /**
+     * Forgets which competency a deleted course had.
+     *
+     * @param int $courseid
+     */
+    public static function forget(int $courseid): void {
+        unset_config("competency_$courseid", 'local_esrbridge');
+    }
+
+    /**
+     * Returns the competency that a course had before its ID number was edited, unless another course has that number.
+     *
+     * Its ratings would otherwise never lapse.
+     *
+     * @param int $courseid
+     * @param int $frameworkid
+     * @return competency|null
+     */
+    private static function find_earlier(int $courseid, int $frameworkid): ?competency {
+        $id = get_config('local_esrbridge', "competency_$courseid");
+        $competency = $id ? competency::get_record(['id' => $id, 'competencyframeworkid' => $frameworkid]) : null;
+        return $competency && !isset(courses::by_idnumber()[$competency->get('idnumber')]) ? $competency : null;
+    }
+
+    /**
+     * Stores which competency a course has.
+     *
+     * @param int $courseid
+     * @param competency $competency
+     */
+    private static function remember(int $courseid, competency $competency): void {
+        if (get_config('local_esrbridge', "competency_$courseid") != $competency->get('id')) {
+            set_config("competency_$courseid", $competency->get('id'), 'local_esrbridge');
+        }
     }
 
     /**

@@ -71,10 +71,26 @@ def list_proficient_grades(competency: sqlite3.Row) -> list[int]:
 
 def _get_competency(ledger: Ledger, *, creates: bool) -> sqlite3.Row | None:
     db, key = ledger.context.db, (ledger.context.framework, ledger.course.idnumber)
-    if (competency := find_competency(db, *key)) or not creates or not ledger.context.framework:
-        return competency
-    db.execute("insert into competency (framework, idnumber) values (?, ?)", key)
-    return find_competency(db, *key)
+    competency = find_competency(db, *key) or _find_earlier(ledger)
+    if not competency and creates and ledger.context.framework:
+        db.execute("insert into competency (framework, idnumber) values (?, ?)", key)
+        competency = find_competency(db, *key)
+    if competency:
+        db.execute(
+            "insert into plugin_competency values (?1, ?2) "
+            "on conflict do update set idnumber = ?2 where idnumber <> ?2",
+            (ledger.course.id, competency["idnumber"]),
+        )
+    return competency
+
+
+def _find_earlier(ledger: Ledger) -> sqlite3.Row | None:
+    """Return the competency from before the course's idnumber was edited, unless another course has that number."""
+    context = ledger.context
+    row = context.db.execute("select idnumber from plugin_competency where course = ?", (ledger.course.id,)).fetchone()
+    if not row or row["idnumber"] in context.courses_by_idnumber:
+        return None
+    return find_competency(context.db, context.framework, row["idnumber"])
 
 
 def _load_ratings(context: Context, user: int, competency: sqlite3.Row) -> list[sqlite3.Row]:

@@ -17,6 +17,7 @@ create table if not exists plugin_settings (
     installed integer not null, framework integer not null, renewal_days integer not null);
 create table if not exists plugin_course (course integer primary key, months integer not null);
 create table if not exists plugin_period_idnumber (idnumber text primary key, course integer not null unique);
+create table if not exists plugin_competency (course integer primary key, idnumber text not null);
 create table if not exists plugin_managed (link integer primary key);
 create table if not exists plugin_reset (
     id integer primary key autoincrement, user integer not null, course integer not null, completed integer not null,
