@@ -80,11 +80,14 @@ def update_feed(
 
 
 def retract_days(db: sqlite3.Connection, userid: int, key: str, days: Iterable[Json], noticed: int) -> None:
-    """Report days as removed for a key that a user had. Each has a certifid, completed, origin and replaces."""
+    """Report days as removed for a key that a user had. Each has a certifid, completed, origin and replaces.
+
+    What the bridge wrote is left out, because it may be the person's own training from their previous account.
+    """
     query = "select * from plugin_status where userid = ? and user = ?"
     rows = [dict(row) for row in db.execute(query, (userid, key))]
     reported = set(map(_identify_status, rows))
-    for day in days:
+    for day in (day for day in days if day["origin"] != "bridge"):
         for gone in rows:
             removal = gone | day | {"status": "removed", "expires": 0, "opens": 0, "noticed": noticed}
             is_gone = (gone["status"], gone["certifid"]) == ("gone", day["certifid"])

@@ -17,8 +17,20 @@ from esrbridge.commands.options import (
     run_async,
     save_file,
 )
+from shared.common.json_types import Json
 from shared.contracts.command import Each
 from shared.contracts.lms import accounts as contract
+
+
+def _list_answers(match: Json) -> list[str]:
+    if match["reason"] != "number-moved":
+        return []
+    return [
+        "  Both are theirs: link with --previous own",
+        "  The present account is someone else's: link with --previous wrong",
+        "  The other account is not theirs: 'accounts new' keeps the present one",
+    ]
+
 
 _MATCHES_TEXT: Final = (
     Each(
@@ -31,6 +43,7 @@ _MATCHES_TEXT: Final = (
             "[    Different: {differs}]",
             of="candidates",
         ),
+        _list_answers,
         empty="No matches need a decision.",
     ),
     "[next: esrbridge accounts link {target} PERSON LMS_ID --why REASON{!x}]",

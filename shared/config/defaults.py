@@ -206,6 +206,14 @@ LISTED_LOCAL_COMPETENCES: Final = ChangedDefault(
     concerns=lambda trust: trust.list_unlisted_competences(),
 )
 
+MOVED_NUMBERS: Final = ChangedDefault(
+    "moved-numbers",
+    "0.6",
+    "the bridge asks when a person's number is on a second account, and linking that account keeps their training "
+    "(docs/reference/matching.md)",
+    concerns=lambda trust: trust.lms.stores_links,
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -223,6 +231,7 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     LEAVERS_WORKLIST,
     STARTERS_NO_JUMP,
     REMOVALS_WITHDRAWN,
+    MOVED_NUMBERS,
     LINKED_CATALOGUE,
     EVERY_FATE,
     LISTED_LOCAL_COMPETENCES,

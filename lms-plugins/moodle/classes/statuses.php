@@ -75,6 +75,8 @@ final class statuses {
     /**
      * Reports a user's days as removed for a key that they had, except those that the key's present user has too.
      *
+     * What the bridge wrote is left out, because it may be the person's own training from their previous account.
+     *
      * @param int $userid
      * @param string $key
      */
@@ -88,7 +90,8 @@ final class statuses {
         }
         foreach (array_filter($reported, fn($row) => $row['status'] === 'gone') as $gone) {
             $owned = ($ledgers[$ownerid][$gone['courseid']] ?? null)?->get_present() ?? [];
-            foreach (array_diff_key($ledgers[$userid][$gone['courseid']]->records ?? [], $owned) as $record) {
+            $records = array_diff_key($ledgers[$userid][$gone['courseid']]->records ?? [], $owned);
+            foreach (array_filter($records, fn($record) => $record->origin !== 'bridge') as $record) {
                 $row = array_merge($gone, self::describe_record('removed', $record), ['noticedms' => clock::milliseconds()]);
                 $newrows[self::identify($row)] = $row;
             }

@@ -79,6 +79,8 @@ final class statuses {
     /**
      * Reports a user's days as removed for a key that they had, except those that the key's present user has too.
      *
+     * What the bridge wrote is left out, because it may be the person's own training from their previous account.
+     *
      * @param array $days the user's days, by certification id and day
      */
     public static function retract(int $userid, string $key, array $days): void {
@@ -94,7 +96,7 @@ final class statuses {
                 $row = array_merge(array_diff_key($gone, ['id' => 0]), self::describe_removal($day));
                 $row['noticedms'] = clock::milliseconds();
                 $isowned = ($owned[$gone['certifid']][$date]->state ?? '') === days::PRESENT;
-                if (!$isowned && !isset($reported[self::identify($row)])) {
+                if (!$isowned && $day->origin !== 'bridge' && !isset($reported[self::identify($row)])) {
                     $newrows[] = $row;
                 }
             }

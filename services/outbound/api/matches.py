@@ -57,7 +57,7 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> contract.MatchResult:
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
-        decisions = [MatchDecision(person_id, body.decision, body.lms_id, body.confirmed)]
+        decisions = [MatchDecision(person_id, body.decision, body.lms_id, body.confirmed, previous=body.previous)]
         await refuse_neighbours_accounts(work, config, vpd, decisions)
         return (await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies))[0]
 
@@ -129,7 +129,7 @@ def _describe_question(
         person_id=match.person_id,
         reason=match.reason,
         person=_mask({name: person.get(name, "") for name in names}, reveal=reveal),
-        candidates=[_describe_candidate(match, person, account, reveal=reveal) for account in match.candidates],
+        candidates=[_describe_candidate(match, person, account, reveal=reveal) for account in match.options],
         excluded=list(match.excluded),
         since=since,
     )

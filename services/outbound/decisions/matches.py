@@ -10,7 +10,17 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.matching.matcher import explain_candidates, get_link_settings
 from services.outbound.model.keys import make_idnumber
-from services.outbound.model.matches import CONFLICT_REASONS, DOUBTFUL_LINK, SECOND_ACCOUNT, MatchSubject, StoredMatch
+from services.outbound.model.matches import (
+    CONFLICT_REASONS,
+    DOUBTFUL_LINK,
+    NUMBER_MOVED,
+    OWN_ACCOUNT,
+    RELINK_REASONS,
+    SECOND_ACCOUNT,
+    WRONG_LINK,
+    MatchSubject,
+    StoredMatch,
+)
 from services.outbound.store import decision_store, desired_store
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.decision_store import AuditedDecision, MatchVerdict
@@ -19,7 +29,7 @@ from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.accounts import AccountPolicy
 from shared.config.shared_sites import list_same_site
-from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MatchResult
+from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MatchResult, PreviousAccount
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person, PersonLinked
@@ -34,6 +44,8 @@ _UNSUGGESTED_NOTE: Final = (
     "training, unless it does not exist, is linked to someone else or has other details that were not confirmed. "
     "'esrbridge accounts show' then has the result."
 )
+
+_RELINK_REASON_BY_ANSWER: Final = {"own": OWN_ACCOUNT, "wrong": WRONG_LINK, None: "decided"}
 
 _Problem = tuple[str, str]
 """A person ID, and why the decision is not possible."""
@@ -50,6 +62,8 @@ class MatchDecision:
     """Whether to link in spite of contradictions. It covers only those that are known now."""
     evidence: Evidence | None = None
     """Set by a caller that knows more about the account than is stored here."""
+    previous: PreviousAccount | None = None
+    """Whose the account is that a link replaces, if the operator has said."""
 
 
 async def decide_matches(
@@ -100,6 +114,7 @@ async def decide_matches(
             await _save(uow, work, vpd, (before, after), has_account=account.has_account)
             details: Json = {"lms_id": decision.lms_id or before.lms_id}
             details |= {"confirmed": sorted(confirmed)} if confirmed else {}
+            details |= {"previous": decision.previous} if decision.previous else {}
             verdict = "undo" if decision.verdict == "new" and after.state == "returning" else decision.verdict
             entry = AuditedDecision(person_id, verdict, who, why, details)
             await decision_store.record_decision(uow.connection, vpd, entry, work.clock.now())
@@ -161,6 +176,8 @@ def _check_subject(
     if decision.person_id in decided:
         raise DecisionError("this person has more than one decision")
     if decision.verdict != "link":
+        if decision.previous:
+            raise DecisionError("say whose the previous account is only when you link another")
         return
     if not decision.lms_id:
         raise DecisionError("give the LMS ID of the account to link")
@@ -202,7 +219,9 @@ def _is_in_effect(match: StoredMatch, decision: MatchDecision) -> bool:
 
 
 def _apply_verdict(match: StoredMatch, account: MatchSubject, decision: MatchDecision) -> StoredMatch:
-    is_linked = match.state in ("linked", "chosen")
+    if (match.state, match.reason) == ("asked", NUMBER_MOVED):
+        return _answer_moved_number(match, account, decision)
+    is_linked = match.is_linked
     is_doubtful = is_linked and match.reason == DOUBTFUL_LINK
     if is_doubtful and decision.verdict == "link" and decision.lms_id == match.lms_id:
         return replace(match, reason="decided")
@@ -218,16 +237,38 @@ def _apply_verdict(match: StoredMatch, account: MatchSubject, decision: MatchDec
             raise DecisionError(f"this match has already been decided ({state}). Undo the decision first")
         others = tuple(sorted({*match.excluded, *(option.lms_id for option in match.candidates)}))
         return replace(match, state="new", reason="decided", excluded=others)
+    return _apply_link(match, account, decision)
+
+
+def _apply_link(match: StoredMatch, account: MatchSubject, decision: MatchDecision) -> StoredMatch:
     lms_id = decision.lms_id
     chosen = replace(match, reason="decided", excluded=tuple(other for other in match.excluded if other != lms_id))
+    reason = _RELINK_REASON_BY_ANSWER[decision.previous]
     if match.state == "returning":
-        return replace(chosen, reason=match.reason, next_lms_id=lms_id)  # an undo stands even if this ID is wrong
+        # An undo stands even if this ID is wrong, and so does an answer that is not repeated.
+        is_answered = decision.previous and match.reason in RELINK_REASONS
+        if decision.previous == "own" and not is_answered:
+            raise DecisionError("the previous account is already being given back as someone else's")
+        return replace(chosen, reason=reason if is_answered else match.reason, next_lms_id=lms_id)
     has_account = account.has_account and (match.state, match.reason) != ("asked", "account-gone")
-    if not is_linked and not has_account:
+    if not match.is_linked and not has_account:
+        if decision.previous == "wrong":
+            raise DecisionError("this person has no account to give back. Recall any training that is not theirs")
         return replace(chosen, state="chosen", lms_id=lms_id)
     if lms_id == (match.lms_id or account.lms_id):
         raise DecisionError("this account is already this person's")
-    return replace(chosen, state="returning", next_lms_id=lms_id)
+    return replace(chosen, state="returning", reason=reason, next_lms_id=lms_id)
+
+
+def _answer_moved_number(match: StoredMatch, account: MatchSubject, decision: MatchDecision) -> StoredMatch:
+    """The question says that linking the other account keeps the person's training, unless the operator objects."""
+    link = match.drop_question("decided")
+    offered = {option.lms_id for option in match.options}
+    if decision.verdict == "new" or (decision.verdict, decision.lms_id) == ("link", match.lms_id):
+        return replace(link, excluded=tuple(sorted({*match.excluded, *offered})))
+    if decision.verdict == "link" and not decision.previous:
+        decision = replace(decision, previous="own")
+    return _apply_verdict(link, account, decision)
 
 
 async def _save(
@@ -235,7 +276,7 @@ async def _save(
 ) -> None:
     before, after = change
     await match_store.save_matches(uow.connection, vpd, [after], work.clock.now())
-    if after.state == "linked":  # a doubtful link is kept
+    if after.state == "linked":  # a link that was in question is kept
         return
     if after.state == "returning":
         if not has_account:  # an account that was written to is needed as it is, to be reverted

@@ -1,7 +1,7 @@
 """Recognises a person's accounts that are not listed under their idnumber.
 
 One may have been renamed, and must not be duplicated. Another may be a second account, which the person got by signing
-in through the directory or by registering.
+in through the directory or by registering, or to which an administrator has moved their number.
 """
 
 from collections import defaultdict
@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.accounts import AccountRow
-from services.outbound.model.keys import make_unlinked_idnumber
+from services.outbound.model.keys import make_idnumber, make_unlinked_idnumber
 from services.outbound.rules.accounts.ownership import is_working_address
 from shared.formats.names import normalise_name
 from shared.lms.writer_port import Account, Candidate
@@ -82,6 +82,14 @@ class AccountOwner:
     desired: Account
 
 
+def list_numbers(vpd: str, row: AccountRow) -> set[str]:
+    """Return the idnumbers that name a person, in lower case."""
+    numbers = {make_idnumber(vpd, row.person_id), row.person.employee_number}
+    if row.convention:
+        numbers.add(row.convention.pattern.build_idnumber(row.person))
+    return {number.lower() for number in numbers if number}
+
+
 class SecondAccountIndex:
     """Indexes the accounts of a site that are nobody's by their identifiers."""
 
@@ -95,7 +103,7 @@ class SecondAccountIndex:
             if has_bridge_idnumber(account):
                 self._listed_keys.add(account.idnumber)
             elif account.username != make_unlinked_idnumber(account):
-                for identifier in _list_identifiers(account) | {("idnumber", account.idnumber.lower())}:
+                for identifier in _list_identifiers(account) | {("idnumber", account.lms_idnumber.lower())}:
                     self.strays[identifier].append(account)
 
     def list_accounts(self, owner: AccountOwner) -> list[Candidate]:
@@ -104,6 +112,14 @@ class SecondAccountIndex:
             return []  # what looks like a second account may be the first, with another idnumber
         found = {item.lms_id: item for key in _list_owner_identifiers(owner) for item in self.strays.get(key, ())}
         return [item for _, item in sorted(found.items()) if not item.suspended or _is_in_the_way(item, owner)]
+
+    def list_holders(self, vpd: str, row: AccountRow) -> list[Candidate]:
+        """Return the open accounts that have one of a person's numbers, while the person's own is there too."""
+        if make_idnumber(vpd, row.person_id) not in self._listed_keys:
+            return []
+        numbers = sorted(list_numbers(vpd, row))
+        found = [item for number in numbers for item in self.strays.get(("idnumber", number), ())]
+        return [item for item in found if not item.suspended]
 
 
 def _list_owner_identifiers(owner: AccountOwner) -> set[Identifier]:

@@ -27,6 +27,7 @@ MatchReason = Literal[
     "username-taken",
     "email-taken",
     "second-account",
+    "number-moved",
     "account-gone",
     "account-not-found",
     "link-refused",
@@ -51,6 +52,14 @@ _LINK_REASONS: Final = {"decided": "Chosen by an operator.", "key": "It has the 
 
 SECOND_ACCOUNT: Final = "second-account"
 """The reason of a question about a person who already has an account from the bridge."""
+
+NUMBER_MOVED: Final = "number-moved"
+"""The reason of a question about a linked person whose number is on another account. The link holds meanwhile."""
+
+OWN_ACCOUNT: Final = "own-account"
+WRONG_LINK: Final = "wrong-link"
+RELINK_REASONS: Final = (OWN_ACCOUNT, WRONG_LINK, "decided")
+"""Why an operator replaces an account: it is the person's own too, it is someone else's, or they have not said."""
 
 DOUBTFUL_LINK: Final = "doubtful-link"
 """The reason of a link that an earlier release made, and that today's rules would ask about."""
@@ -79,14 +88,31 @@ class StoredMatch:
         return self.state == "asked" or (self.state, self.reason) == ("linked", DOUBTFUL_LINK)
 
     @property
+    def is_linked(self) -> bool:
+        """Whether an existing account has been chosen, and is not being given back."""
+        return self.state in ("linked", "chosen") or (self.state, self.reason) == ("asked", NUMBER_MOVED)
+
+    @property
+    def options(self) -> tuple[Candidate, ...]:
+        """The accounts that a question is about."""
+        if self.reason != NUMBER_MOVED:
+            return self.candidates
+        return tuple(account for account in self.candidates if account.lms_id != self.lms_id)
+
+    @property
     def is_decided(self) -> bool:
         """Whether a rule has linked an account or an operator has decided, so that the person is not matched again."""
-        return self.state in ("chosen", "linked", "returning") or (self.state, self.reason) == ("new", "decided")
+        return self.is_linked or self.state == "returning" or (self.state, self.reason) == ("new", "decided")
 
     @property
     def outline(self) -> "StoredMatch":
         """The match without its candidates and evidence, which take most of its memory."""
         return replace(self, candidates=(), evidence={})
+
+    def drop_question(self, reason: str) -> "StoredMatch":
+        """Return the link without its question about a number that has moved."""
+        present = self.candidate(self.lms_id)
+        return replace(self, state="linked", reason=reason, candidates=(present,) if present else ())
 
     def rules_out(self, lms_ids: Collection[str]) -> bool:
         """Whether an operator has said that these accounts are someone else's."""

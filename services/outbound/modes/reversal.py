@@ -35,12 +35,12 @@ from services.outbound.store.go_live import earlier_store, stage_store
 from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute_known
-from services.outbound.sync.relinks import cancel_impossible_relinks
+from services.outbound.sync.relinks import check_relinks, is_own_account
 from services.outbound.sync.takeover import AccountTakeover
 from shared.events import TrainingCopy
 from shared.lms.linking_port import ReadsJobs
 from shared.lms.reset_port import ReadsResets
-from shared.lms.writer_port import Account, JobAssignment, OperationResult
+from shared.lms.writer_port import Account, Candidate, JobAssignment, OperationResult
 
 NOT_IMPORTED_YET: Final = "not-imported-yet"
 RETRY_SECONDS: Final = 60.0
@@ -67,33 +67,40 @@ class Reverter(SyncWorker):
             returning = await match_store.list_by_state(connection, self._vpd, "returning", limit)
             stages = await stage_store.list_rollbacks(connection, self._vpd) if self._trust.is_planning else []
         matches = [match for match in returning if match.person_id not in self._retry_at]
-        cancelled = await cancel_impossible_relinks(self._context, matches)
-        if cancelled:
-            return cancelled  # the next pass reads the remaining matches afresh
+        checked = await check_relinks(self._context, matches)
+        if checked.cancelled:
+            return checked.cancelled  # the next pass reads the remaining matches afresh
         done = 0
         if matches:
-            done += await self._undo_links(matches)
+            done += await self._undo_links(matches, checked.next_accounts)
         if stages:
             done += await self._roll_back(stages[0], limit)
         return done
 
-    async def _undo_links(self, matches: Sequence[StoredMatch]) -> int:
+    async def _undo_links(self, matches: Sequence[StoredMatch], next_accounts: Mapping[str, Candidate]) -> int:
         by_person = {match.person_id: match for match in matches}
         async with self._work.reading() as connection:
             rows = await people_store.load_accounts(connection, self._vpd, by_person)
             earlier = await earlier_store.load(connection, self._vpd, "link", by_person)
         rows = await self._find_unrecorded_takeovers(rows)
-        reversals = [
-            AccountReversal(row, row.seen, self._find_original(row, by_person[row.person_id], earlier), is_unlink=True)
-            for row in rows
-            if row.seen is not None
-        ]
+        own = set()
+        reversals = []
+        for row in rows:
+            match, next_account = by_person[row.person_id], next_accounts.get(row.person_id)
+            is_own = is_own_account(self._trust, row, match, next_account)
+            if is_own:
+                own.add(row.person_id)
+            if row.seen is not None:
+                original = self._find_original(row, match, earlier)
+                reversals.append(
+                    AccountReversal(row, row.seen, original, is_unlink=True, is_own=is_own, next_account=next_account)
+                )
         written = [reversal.row.person_id for reversal in reversals]
         await self._revert_training(written, None)
         await self._revert_jobs({person_id: earlier[person_id] for person_id in written}, removes_all=True)
         unfinished = await self._revert_accounts(reversals)
         finished = [match for match in matches if match.person_id not in unfinished]
-        await self._remove_links(finished, {row.person_id: row.seen.lms_id for row in rows if row.seen})
+        await self._remove_links(finished, {row.person_id: row.seen.lms_id for row in rows if row.seen}, own)
         await self._handover.give_back([match.person_id for match in finished])
         async with self._work.engine.begin() as connection:
             for match in finished:
@@ -126,15 +133,18 @@ class Reverter(SyncWorker):
         candidate = match.candidate(match.lms_id)  # all that an earlier release stored
         return build_linked_account(self._trust, row, candidate, self._work.clock.today()) if candidate else None
 
-    async def _remove_links(self, matches: Sequence[StoredMatch], written_ids: Mapping[str, str]) -> None:
-        """Remove links from the site. Training in an account that the bridge created really is the person's."""
+    async def _remove_links(
+        self, matches: Sequence[StoredMatch], written_ids: Mapping[str, str], own: Collection[str]
+    ) -> None:
+        """Remove links from the site. The people in ``own`` keep the completions in the account that they give up."""
         changes = []
         for match in matches:
             person_id = match.person_id
-            if match.lms_id:
-                changes.append(build_link_change(self._vpd, person_id, match.lms_id, "retract_links"))
-            elif written_ids.get(person_id):
-                changes.append(build_link_change(self._vpd, person_id, written_ids[person_id], "unlink_accounts"))
+            lms_id = match.lms_id or written_ids.get(person_id)
+            if lms_id and person_id in own:
+                changes.append(build_link_change(self._vpd, person_id, lms_id, "unlink_accounts"))
+            elif lms_id:
+                changes.append(build_link_change(self._vpd, person_id, lms_id, "retract_links"))
         if (await self._context.fetch_abilities()).can_link:
             await self._execute(changes)
 

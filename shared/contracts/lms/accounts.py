@@ -54,6 +54,11 @@ MATCH_REASONS: Final = {
     "username-taken": f"A new account could not be created because the username is already in use. {_NOT_SHOWN}",
     "email-taken": f"A new account could not be created because the e-mail address is already in use. {_NOT_SHOWN}",
     "second-account": "This may be a second account of the same person. If you link it, the first is suspended.",
+    "number-moved": (
+        "Another account now has this person's number, and its training does not reach ESR. If both accounts are "
+        "theirs, link it: their training follows them, and ESR keeps it. If the present account is someone else's, say "
+        "so when you link, and its training is withdrawn from ESR."
+    ),
     "doubtful-link": (
         "An earlier release linked this account, and it may be a relative's. It stays linked until you decide. Link "
         "it again to keep it."
@@ -62,12 +67,21 @@ MATCH_REASONS: Final = {
 }
 
 
+PreviousAccount = Literal["own", "wrong"]
+
+
 class MatchDecision(StrictReason):
     """A decision to link the account ``lms_id``, create a new account or undo a link."""
 
     decision: Literal["link", "new", "undo"]
     lms_id: Identifier = ""
     confirmed: Confirmed = False
+    previous: PreviousAccount | None = Field(
+        default=None,
+        description="Whose the account is that the link replaces. 'own': the person's, so their training follows them "
+        "and ESR keeps it. 'wrong': someone else's, so its completions are withdrawn from ESR.",
+        exclude_if=lambda value: value is None,  # an earlier release rejects a field that it does not know
+    )
 
 
 class PersonDecision(RequestModel):
@@ -436,6 +450,9 @@ COMMANDS: Final = (
         What the bridge wrote to their previous account is reversed first. The next sync checks the ID and makes the
         link. `note` warns if the account was not among the suggestions. Details that suggest two people need
         `--confirm`.
+
+        Say with `--previous` whose the previous account is. Otherwise it counts as the person's own if the bridge
+        created it or their number has moved to the new account, and as someone else's in any other case.
         """,
         (_PERSON, Argument("lms_id", "The account's LMS ID, as shown by 'matches' or 'unmatched'.", default=REQUIRED)),
         fixed={"decision": "link"},
@@ -447,7 +464,7 @@ COMMANDS: Final = (
         "Create a new account for this person, because none of the candidates is theirs.",
         (_PERSON,),
         fixed={"decision": "new"},
-        omit=("lms_id", "confirmed"),
+        omit=("lms_id", "confirmed", "previous"),
         text=MATCH_RESULT_TEXT,
     ),
     Command(
@@ -456,7 +473,7 @@ COMMANDS: Final = (
         "Undo a link. What it caused is reversed, and the match needs a decision again.",
         (_PERSON,),
         fixed={"decision": "undo"},
-        omit=("lms_id", "confirmed"),
+        omit=("lms_id", "confirmed", "previous"),
         text=MATCH_RESULT_TEXT,
     ),
     Command(

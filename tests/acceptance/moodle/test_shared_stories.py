@@ -48,6 +48,11 @@ from tests.acceptance.test_restored_lms import (
     test_restore_does_not_undo_corrections,
     test_restored_lms_is_repaired_by_the_next_night,
 )
+from tests.acceptance.test_second_accounts import (
+    test_number_is_followed_where_the_bridge_owns_idnumbers,
+    test_other_answers_withdraw_only_what_is_someone_elses,
+    test_training_follows_a_person_to_their_second_account,
+)
 from tests.acceptance.test_site_idnumbers import (
     test_existing_trust_corrects_its_accounts_through_the_hold,
     test_hire_replaces_the_applicants_login_even_if_the_lms_owns_it,

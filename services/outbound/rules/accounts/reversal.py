@@ -76,6 +76,13 @@ def build_retired(current: Account) -> Account:
     return replace(current, username=name, email=make_stand_in_address(name), suspended=True)
 
 
+def build_superseded(restored: Account, lms_owned: Collection[Part], esr_email: str) -> Account:
+    """Return a person's previous account, closed so that they do not train there, and without their address."""
+    if "email" not in lms_owned and restored.email.casefold() == esr_email.casefold():
+        restored = replace(restored, email=make_stand_in_address(make_unlinked_idnumber(restored)))
+    return restored if "suspended" in lms_owned else replace(restored, suspended=True)
+
+
 @dataclass(frozen=True, slots=True)
 class AccountReversal:
     """An account to revert. ``original`` is None if the bridge created it."""
@@ -85,6 +92,9 @@ class AccountReversal:
     original: Account | None
     is_unlink: bool
     """Whether the account stops being the person's, so that it must give up their key."""
+    is_own: bool = False
+    """Whether it is given up for another of the person's accounts, and not as someone else's."""
+    next_account: Candidate | None = None
 
 
 def decide_reversal(trust: TrustConfig, reversal: AccountReversal, current: Account) -> list[Change[Account]]:
@@ -93,7 +103,10 @@ def decide_reversal(trust: TrustConfig, reversal: AccountReversal, current: Acco
     if original is None:
         target = build_retired(current) if reversal.is_unlink else replace(current, suspended=True)
     else:
-        target = build_restored(current, reversal.written, original, list_owned_by_lms(trust, row), row.person.email)
+        lms_owned = list_owned_by_lms(trust, row)
+        target = build_restored(current, reversal.written, original, lms_owned, row.person.email)
+        if reversal.is_own:
+            target = build_superseded(target, lms_owned, row.person.email)
     steps: list[tuple[Operation, Account]] = []
     if current.suspended and not target.suspended:
         current = replace(current, suspended=False)
@@ -159,7 +172,9 @@ def _plan_idnumber(reversal: AccountReversal, current: Account) -> IdnumberChang
     original = reversal.original
     convention = reversal.row.convention
     site_idnumber = convention.pattern.build_idnumber(reversal.row.person) if convention else None
-    if original is None or original.own_idnumber is None:
+    has_moved = original and reversal.next_account and reversal.next_account.lms_idnumber == original.own_idnumber != ""
+    is_superseded = reversal.is_own and not current.is_imported  # an import needs the number to find its account
+    if original is None or original.own_idnumber is None or has_moved or is_superseded:
         names_person = current.own_idnumber in (None, site_idnumber)
         needs_other = reversal.is_unlink and names_person and bool(current.lms_id)
         unlinked = IdnumberChange(current.lms_id, make_unlinked_idnumber(current), is_imported=False)

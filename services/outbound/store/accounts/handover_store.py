@@ -187,7 +187,8 @@ FROM {_ROWS} JOIN outbound.accounts o ON {_IS_OLD_ROW} WHERE (a.vpd, a.person_id
 """``closed_on`` lets the new trust reopen an account that the old one suspended, but not one suspended by hand."""
 
 _CLOSE_QUESTIONS: Final = text(
-    f"UPDATE outbound.matches o SET state = 'new', reason = 'no-candidate', candidates = '[]', evidence = '{{}}' "
+    "UPDATE outbound.matches o SET state = CASE WHEN o.lms_id <> '' THEN 'linked' ELSE 'new' END, "
+    "reason = 'no-candidate', candidates = '[]', evidence = '{}' "
     f"FROM {_ROWS} WHERE {_IS_OLD_ROW} AND o.state = 'asked'"
 )
 

@@ -40,10 +40,10 @@ async def load_change_times(connection: AsyncConnection, vpd: str, person_ids: S
     return {row.person_id: row.changed_at for row in rows}
 
 
-async def list_asked(connection: AsyncConnection, vpd: str, reason: str) -> list[str]:
-    """Return the people who have an open question for one reason."""
+async def list_asked(connection: AsyncConnection, vpd: str, reasons: Sequence[str]) -> list[str]:
+    """Return the people who have an open question for one of the reasons."""
     query = select(MATCHES.c.person_id).where(MATCHES.c.vpd == vpd, MATCHES.c.state == "asked")
-    return list(await connection.scalars(query.where(MATCHES.c.reason == reason)))
+    return list(await connection.scalars(query.where(MATCHES.c.reason.in_(reasons))))
 
 
 async def load_outlines(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
@@ -91,7 +91,7 @@ async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: Sto
 async def cancel_relink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> bool:
     """Keep the person's present account. Returns False if an operator has decided something else meanwhile."""
     values = {"vpd": vpd, "person_id": stored_match.person_id, "next_lms_id": stored_match.next_lms_id, "now": now}
-    values["evidence"] = to_json(stored_match.evidence)
+    values |= {"evidence": to_json(stored_match.evidence), "reason": stored_match.reason}
     return (await connection.execute(_CANCEL_RELINK, values)).rowcount > 0
 
 
@@ -156,8 +156,8 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET (changed_at, {_COLUMNS})
 
 _CANCEL_RELINK: Final = text("""
 UPDATE outbound.matches SET state = CASE WHEN lms_id <> '' THEN 'linked' ELSE 'new' END, next_lms_id = '',
-    evidence = CAST(:evidence AS jsonb), changed_at = :now
-WHERE vpd = :vpd AND person_id = :person_id AND (state, reason, next_lms_id) = ('returning', 'decided', :next_lms_id)
+    reason = 'decided', evidence = CAST(:evidence AS jsonb), changed_at = :now
+WHERE vpd = :vpd AND person_id = :person_id AND (state, reason, next_lms_id) = ('returning', :reason, :next_lms_id)
 """)
 
 _FINISH_UNLINK: Final = text("""

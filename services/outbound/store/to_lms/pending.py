@@ -20,4 +20,5 @@ HAS_CREATED_ACCOUNTS: Final = has_trust_rows(
     "outbound.accounts", "seen IS NOT NULL AND matched NOT IN ('linked', 'asked')"
 )
 """Someone has an account that did not exist before the bridge."""
+HAS_WRITTEN_ACCOUNTS: Final = has_trust_rows("outbound.accounts", "seen IS NOT NULL")
 HAS_QUESTIONS: Final = has_trust_rows("outbound.matches", "state = 'asked'")

@@ -89,6 +89,22 @@ async def test_contradiction_is_shown_with_a_box_that_confirms_only_that_account
     assert [body.get("confirmed") for _, body in site.posted] == [None, None, True]
 
 
+async def test_moved_number_offers_both_answers_on_the_persons_page_only(site: ConsoleRig) -> None:
+    page = await find_link(site)
+    assert 'name="previous"' not in await get_page(site, page)
+    for path in ("outbound/matches", "outbound/matches?reveal=true"):
+        site.responses[path] = [PENDING_MATCH | {"reason": "number-moved"}]
+    listed, body = await get_page(site, PAGE), await get_page(site, page)
+    assert ('value="link:18"' in listed, "Keep the present account" in listed) == (False, True)
+    assert ('value="own" checked' in body, 'value="wrong"' in body) == (True, True)
+    for decision, previous in (("link:18", "own"), ("link:18", "wrong"), ("link:18", "other"), ("new", "own")):
+        await site.form(page, f"{page}/decide", decision=decision, previous=previous, why="a test")
+    site.responses["outbound/unmatched-accounts"] = []
+    unmatched = f"{PAGE}/unmatched"
+    await site.form(unmatched, unmatched, person=PERSON, account="18", previous="own", why="a test")
+    assert [body.get("previous") for _, body in site.posted] == ["own", "wrong", None, None, "own"]
+
+
 async def test_decision_needs_a_choice_and_reason_and_refusals_are_shown(site: ConsoleRig) -> None:
     page = await find_link(site)
     for fields in ({"decision": "", "why": "a test"}, {"decision": "undo", "why": "a test"}, {"decision": "new"}):

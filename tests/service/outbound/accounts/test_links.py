@@ -9,6 +9,7 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, Suspend
+from services.outbound.decisions.matches import MatchDecision, decide_matches
 from services.outbound.lms.directory import Directory
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
@@ -67,6 +68,27 @@ async def test_manually_suspended_account_is_reactivated_on_rehire(bench: BenchF
         assert outbound.account()["suspended"]
         await outbound.sync_people(make_person(revision=3, ni_number="QQ123456A"))
         assert not outbound.account()["suspended"]
+
+
+@pytest.mark.parametrize(
+    ("decisions", "problem"),
+    [
+        ([MatchDecision("9000001", "undo", previous="own")], "only when you link"),
+        ([MatchDecision("9000001", "undo"), MatchDecision("9000001", "link", "9", previous="own")], "someone else's"),
+        ([MatchDecision("9000002", "link", "9", previous="wrong")], "no account to give back"),
+    ],
+)
+async def test_answer_about_the_previous_account_is_refused_if_it_would_have_no_effect(
+    bench: BenchFactory, decisions: list[MatchDecision], problem: str
+) -> None:
+    async with bench() as outbound:
+        add_existing_account(outbound.lms)
+        await outbound.sync_people(FERN)
+        await outbound.send_people(make_person("9000002"))
+        for decision in decisions[:-1]:
+            await decide_matches(outbound.work, VPD, [decision], "sam", "a test", policies={})
+        with pytest.raises(DecisionError, match=problem):
+            await decide_matches(outbound.work, VPD, decisions[-1:], "sam", "a test", policies={})
 
 
 async def test_person_without_a_match_gets_a_new_account(bench: BenchFactory) -> None:

@@ -16,6 +16,7 @@ from services.console.web.page_helpers import (
     form_reason,
     read_confirmation,
 )
+from services.console.web.pages.accounts.questions import PREVIOUS_ACCOUNT_CHOICES, read_previous_account
 from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
@@ -82,9 +83,9 @@ async def link_any(context: PageRequest) -> Response:
             return await _render_unmatched(context, 422, problem)
     try:
         operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
-        confirmation = read_confirmation(context, f"{person_id}:{lms_id}")
+        answers = read_confirmation(context, f"{person_id}:{lms_id}") | read_previous_account(context)
         await call_action(
-            context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id, **confirmation
+            context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id, **answers
         )
     except RefusedError as error:
         return await _render_unmatched(context, 409, ("person", error.sentence))
@@ -108,6 +109,7 @@ async def _render_unmatched(
         raise PageError(404, "This page of the list does not exist.")
     found = await fetch(context, accounts.LIST_UNMATCHED_ACCOUNTS.at(context.vpd), after=after, limit=PAGE_SIZE + 1)
     variables: dict[str, Any] = {
+        "previous_choices": PREVIOUS_ACCOUNT_CHOICES,
         "accounts": found[:PAGE_SIZE],
         "after": found[PAGE_SIZE - 1].lms_id if len(found) > PAGE_SIZE else "",
         "paged": bool(after),

@@ -19,7 +19,13 @@ from services.console.web.page_helpers import (
     read_confirmation,
 )
 from services.console.web.pages.accounts import match_lists
-from services.console.web.pages.accounts.questions import Question, fetch_questions, submit_answers
+from services.console.web.pages.accounts.questions import (
+    PREVIOUS_ACCOUNT_CHOICES,
+    Question,
+    fetch_questions,
+    read_previous_account,
+    submit_answers,
+)
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import OpenMatch, StoredDecision
 from shared.contracts.rights import Right
@@ -183,6 +189,8 @@ async def _submit_decision(
     context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: OpenMatch | None
 ) -> Response:
     fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id} | read_confirmation(context, f"link:{lms_id}")
+    if verdict == "link":
+        fields |= read_previous_account(context)
     try:
         operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
@@ -245,6 +253,7 @@ async def _render_match(context: PageRequest, match: OpenMatch, status: int = 20
         fields=_field_names(match),
         mask=MASK,
         choices=[*choices, ("new", f"None of these: {question.alternative.lower()}")],
+        previous_choices=PREVIOUS_ACCOUNT_CHOICES if question.replaces_account else (),
         **variables,
     )
 

@@ -1,7 +1,7 @@
 """The list of questions about people's accounts, and the answers to it. The inbox and the accounts page share it."""
 
 from dataclasses import dataclass
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 from starlette.responses import Response
 
@@ -10,7 +10,15 @@ from services.console.web.page_helpers import Render, fetch_optional, fetch_visi
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MATCH_REASONS, OpenMatch, PersonDecision
 
-_ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
+PREVIOUS_ACCOUNT_CHOICES: Final = (
+    ("own", "Theirs too. Their training follows them, and ESR keeps it"),
+    ("wrong", "Someone else's. Its training is withdrawn from ESR"),
+)
+
+_SECOND_ACCOUNT_REASONS: Final = ("second-account", "number-moved")
+_ALTERNATIVES: Final = dict.fromkeys(_SECOND_ACCOUNT_REASONS, "Keep the present account") | {
+    "doubtful-link": "Undo the link"
+}
 _HOW_TO_CONFIRM: Final = "open that person from this list, and confirm the link on their page"
 _DECISION_FIELD: Final = "decision-"
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
@@ -29,9 +37,20 @@ class Question:
         return MATCH_REASONS.get(self.match.reason, self.match.reason)
 
     @property
+    def replaces_account(self) -> bool:
+        """Whether a link would replace the person's account, which is decided only on their own page."""
+        return self.match.reason in _SECOND_ACCOUNT_REASONS
+
+    @property
     def alternative(self) -> str:
         """What happens if none of the accounts is chosen."""
         return _ALTERNATIVES.get(self.match.reason, "Create a new account")
+
+
+def read_previous_account(context: PageRequest) -> dict[str, Any]:
+    """Return the request field that says whose the replaced account is, if the form has an answer."""
+    answer = context.form.get("previous")
+    return {"previous": answer} if answer in dict(PREVIOUS_ACCOUNT_CHOICES) else {}
 
 
 async def fetch_questions(context: PageRequest) -> list[Question] | None:
