@@ -62,17 +62,17 @@ class Side:
         # -P, or the benchmarks beside that program could hide a module of the release.
         program = [self._programs / "python", "-P", COUNTING_PROGRAM] if counts else [self._programs / "esrbridge"]
         now = f"{self._trust.clock.today()}T06:00"
-        before = _read_busy_seconds()
+        before = read_busy_seconds()
         result = subprocess.run(
             [*program, command, ".", "--now", now], cwd=self._trust.folder, capture_output=True, text=True, check=False
         )
         if result.returncode:
             raise SystemExit(f"`{command}` exited with {result.returncode}:\n{result.stdout}{result.stderr}")
-        busy_seconds = _read_busy_seconds() - before
+        busy_seconds = read_busy_seconds() - before
         return json.loads(result.stderr.splitlines()[-1]) if counts else {CPU_SECONDS: busy_seconds}
 
 
-def _read_busy_seconds() -> float:
+def read_busy_seconds() -> float:
     """Return the CPU time of this process's descendants, which include the folder's PostgreSQL."""
     with suppress(ChildProcessError):
         while os.wait():

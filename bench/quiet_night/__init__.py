@@ -1,0 +1,1 @@
+"""A large trust's ordinary night, with a real catalogue's size."""
