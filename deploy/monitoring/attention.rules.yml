@@ -579,6 +579,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the framework does not know what a national competence means, so its training may not count ({{ $value }} in total)"
           description: "Add the name to your framework file, or list it there under 'ignore'."
           runbook_url: docs/runbook.md#competencenameunknown
+      - alert: CatalogueChanged
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="catalogue-changed"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a course or competence in one of ESR's subjects is not mapped, or a mapped course has gone ({{ $value }} in total)"
+          description: "Say what it is on the page Mappings, or with 'esrbridge mappings settle'. Then have the draft applied."
+          runbook_url: docs/runbook.md#cataloguechanged
       - alert: MappingReplaced
         expr: >-
           max by (vpd) (esrbridge_attention{what="mapping-replaced"}

@@ -128,12 +128,14 @@ class CompetencyHandlers:
         listings = [event for event in received if isinstance(event, events.CertificationsListed)]
         if listings:
             await self._on_certifications_listed(listings)
-        await self._save_lms_assignments(received)
+        learners = await self._save_lms_assignments(received)
         reinstated = await self._save_rejections(received)
         await self._save_org_units(received)
         changed = await self._save_people(received)
         answered = await self._save_confirmations(received)
-        affected = await self._affected.derive_excess(dict.fromkeys(answered | reinstated, NO_CAUSE) | changed)
+        affected = await self._affected.derive_excess(
+            dict.fromkeys(answered | reinstated | learners, NO_CAUSE) | changed
+        )
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)
@@ -248,13 +250,17 @@ class CompetencyHandlers:
             with_doubts = await esr_confirmations.find_people_with_doubts(connection, confirmations)
         return with_doubts | esr_confirmations.list_affected_people(confirmations)
 
-    async def _save_lms_assignments(self, received: Sequence[events.Event]) -> None:
+    async def _save_lms_assignments(self, received: Sequence[events.Event]) -> set[PersonKey]:
+        """Store the LMS's assignments, and return the people whose accounts they may change."""
         read_events = [event for event in received if isinstance(event, lms_assignments.ReadEvent)]
         if not read_events:
-            return
+            return set()
+        changes = [event for event in read_events if isinstance(event, events.AssignmentsChanged)]
         async with autocommit(self._work.engine) as connection:
+            learners = await store.save_unmappable(connection, changes)
             await lms_assignments.save_events(connection, read_events)
             await lms_assignments.mark_arrived(connection, read_events)
+        return {key for key in learners if key[0] in self.deriver.accounting}
 
     async def _queue_shared_updates(self) -> None:
         async with self._work.reading() as connection:
@@ -274,6 +280,9 @@ class CompetencyHandlers:
                 names = competence_names(rows, await self.deriver.load_catalogue(uow, vpd, mappings[vpd]))
                 await queue.enqueue(uow.connection, vpd, names, [row.certification for row in rows])
         self._to_configure |= self.mapping_commands.with_refused_edit
+        # The settings may already have a certification's new ID number.
+        renamed = {listing.vpd for listing in listings if any(item.renamed_to for item in listing.certifications)}
+        self._to_configure |= renamed & {trust.vpd for trust in self._config.trusts}
 
 
 def _trusts(batch: Batch) -> set[str]:

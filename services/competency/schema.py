@@ -45,6 +45,8 @@ GATES: Final = tables.gates(METADATA)
 WAITING: Final = tables.waiting(METADATA)
 HEARD: Final = tables.heard(METADATA)
 
+HAS_GAPS: Final = "account -> 'gaps' IS NOT NULL"
+
 PEOPLE: Final = Table(
     "people",
     METADATA,
@@ -59,6 +61,10 @@ PEOPLE: Final = Table(
     Column("review_on", Date, comment="business day on which a decision may change by itself"),
     Column("links", JSONB, comment="the person's other records; null if there are none"),
     Column("shared_with", ARRAY(Text), comment="keys of the records that hold its training"),
+    Column("unmappable", JSONB, comment="recent work in the LMS that no mapping can name"),
+    Column("unmappable_read", BigInteger, nullable=False, server_default="0"),
+    Column("account", JSONB, comment="what becomes of the training that the mappings do not carry"),
+    Index("people_with_gaps", "vpd", postgresql_where=text(HAS_GAPS)),
     Index("people_review_on", "review_on", postgresql_where=text("review_on IS NOT NULL")),
 )
 
@@ -156,7 +162,19 @@ LISTINGS: Final = Table(
     Column("vpd", Text, primary_key=True),
     Column("number", BigInteger, nullable=False),
     Column("certifications", JSONB, nullable=False),
+    Column("unmappable", JSONB, nullable=False, server_default="[]"),
 )
+
+CATALOGUE_CHECKS: Final = Table(
+    "catalogue_checks",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("inputs", Text, nullable=False, comment="identifies what it was made from"),
+    Column("follows", Text, nullable=False, comment="nothing, days or files: what else makes it due"),
+    Column("memory", JSONB, nullable=False),
+    Column("unsettled", JSONB, nullable=False),
+)
+"""The last comparison of each trust's catalogue."""
 
 LMS_ASSIGNMENTS: Final = Table(
     "lms_assignments",

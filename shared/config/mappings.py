@@ -159,6 +159,10 @@ class MappingRow(_Section):
     """The trust's own renewal period. If it is empty and ``expiry`` is ``local``, the training never expires."""
     confirmed: bool = False
     """The mapping is intended, although the two names show different subjects, levels or topics."""
+    combined: bool = False
+    """The certification teaches several subjects, and ESR's training counts for it only if a person has them all."""
+    settled: bool = False
+    """It answers a change of the catalogue. The training that waited for it passes the limits on surges."""
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
@@ -185,10 +189,28 @@ class MappingRow(_Section):
         """Whether this mapping sends LMS completions to ESR."""
         return self.direction != "to-lms"
 
+    @property
+    def is_winding_down(self) -> bool:
+        """Whether a settled change has left it only the last passes, or the earlier training, of an old course."""
+        return self.settled and (self.until is not None or not self.to_lms)
+
+    def inherit_from(self, earlier: Self) -> Self:
+        """Return an edited row with what forms and spreadsheets do not show of the ``earlier`` one."""
+        is_same = (self.competence_reference, self.certification) == (
+            earlier.competence_reference,
+            earlier.certification,
+        )
+        kept = {"accept": earlier.accept, "combined": earlier.combined, "settled": earlier.settled and is_same}
+        return self.model_copy(update=kept)
+
     def is_confirmed_by(self, earlier: Self) -> bool:
         """Whether an edit keeps the confirmation of the ``earlier`` mapping, because it joins the same training."""
         fields = {"competence", "competence_id", "certification", "direction", "starts", "until"}
         return earlier.confirmed and self.model_dump(include=fields) == earlier.model_dump(include=fields)
+
+    def is_open_on(self, day: date) -> bool:
+        """Whether the row had not ended before ``day``."""
+        return self.until is None or day <= self.until
 
     def covers(self, day: date) -> bool:
         """Whether the row applies to an achievement on ``day``."""
@@ -210,6 +232,10 @@ class MappingSet(_Section):
 
     With defaults before 0.6, leaving it out of ``bridge.yaml`` stands for every competence that is mapped there.
     """
+    not_for_esr: tuple[Name, ...] = ()
+    """The LMS's certifications and courses that teach none of ESR's competences, whatever their names suggest."""
+    not_for_lms: tuple[Name, ...] = ()
+    """IDs of competences that count for no certification, although another version or a lower level is mapped."""
     dates: DateRules = DateRules()
     """How the dates of training are calculated, and which side wins where they differ."""
     renewals: tuple[Renewal, ...] = ()
@@ -292,7 +318,10 @@ class MappingCode(Code):
     ME06 = (
         "ME06",
         "the LMS has no certification with this ID number",
-        "Choose one from the list, or give the certification this ID number in the LMS.",
+        (
+            "Choose one from the list, or give it this ID number in the LMS. Totara's certifications and Moodle's "
+            "courses can be mapped, but not Totara's programmes or courses: put those in a certification."
+        ),
     )
     MW01 = (
         "MW01",

@@ -5,6 +5,7 @@ from typing import Literal
 
 import msgspec
 
+from shared.events.fates import NO_ACCOUNT, TrainingAccount
 from shared.events.terms import Event
 
 
@@ -101,6 +102,8 @@ class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
     certification: str
     due_on: str = ""
     """The previous expiry date of a certification that has lapsed in the LMS. Totara calculates the next from it."""
+    approved: bool = False
+    """Whether the approved answer to a change of the catalogue caused this revision. It needs no other approval."""
 
 
 class EvidenceRecorded(AchievementEvent, frozen=True, kw_only=True):
@@ -152,6 +155,8 @@ class TrainingHistoryChanged(Event, frozen=True, kw_only=True):
     """The copies that the LMS still shows after ESR ended, corrected or removed them, with the LMS's own expiry."""
     uncounted: tuple[UncountedWork, ...] = ()
     """At most one for each certification, and only of those whose completions go to ESR."""
+    account: TrainingAccount = NO_ACCOUNT
+    """What becomes of the training that the mappings do not carry. Empty before defaults 0.6."""
 
 
 class UnseenRecordDeleted(Event, frozen=True, kw_only=True):
@@ -198,7 +203,7 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     kept_back: bool = False
     """Whether the trust has since chosen not to send completions with its basis. What was sent stays."""
     approved: bool = False
-    """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
+    """Whether a recall, its undo or a settled change of the catalogue caused this revision, with its own approval."""
 
 
 class CertificationWithdrawn(Event, frozen=True, kw_only=True):

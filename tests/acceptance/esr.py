@@ -8,7 +8,7 @@ from random import Random
 
 from sandbox.catalogue import COMPETENCES
 from sandbox.esr.format import format_day, parse_day
-from sandbox.esr.hr import HumanResources
+from sandbox.esr.hr import HumanResources, add_achievement
 from sandbox.esr.record_validation import ACCEPTS_EARLIER_TRAINING, REJECTS_LEAVERS
 from sandbox.esr.system import SandboxEsr
 from sandbox.fake_people import ascii_slug
@@ -137,6 +137,14 @@ class ScriptedEsr(SandboxEsr):
             element = department.record_training(person, BY_ID[competence_id], day, self._clock.today())
         self.edit(element, date_to=until)
         return element
+
+    def add_without_expiry(self, person: str, competence_id: str, day: date) -> str:
+        """Enter an achievement of a competence from ``add_version``, and return its element ID."""
+        with self._open() as stores:
+            name = stores.ledger.get_latest("CDA", competence_id)["competence_name"]
+            values = {"competency_name": name, "competence_id": competence_id, "date_from": format_day(day)}
+            saved = {"date_to": "", "last_update": f"{format_day(self._clock.today())} 120000"}
+            return add_achievement(stores.ledger, self._vpd, person, values | saved)
 
     def edit(self, element: str, **days: date | None) -> None:
         """Save an achievement again, with any new ``date_from`` or ``date_to``."""

@@ -7,6 +7,7 @@ SCHEMA: Final = "services.competency.schema"
 FEATURES: Final = (
     "services.competency.features.translation",
     "services.competency.features.mappings",
+    "services.competency.features.catalogue",
     "services.competency.features.verification",
     "services.competency.features.recalls",
     "services.competency.features.requirements",

@@ -3,6 +3,8 @@
 from typing import Final
 
 from services.competency.reporting.month_closing.waits import ATTENTION_AFTER
+from services.competency.training.mappings.catalogue_changes.store import OPEN_CHANGES
+from shared.contracts.attention.issues import IssueKind
 
 MONTH_NOT_CLOSED: Final = f"""
 SELECT vpd, count(*) AS number
@@ -25,7 +27,11 @@ SELECT v.vpd, 1 AS number, v.at AS since, v.at AS latest
 FROM competency.requirement_versions v WHERE v.vpd = ANY(CAST(:vpds AS text[])) AND v.state = 'draft'
 """
 
-REQUIREMENT_FINDINGS: Final = """
+REQUIREMENT_FINDINGS: Final = f"""
 SELECT f.vpd, f.kind AS what, count(*) AS number, max(f.found_at) AS since, max(f.found_at) AS latest
-FROM competency.requirement_findings f WHERE f.vpd = ANY(CAST(:vpds AS text[])) GROUP BY f.vpd, f.kind
+FROM competency.requirement_findings f WHERE f.vpd = ANY(CAST(:vpds AS text[]))
+    AND NOT (f.kind = '{IssueKind.REQUIREMENTS_JUMP}'
+        AND f.vpd IN (SELECT vpd FROM ({OPEN_CHANGES}) changes WHERE change <> '' AND has_mapped_course))
+GROUP BY f.vpd, f.kind
 """
+"""A course that loses its learners makes the requirements jump. A jump that outlasts the answer is shown then."""

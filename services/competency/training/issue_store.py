@@ -3,6 +3,7 @@
 from typing import Final
 
 from services.competency.schema import IS_DOUBTED_LATE
+from services.competency.training.mappings.catalogue_changes.store import OPEN_CHANGES
 from services.competency.training.mappings.store import UNANSWERED
 from services.competency.training.recalls.store import FALSE_ORIGINALS
 from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS
@@ -54,6 +55,8 @@ WHERE CASE WHEN COALESCE(s.version, {BRIDGE_YAML}) = {BRIDGE_YAML} THEN t.vpd <>
 """
 """A trust that only syncs people needs no mappings, so this waits until training has arrived."""
 
+CATALOGUE_CHANGED: Final = f"SELECT vpd, count(DISTINCT change) AS number FROM ({OPEN_CHANGES}) changes GROUP BY vpd"
+
 CERTIFICATION_MISSING: Final = """
 SELECT s.vpd, count(DISTINCT m ->> 'certification') AS number
 FROM competency.mapping_state s JOIN competency.listings l USING (vpd)
@@ -63,9 +66,13 @@ WHERE s.vpd = ANY(CAST(:vpds AS text[]))
     AND COALESCE(m ->> 'until' >= to_char(CAST(:day AS date), 'YYYY-MM-DD'), true)
     AND NOT l.certifications @> jsonb_build_array(jsonb_build_object('idnumber', m -> 'certification'))
     AND (m ->> 'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')
+    AND NOT (m -> 'settled' IS NOT NULL AND (m -> 'until' IS NOT NULL OR m @> '{"direction": "to-esr"}'))
+    AND NOT EXISTS (SELECT FROM competency.catalogue_checks c WHERE c.vpd = s.vpd
+        AND c.vpd = ANY(CAST(:accounting AS text[]))
+        AND c.unsettled @> jsonb_build_array(jsonb_build_object('key', m -> 'certification')))
 GROUP BY s.vpd
 """
-"""What ``mappings check`` reports as ME06."""
+"""What ``mappings check`` reports as ME06, unless it is a change of the catalogue."""
 
 MISSING_IN_ESR: Final = """
 SELECT t.vpd, count(*) AS number

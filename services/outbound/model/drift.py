@@ -10,6 +10,7 @@ import msgspec
 
 from services.outbound.model.holds import HeldChange, HoldState, make_digest
 from shared.events import LmsCompletion, TrainingConflict, TrainingCopy, UncountedWork
+from shared.events.fates import NO_ACCOUNT, TrainingAccount
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import Candidate, JobAssignment, ObservedTraining
 
@@ -316,7 +317,8 @@ class PersonRecords(msgspec.Struct, array_like=True, gc=False):
     conflicts: Sequence[TrainingConflict] = ()
     left_over: Sequence[LmsCompletion] = ()
     uncounted: Sequence[UncountedWork] = ()
-    """These three are as in ``TrainingHistoryChanged``."""
+    account: TrainingAccount = NO_ACCOUNT
+    """These four are as in ``TrainingHistoryChanged``."""
 
 
 DifferenceState = Literal[

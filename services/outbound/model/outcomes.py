@@ -1,6 +1,6 @@
 """The inputs and results of judging the four outcomes."""
 
-from collections.abc import Sequence, Set
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass
 from datetime import date, datetime
 from functools import cached_property
@@ -45,9 +45,9 @@ class Miss(msgspec.Struct, frozen=True, gc=False):
         return MissKey(self.person_id, self.outcome, self.subject)
 
     @property
-    def is_uncounted_work(self) -> bool:
-        """Whether it is work that the LMS has not counted, of which only its feed tells."""
-        return self.cause == IssueKind.RENEWAL_UNCOUNTED
+    def is_from_feed(self) -> bool:
+        """Whether only the LMS's feed tells of it, so that reading the person's training again would not end it."""
+        return self.cause in (IssueKind.RENEWAL_UNCOUNTED, IssueKind.CATALOGUE_CHANGED)
 
 
 class Verdict(msgspec.Struct, frozen=True, gc=False):
@@ -58,6 +58,10 @@ class Verdict(msgspec.Struct, frozen=True, gc=False):
     """When they started, were to be closed, or last passed a course."""
     misses: Sequence[Miss] = ()
     is_verified: bool = True
+    is_judged: bool = True
+    """False if it only carries fates."""
+    fates: Mapping[str, int] = {}
+    """The person's passes or achievements, by ``Fate`` or ``FateRule``."""
 
 
 class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
@@ -75,6 +79,15 @@ class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
     written_on: date | None = None
 
 
+class KeptBack(msgspec.Struct, frozen=True, gc=False):
+    """A completion that was published for ESR, and that a ``FateRule`` has kept from it since."""
+
+    person_id: str
+    certification: str
+    day: str
+    rule: str
+
+
 class PersonFacts(NamedTuple):
     """What ESR says of a person, what the LMS was seen to hold, and what they missed last time."""
 
@@ -82,6 +95,7 @@ class PersonFacts(NamedTuple):
     records: PersonRecords
     completions: Sequence[CompletionProgress] = ()
     earlier_misses: Sequence[Miss] = ()
+    kept_back: Sequence[KeptBack] = ()
 
 
 @dataclass(frozen=True)
@@ -107,11 +121,16 @@ class SiteFacts:
     """Whether the worklist takes the training that ESR rejects because the person was not employed."""
     withholds_leavers: bool = False
     """Whether the trust sends ESR no training of people who have left."""
+    counts_fates: bool = False
 
     @cached_property
     def iso_day(self) -> str:
         """The day in the form that training records have."""
         return self.day.isoformat()
+
+    def is_valid(self, until: str) -> bool:
+        """Whether training with this last day, or with none, has not expired."""
+        return not until or self.iso_day <= until
 
 
 class Obstacles(msgspec.Struct, frozen=True, gc=False):
@@ -143,6 +162,7 @@ class Figures(msgspec.Struct, frozen=True):
     """The people who make it an incident, if it is one."""
     unreadable: str = ""
     """Why the LMS could not be read for it."""
+    fates: dict[str, int] | None = None
 
 
 class Memory(msgspec.Struct, frozen=True):
@@ -168,3 +188,4 @@ class StoredInputs(msgspec.Struct, frozen=True):
     misses: Sequence[Miss] = ()
     completions: Sequence[CompletionProgress] = ()
     for_esr: frozenset[str] = frozenset()
+    kept_back: Sequence[KeptBack] = ()

@@ -13,8 +13,6 @@ from shared.contracts.attention.outcomes import Outcome
 from shared.db.engine import autocommit
 from shared.lms.writer_port import SupportsDeferredResults
 
-_TRAINING_OUTCOMES = (Outcome.ESR_TRAINING_COUNTS, Outcome.LMS_TRAINING_REACHES_ESR)
-
 
 class OutcomeJudge(SiteObserver):
     """Runs under the LMS lease, and repairs nothing."""
@@ -60,7 +58,7 @@ class OutcomeJudge(SiteObserver):
         for row in rows:
             verdicts = tally.add(row, records[row.person_id])
             misses = (miss for verdict in verdicts for miss in verdict.misses)
-            if any(miss.outcome in _TRAINING_OUTCOMES and not miss.is_uncounted_work for miss in misses):
+            if any(miss.outcome.is_about_training and not miss.is_from_feed for miss in misses):
                 doubtful.append(row)
         return doubtful
 

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from pydantic import Field
 
 from shared.common.counts import format_count
+from shared.contracts.attention.fates import FateCount
 from shared.contracts.attention.issue_kinds import IssueKind
 from shared.contracts.base import TRUST, Cursor, Limit, NoParameters, ResponseModel, RevealQuery, Timestamp
 from shared.contracts.choices import MAX_ROWS
@@ -27,6 +28,11 @@ class Outcome(StrEnum):
     def label(self) -> str:
         """Its subject, as a heading."""
         return _WORDING[self].label
+
+    @property
+    def is_about_training(self) -> bool:
+        """Whether it compares training, and not accounts."""
+        return self in (Outcome.ESR_TRAINING_COUNTS, Outcome.LMS_TRAINING_REACHES_ESR)
 
 
 class MissReason(StrEnum):
@@ -144,6 +150,14 @@ class OutcomeFigures(ResponseModel):
     unverified: int = Field(default=0, description="Further people, of whom the LMS has not shown enough.")
     text: str
     judged_on: date | None = None
+    records: int | None = Field(
+        default=None,
+        description="With defaults 0.6, the employees' valid achievements in ESR, or all passes of staff in the LMS.",
+        exclude_if=lambda records: records is None,
+    )
+    fates: list[FateCount] | None = Field(
+        default=None, description="They add up to records.", exclude_if=lambda fates: fates is None
+    )
 
 
 class OutcomeMiss(ResponseModel):

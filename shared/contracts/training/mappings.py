@@ -22,6 +22,7 @@ from shared.contracts.base import (
 from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.contracts.training.catalogue import CatalogueChange, EntryAnswer
 from shared.contracts.training.competency import SampleQuery, TrainingDecision
 
 MappingDocument = dict[str, Any]
@@ -92,6 +93,21 @@ class AnswerRequest(Reason):
     answer: Answer = Field(description="ended: its training stays. wrong: a recall of its training is opened.")
 
 
+class SettleRequest(VersionRequest):
+    """The answer about one entry of a change of the catalogue. It is added to the draft."""
+
+    entry: str = Field(min_length=1, max_length=700, pattern=r"^[^\x00]*$", description="The entry's key.")
+    answer: EntryAnswer = Field(description="What it is.")
+    mapped: list[Identifier] = Field(
+        default=[],
+        max_length=100,
+        description="The mapped certification that it replaces or counts for, if that is not the one suggested.",
+    )
+    competence: Identifier = Field(
+        default="", description="For the answer 'new', the ID of its competence, if that is not the one suggested."
+    )
+
+
 class AnsweredQuestion(ResponseModel):
     """An answer, with the number of the recall that it opened, if there was anything to recall."""
 
@@ -149,6 +165,10 @@ class Mappings(ResponseModel):
     draft: Draft | None
     checksum: StateChecksum = ""
     questions: _Questions = ()
+    changes: Annotated[
+        Sequence[CatalogueChange],
+        Field(description="The changes of the LMS's catalogue that need an answer, if any.", exclude_if=not_),
+    ] = ()
 
 
 class MappingAction(Attributed):
@@ -192,6 +212,9 @@ class Certification(ResponseModel):
     active_period: str
     window_period: str
     minimum_active_period: str
+    renamed_to: str = Field(
+        default="", description="Its ID number in the LMS, if that has been edited.", exclude_if=not_
+    )
     mapped: list[str]
 
 
@@ -403,6 +426,16 @@ ANSWER_QUESTION: Final = Operation(
     right=Right.APPLY,
     since="0.4.0",
 )
+SETTLE_ENTRY: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/settle",
+    SettleRequest,
+    SavedDraft,
+    Audit("mappings: settle", "{entry}: {answer}"),
+    right=Right.DRAFT,
+    since="0.6.0",
+)
 
 HISTORY_TEXT: Final = Table(
     {"When": "{at}", "Action": "{action}", "Version": "{version}", "Who": "{who}", "Why": "{why}"},
@@ -454,7 +487,7 @@ COMMANDS: Final = (
         framework.
         """,
         text=Each(
-            "{idnumber}: {name}[, active for {active_period}]",
+            "{idnumber}[ (now {renamed_to})]: {name}[, active for {active_period}]",
             "[  mapped to {mapped!c}]",
             empty="The LMS has not reported any certifications.",
         ),
@@ -504,7 +537,7 @@ COMMANDS: Final = (
     Command(
         "mappings show",
         GET_MAPPINGS,
-        "Show the active mappings, any scheduled version, the draft, and questions about replaced mappings.",
+        "Show the active mappings, any scheduled version, the draft, and the open questions and changes.",
         text=(
             "Version {version} is active.[ Version {later.version} follows on {later.from}.]",
             Each(_MAPPING_TEXT, of="in_force.mappings", empty="Nothing is mapped."),
@@ -513,6 +546,8 @@ COMMANDS: Final = (
             "[Checksum: {checksum}]",
             "With the rules for dates and renewals: esrbridge mappings export {target}",
             *_QUESTIONS_TEXT,
+            Each("Change: {text}.", Each("  {key}: {text}", "    Answers: {answers}", of="entries"), of="changes"),
+            "[next: esrbridge mappings settle {target} KEY ANSWER --why REASON{changes!x}]",
         ),
     ),
     Command(
@@ -570,6 +605,16 @@ COMMANDS: Final = (
         "Go back to the previous version, or cancel one that is not active yet.",
         (_CONFIRM,),
         text=(UNDONE_TEXT, *_QUESTIONS_TEXT),
+    ),
+    Command(
+        "mappings settle",
+        SETTLE_ENTRY,
+        """Say what a new, changed or deleted course is, or whether another version of a competence counts.
+
+        'mappings show' lists them with their keys. The answer is added to the draft, which must then be applied.
+        """,
+        (Argument("entry"), Argument("answer")),
+        text=("The draft is version {version}, with {mappings:mapping}.", "next: esrbridge mappings preview {target}"),
     ),
     Command(
         "mappings answer",

@@ -97,6 +97,11 @@ def add_draft_routes(router: APIRouter, commands: MappingCommands) -> None:
         """Create a draft, or replace the existing draft's content."""
         return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why, body.checksum)
 
+    @handle(router, mappings.SETTLE_ENTRY)
+    async def settle_entry(vpd: Vpd, body: mappings.SettleRequest) -> mappings.SavedDraft:
+        """Add the answer about a change of the LMS's catalogue to the draft, starting one if there is none."""
+        return await commands.settle(vpd, body)
+
     @handle(router, mappings.DISCARD_DRAFT)
     async def discard_draft(vpd: Vpd, body: mappings.VersionRequest) -> mappings.DiscardedDraft:
         """Discard the draft."""

@@ -24,10 +24,13 @@ async def load_decision_page(
     return (await connection.execute(query.order_by(*_KEY).limit(limit))).all()
 
 
-async def lock_history_page(connection: AsyncConnection, vpd: str, after: str, limit: int) -> Sequence[Row[str, int]]:
-    """Return the next people who have a history, each with its revision, which cannot change meanwhile."""
+async def lock_history_page(
+    connection: AsyncConnection, vpd: str, after: str, limit: int
+) -> Sequence[Row[str, int, object]]:
+    """Return the next people who have a history, with its revision and account, which cannot change meanwhile."""
     condition = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after) & (PEOPLE.c.history_revision > 0)
-    query = select(PEOPLE.c.person_id, PEOPLE.c.history_revision).where(condition).order_by(PEOPLE.c.person_id)
+    query = select(PEOPLE.c.person_id, PEOPLE.c.history_revision, PEOPLE.c.account).where(condition)
+    query = query.order_by(PEOPLE.c.person_id)
     return (await connection.execute(query.limit(limit).with_for_update(read=True))).all()
 
 

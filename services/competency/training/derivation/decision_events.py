@@ -16,7 +16,12 @@ from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
 
 _LMS_BOUND_VERDICTS = ("certification", "evidence")
-_EVENTS_WITH_LIMITS = (events.CertificationCompleted, events.CertificationWithdrawn, events.CompetenceWithdrawn)
+_EVENTS_WITH_LIMITS = (
+    events.CertificationCompleted,
+    events.CertificationWithdrawn,
+    events.CompetenceAchieved,
+    events.CompetenceWithdrawn,
+)
 
 
 def line_outcome(decision: Decision) -> Fate | None:
@@ -38,7 +43,7 @@ def publish_decision(
     """Emit the event for a new, changed or removed (None) decision.
 
     ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes. ``is_approved`` is
-    whether a recall or its undo caused the change.
+    whether a recall, its undo or a settled change of the catalogue caused it.
     """
     subject = decision or previous
     identity = subject.identity if subject else ()
@@ -61,6 +66,7 @@ def publish_history(uow: UnitOfWork, key: PersonKey, history: TrainingHistory, r
         vpd=key[0], cause=cause, person_id=key[1], revision=revision,
         completions=history.completions, removed=history.removed, conflicts=history.conflicts,
         esr_records=history.esr_records, left_over=history.left_over, uncounted=history.uncounted,
+        account=history.account,
     )  # fmt: skip
     uow.emit(event, key[1], revision)
 

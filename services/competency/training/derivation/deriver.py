@@ -8,11 +8,15 @@ from collections.abc import Collection, Iterable, Sequence
 from collections.abc import Mapping as Dictionary
 from dataclasses import dataclass, field
 from datetime import date
+from functools import partial
 from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
 
+from services.competency.training.accounting.account import build_account
+from services.competency.training.accounting.awaited import list_awaited
+from services.competency.training.accounting.presumption import Presumption
 from services.competency.training.derivation.decision_events import (
     line_outcome,
     publish_decision,
@@ -41,12 +45,13 @@ from services.competency.training.translation.spelling import respell_certificat
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.defaults import REMOVALS_WITHDRAWN, SHORT_RECORDS_END
+from shared.config.defaults import EVERY_FATE, REMOVALS_WITHDRAWN, SHORT_RECORDS_END
 from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.profile import list_profiles
-from shared.events import Cause, MappingMissing
+from shared.events import NON_STAFF_PREFIX, Cause, MappingMissing
+from shared.events.fates import NO_ACCOUNT
 from shared.facts import Fact, newest
 from shared.formats.framework.meanings import Framework
 
@@ -70,6 +75,8 @@ class DecisionDeriver:
         self._clock = clock
         self._ending_short_records = {trust.vpd for trust in config.trusts if trust.has_default(SHORT_RECORDS_END)}
         self._withdrawing = {trust.vpd for trust in config.trusts if trust.has_default(REMOVALS_WITHDRAWN)}
+        self.accounting = {trust.vpd for trust in config.trusts if trust.has_default(EVERY_FATE)}
+        """The trusts in which unmapped training is accounted for."""
         built_in = list_profiles()
         self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
         """The trusts whose ESR may not know our references, so that ``outbound`` needs to see its records."""
@@ -83,6 +90,10 @@ class DecisionDeriver:
         if mappings.sets_on_removal:
             return mappings.on_removal == "withdraw"
         return vpd in self._withdrawing
+
+    def is_planning(self, vpd: str) -> bool:
+        """Whether the trust has yet to go live."""
+        return any(trust.vpd == vpd and trust.is_planning for trust in self._config.trusts)
 
     def get_framework(self, vpd: str) -> Framework:
         """Return the trust's framework."""
@@ -117,11 +128,12 @@ class DecisionDeriver:
             return
         states = await store.lock_people(uow.connection, affected)
         trusts = sorted({vpd for vpd, _ in states})
-        catalogues = {vpd: await self.load_catalogue(uow, vpd, mappings[vpd]) for vpd in trusts}
+        today = self._clock.today()
+        presumptions = {vpd: Presumption(await self.load_catalogue(uow, vpd, mappings[vpd]), today) for vpd in trusts}
         locked, unmapped = list(states.items()), dict[tuple[str, str], Cause]()
         for start in range(0, len(locked), PEOPLE_IN_MEMORY):
             part = dict(locked[start : start + PEOPLE_IN_MEMORY])
-            unmapped = await self._derive_locked(uow, mappings, catalogues, part, affected) | unmapped
+            unmapped = await self._derive_locked(uow, mappings, presumptions, part, affected) | unmapped
         await note_updates(uow.connection, [key for key, known in locked if known.awaits_file])
         await _publish_missing_mappings(uow, unmapped)
 
@@ -129,7 +141,7 @@ class DecisionDeriver:
         self,
         uow: UnitOfWork,
         mappings: Mappings,
-        catalogues: Dictionary[str, Catalogue],
+        presumptions: Dictionary[str, Presumption],
         states: Dictionary[PersonKey, PersonState],
         affected: Dictionary[PersonKey, Cause],
     ) -> dict[tuple[str, str], Cause]:
@@ -139,8 +151,8 @@ class DecisionDeriver:
         changes, day = _Changes(), self._clock.today()
         for key, state in states.items():
             vpd, _ = key
-            person = _Person(vpd, state, facts.get(key, ()), before.get(key, {}), catalogues[vpd])
-            if not person.stored and not person.facts:  # no training facts now or in the past
+            person = _Person(vpd, state, facts.get(key, ()), before.get(key, {}), presumptions[vpd])
+            if not (person.stored or person.facts or state.unmappable or state.account != NO_ACCOUNT):
                 continue
             # Long histories take seconds in all, during which calls to the broker would time out.
             await asyncio.sleep(0)
@@ -159,23 +171,28 @@ class DecisionDeriver:
         stored, changes = person.stored, publisher.changes
         earlier = all_decisions(stored)
         confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
-        decided = decide(
+        decide_person = partial(
+            decide,
             person.state,
-            person.facts,
-            person.catalogue,
-            earlier,
-            day,
-            list_refusals(stored),
-            confirmed,
+            before=earlier,
+            day=day,
+            refusals=list_refusals(stored),
+            confirmed=confirmed,
             ends_short_records=person.vpd in self._ending_short_records,
             has_own_profile=person.vpd in self.with_own_profile,
         )
+        decided = decide_person(person.facts, person.catalogue)
         keep_arrivals(decided, earlier)
+        publisher.awaited = list_awaited(decided, active_decisions(stored), person.catalogue)
         changes.holdings[publisher.key] = compute_holdings(person.catalogue, decided, person.state.recalls)
         _apply_decisions(publisher, decided, stored)
         history = self.summarise(person.vpd, decided.values(), chain(earlier.values(), decided.values()))
-        if history != self.summarise(person.vpd, active_decisions(stored).values(), earlier.values()):
-            changes.histories[publisher.key] = (history, publisher.cause)
+        account = NO_ACCOUNT
+        if person.vpd in self.accounting and person.state.state and not publisher.key[1].startswith(NON_STAFF_PREFIX):
+            account = build_account(person.state, person.facts, decided.values(), person.presumption, decide_person)
+        published = self.summarise(person.vpd, active_decisions(stored).values(), earlier.values())
+        if history != published or account != person.state.account:
+            changes.histories[publisher.key] = (replace(history, account=account), publisher.cause)
         return decided
 
 
@@ -203,14 +220,16 @@ class _Publisher:
     misread_elements: Collection[str]
     recalls: RecallRulings
     changes: _Changes
+    awaited: Collection[tuple[str, str]] = ()
+    """The decisions on training that was waiting for a change of the catalogue to be settled."""
 
     def publish(self, decision: Decision | None, before: Decision | None, revision: int, cause: Cause) -> None:
         subject = decision or before
-        is_approved = False
         # Retiring an LMS copy is a correction, which has no limit.
         has_limit = decision is None or decision.source == "lms"
-        if subject and has_limit and is_caused_by_recall(subject, self.recalls):
-            is_approved = True
+        is_recalled = subject is not None and has_limit and is_caused_by_recall(subject, self.recalls)
+        is_approved = is_recalled or (decision is not None and decision.identity in self.awaited)
+        if subject and is_approved:
             self.changes.approved.append((self.key, subject))
         withdraws = self.withdraws or (subject is not None and subject.key.partition("|")[0] in self.misread_elements)
         publish_decision(self.uow, self.key, decision, before, revision, cause, withdraws, is_approved=is_approved)
@@ -224,7 +243,11 @@ class _Person:
     state: PersonState
     facts: Sequence[Fact]
     stored: Dictionary[tuple[str, str], StoredDecision]
-    catalogue: Catalogue
+    presumption: Presumption
+
+    @property
+    def catalogue(self) -> Catalogue:
+        return self.presumption.catalogue
 
 
 def _describe_source(
@@ -242,7 +265,8 @@ async def _save_changes(uow: UnitOfWork, changes: _Changes, states: Dictionary[P
     await store.mark_approved(uow.connection, changes.approved)
     await store.mark_recalls_derived(uow.connection, [key for key in states if states[key].recalls.list_due()])
     await store.schedule_reviews(uow.connection, changes.reviews)
-    revisions = await store.advance_history_revisions(uow.connection, changes.histories)
+    accounts = {key: history.account for key, (history, _) in changes.histories.items()}
+    revisions = await store.advance_history_revisions(uow.connection, accounts)
     for key, revision in revisions.items():
         history, cause = changes.histories[key]
         publish_history(uow, key, history, revision, cause)

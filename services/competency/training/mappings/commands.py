@@ -9,6 +9,9 @@ import msgspec
 
 from services.competency.training.derivation.deriver import DecisionDeriver
 from services.competency.training.mappings import questions
+from services.competency.training.mappings.catalogue_changes import store as catalogue_store
+from services.competency.training.mappings.catalogue_changes.checker import check_catalogue, enqueue_concerned
+from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
 from services.competency.training.mappings.store import CONFIRM_ACTION, load_questions, was_discarded
 from services.competency.training.mappings.successors import propose_successors
 from services.competency.training.mappings.validation import check_names, find_obstacles, validate_mappings
@@ -34,9 +37,11 @@ if TYPE_CHECKING:
         Certification,
         MappingCheck,
         MappingQuestion,
+        Mappings,
         Preview,
         Proposal,
         SavedDraft,
+        SettleRequest,
     )
 
 INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings from bridge.yaml, before the first version was applied")
@@ -67,8 +72,58 @@ class MappingCommands(VersionCommands[MappingSet]):
 
         if message := mappings.describe_unknown_subject(self.get_framework(vpd)):
             raise DecisionError(f"the mappings are not valid: {message}")
+        async with self._work.unit() as uow:
+            mappings = await self._use_first_idnumbers(uow, vpd, mappings)
         number = await self.store_draft(vpd, mappings, who, why, checksum)
         return SavedDraft(version=number, mappings=len(mappings.mappings))
+
+    async def show(self, vpd: str) -> Mappings:
+        """Return the versions, with the changes of the catalogue that need an answer."""
+        from services.competency.training.mappings.catalogue_changes.views import load_open_changes  # noqa: PLC0415
+
+        shown = await super().show(vpd)
+        if vpd in self._deriver.accounting:
+            async with self._work.unit() as uow:
+                active = await self._load_active_catalogue(uow, vpd)
+                changes = await load_open_changes(uow.connection, vpd, active, self._work.clock.today())
+            shown.changes = changes.describe()
+        return shown
+
+    async def settle(self, vpd: str, request: SettleRequest) -> SavedDraft:
+        """Add the answer about an entry of the catalogue to the draft. Raises DecisionError."""
+        from services.competency.training.mappings.catalogue_changes import answers  # noqa: PLC0415
+        from shared.contracts.training.mappings import SavedDraft  # noqa: PLC0415
+
+        today = self._work.clock.today()
+        async with self._work.unit() as uow:
+            status = await self._lock_unchanged(uow, vpd, request.checksum)
+            active = await self._load_active_catalogue(uow, vpd)
+            draft, _ = await self._draft_or_active(uow, vpd)
+            others = await catalogue_store.load_other_idnumbers(uow.connection, vpd)
+            entry = answers.find_entry(others.get(request.entry, request.entry), active, today)
+            mapped = [others.get(name, name) for name in request.mapped]
+            given = answers.Settlement(request.answer, mapped, request.competence)
+            settled = answers.settle_entry(entry, given, active, draft, today)
+            number = await self._write_draft(uow, vpd, status, settled, request.who, request.why)
+        return SavedDraft(version=number, mappings=len(settled.mappings))
+
+    async def check_catalogues(self) -> int:
+        """Compare the catalogue of each trust for which that is due, and return their number."""
+        async with self._work.reading() as connection:
+            due = await catalogue_store.list_due(connection, self._deriver.accounting, self._work.clock.today())
+        for vpd in due:
+            async with self._work.unit() as uow:
+                status = await self.versions.lock_exclusive(uow.connection, vpd)
+                catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, status.version))
+                await self._check_catalogue(uow, vpd, catalogue)
+        return len(due)
+
+    async def _check_catalogue(self, uow: UnitOfWork, vpd: str, catalogue: Catalogue) -> None:
+        is_planning = self._deriver.is_planning(vpd)
+        await check_catalogue(uow.connection, vpd, catalogue, self._work.clock.today(), is_planning=is_planning)
+
+    async def _use_first_idnumbers(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> MappingSet:
+        return use_first_idnumbers(mappings, await catalogue_store.load_other_idnumbers(uow.connection, vpd))
 
     async def check(self, vpd: str) -> MappingCheck:
         """Validate the draft, or the active mappings if there is no draft."""
@@ -77,7 +132,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
             if number == BRIDGE_YAML:  # the file may hold an edit that was refused
-                mappings = self._deriver.configured_mappings(vpd)
+                mappings = await self._use_first_idnumbers(uow, vpd, self._deriver.configured_mappings(vpd))
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
             active = await self._load(uow, vpd, (await self.versions.get_active(uow.connection, vpd)).version)
         findings = validate_mappings(catalogue, self._work.clock.today(), active.mappings)
@@ -159,13 +214,18 @@ class MappingCommands(VersionCommands[MappingSet]):
             found = await versions.load_stored_settings(connection, vpds)
         stored = {vpd: found.get(vpd, versions.StoredSettings()) for vpd in sorted(vpds)}
         changed = [vpd for vpd in stored if stored[vpd].mappings != mappings_to_json(configured[vpd])]
-        reframed = {vpd for vpd in stored if stored[vpd].framework != self.get_framework(vpd).checksum}
+        reframed = {vpd for vpd in stored if stored[vpd].framework != self._identify_reading(vpd)}
         self.with_refused_edit.difference_update(vpds)
         for vpd in changed:
             await self._store_configured(vpd, configured[vpd])
         for vpd in sorted(reframed):
             await self._adopt_framework(vpd)
         return len((set(changed) - self.with_refused_edit) | reframed)
+
+    def _identify_reading(self, vpd: str) -> str:
+        """Return a text that changes with the framework, and when a trust begins to account for unmapped training."""
+        checksum = self.get_framework(vpd).checksum
+        return f"{checksum}+fates" if vpd in self._deriver.accounting else checksum
 
     async def _adopt_framework(self, vpd: str) -> None:
         """Derive everyone again, because any competence may now mean something else."""
@@ -175,12 +235,13 @@ class MappingCommands(VersionCommands[MappingSet]):
             names = list_references(catalogue.definitions.values())
             certifications = sorted({row.certification for row in catalogue.mapping_set.mappings})
             await queue.enqueue(uow.connection, vpd, names, certifications)
-            await versions.save_framework(uow.connection, vpd, catalogue.framework.checksum)
+            await versions.save_framework(uow.connection, vpd, self._identify_reading(vpd))
         await self.draft_successors(vpd)
 
     async def _store_configured(self, vpd: str, configured: MappingSet) -> None:
         async with self._work.unit() as uow:
             status = await self.versions.lock_exclusive(uow.connection, vpd)
+            configured = await self._use_first_idnumbers(uow, vpd, configured)
             if status.version == BRIDGE_YAML:
                 before = await self._load(uow, vpd, BRIDGE_YAML)
                 if find_obstacles(await self._deriver.load_catalogue(uow, vpd, configured), before):
@@ -273,4 +334,8 @@ class MappingCommands(VersionCommands[MappingSet]):
         names = competence_names(rows, catalogue)
         if before.dates.period != after.dates.period:  # also for competences that are not mapped
             names += list_references(item for item in catalogue.definitions.values() if item.earlier_periods)
-        return await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
+        people = await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
+        if vpd in self._deriver.accounting and before != after:
+            await enqueue_concerned(uow.connection, vpd, before, catalogue, self._work.clock.today())
+            await self._check_catalogue(uow, vpd, catalogue)
+        return people

@@ -5,9 +5,10 @@ person reviews each reason.
 """
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
+from operator import itemgetter
 
 from services.competency.training.mappings.course_names import (
     KINDS,
@@ -82,6 +83,18 @@ class _Candidate:
     rank: _Rank
     option: CertificationOption
     doubt: str
+    other_words: Words
+
+
+@dataclass(frozen=True, slots=True)
+class CompetenceFit:
+    """The competence that a course's name suggests."""
+
+    definition: Definition
+    other_words: Words
+    """The words that its subject does not explain."""
+    is_part: bool
+    """Whether the name suggests only a part of it, such as the theory."""
 
 
 class CertificationMatcher:
@@ -115,6 +128,22 @@ class CertificationMatcher:
         is_sure = not best.doubt and best.rank.period > 0
         return CertificationMatch(best.option.idnumber, is_sure, reason, others)
 
+    def choose_competence(
+        self,
+        option: CertificationOption,
+        definitions: Iterable[Definition],
+        is_preferred: Callable[[Definition], object],
+    ) -> CompetenceFit | None:
+        """Return the competence of one subject that best fits a course. Of equals, a preferred or lower one wins."""
+        fits = []
+        for definition in sorted(definitions, key=lambda item: (item.skill and item.skill.kind, item.competence_id)):
+            title = shorten_competence_name(definition.competence_name)
+            found = definition.skill and self._assess(definition.skill, title, option)
+            if found:
+                rank = (found.rank.level, found.rank.topic, bool(is_preferred(definition)), found.rank.period)
+                fits.append((rank, CompetenceFit(definition, found.other_words, found.rank.level is _LevelFit.MIXED)))
+        return max(fits, key=itemgetter(0))[1] if fits else None
+
     def levels_of(self, subject: str) -> set[str]:
         """Return the levels that ESR has defined for a subject."""
         return {skill.level for skill in self._skills if skill.subject == subject}
@@ -141,7 +170,7 @@ class CertificationMatcher:
             doubt = "Same subject and level, but the name does not include the topic"
         elif skill.assumption:
             doubt = f"Same subject, but it is only an assumption that the competence is level {skill.level}"
-        return _Candidate(_Rank(is_whole, level, topic, _compare_periods(skill, option)), option, doubt)
+        return _Candidate(_Rank(is_whole, level, topic, _compare_periods(skill, option)), option, doubt, other_words)
 
     def _compare_levels(
         self, skill: CoreSkill, option: CertificationOption, reading: SubjectReading

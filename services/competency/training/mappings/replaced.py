@@ -50,6 +50,8 @@ class ReplacedMapping:
         if not any(_carries(row, source, day) for row in self.rows):
             return False
         competence_id, certification = self.key
+        if source == "esr" and active.lacks(certification):  # the copies have gone with it
+            return False
         replaced = active.definitions.get(competence_id)
         for row in active.mapping_set.mappings:
             if row.certification != certification or not _carries(row, source, day):

@@ -189,7 +189,7 @@ def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
 def _check_shared_certifications(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
     by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
     for entry in rows:
-        if entry.row.to_lms:
+        if entry.row.to_lms and not entry.row.combined:
             by_certification[entry.row.certification].append(entry)
     for certification, group in sorted(by_certification.items()):
         numbers: set[int] = set()
@@ -259,13 +259,13 @@ def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: d
         if not (row.to_lms or renews):
             continue
         numbers[row.certification].append(number)
-        if row.until is None or day <= row.until:
+        if row.is_open_on(day) and not row.is_winding_down:
             current[row.certification].append(number)
     for name, group in sorted(numbers.items()):
         if name not in catalogue.listed:
             code = MappingCode.ME06 if current[name] else MappingCode.MW05
             yield MappingFinding(
-                code, f"certification '{name}' does not exist in the LMS", tuple(current[name] or group)
+                code, f"'{name}' is not among the certifications that the LMS lists", tuple(current[name] or group)
             )
         elif catalogue.listed[name].renewal:
             yield from _check_renewal(name, tuple(group), catalogue)

@@ -3,12 +3,14 @@
 from datetime import date
 from typing import Final
 
+import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.training.store.lms_certifications import index_by_idnumber
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.definitions import Definition, decode_definitions
+from services.competency.training.translation.unsettled import UnsettledEntry
 from shared.config.mappings import MappingSet
 from shared.esr.translation.vocabulary import MISREAD_NAME
 from shared.formats.framework.meanings import Framework
@@ -37,7 +39,8 @@ async def load_catalogue(
     """Return a trust's competences and certifications, combined with these mappings."""
     row = (await connection.execute(_CATALOGUE, {"vpd": vpd})).one()
     certifications = None if row.certifications is None else index_by_idnumber(row.certifications)
-    return Catalogue(decode_definitions(row.definitions, framework), mappings, certifications, framework)
+    unsettled = msgspec.convert(row.unsettled or [], list[UnsettledEntry])
+    return Catalogue(decode_definitions(row.definitions, framework), mappings, certifications, framework, unsettled)
 
 
 async def remember_definitions(connection: AsyncConnection, batch: Batch, today: date) -> None:
@@ -82,7 +85,8 @@ def select_definitions(vpd: str, *, is_migrated: bool = True) -> str:
 
 _CATALOGUE: Final = text(f"""
 SELECT {select_definitions(":vpd")} AS definitions,
-    (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications
+    (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications,
+    (SELECT unsettled FROM competency.catalogue_checks WHERE vpd = :vpd) AS unsettled
 """)
 
 LIST_STATES: Final = text("""

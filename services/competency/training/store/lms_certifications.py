@@ -8,6 +8,7 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import LISTINGS
+from shared.db.bulk import to_json
 from shared.events import CertificationsListed, ListedCertification
 
 CertificationsById = Mapping[str, ListedCertification]
@@ -30,10 +31,8 @@ async def save_listings(connection: AsyncConnection, listings: Sequence[Certific
     newest = {listing.vpd: listing for listing in sorted(listings, key=lambda listing: listing.number)}
     for vpd, listing in sorted(newest.items()):
         before = await load_certifications(connection, vpd) or {}
-        content = msgspec.json.encode(listing.certifications).decode()
-        result = await connection.execute(
-            _UPSERT_LISTING, {"vpd": vpd, "number": listing.number, "certifications": content}
-        )
+        content = {"certifications": to_json(listing.certifications), "unmappable": to_json(listing.unmappable)}
+        result = await connection.execute(_UPSERT_LISTING, {"vpd": vpd, "number": listing.number} | content)
         if result.rowcount:
             changed[vpd] = [
                 new.idnumber
@@ -70,8 +69,9 @@ AND data ->> 'certification_idnumber' <> ''
 """)
 
 _UPSERT_LISTING: Final = text("""
-INSERT INTO competency.listings AS held (vpd, number, certifications)
-VALUES (:vpd, :number, CAST(:certifications AS jsonb))
-ON CONFLICT (vpd) DO UPDATE SET number = excluded.number, certifications = excluded.certifications
+INSERT INTO competency.listings AS held (vpd, number, certifications, unmappable)
+VALUES (:vpd, :number, CAST(:certifications AS jsonb), CAST(:unmappable AS jsonb))
+ON CONFLICT (vpd) DO UPDATE
+SET number = excluded.number, certifications = excluded.certifications, unmappable = excluded.unmappable
 WHERE held.number < excluded.number
 """)

@@ -18,8 +18,9 @@ from services.competency.training.translation.lms_records import REJECTED
 from services.competency.training.translation.recall_rulings import NO_RULINGS, RecallRuling, RecallRulings
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.contracts.completions.confirmation_codes.remedies import get_remedy
-from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk
-from shared.events import Person, PersonEvent
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
+from shared.events import AssignmentsChanged, Person, PersonEvent, UnmappableWork
+from shared.events.fates import NO_ACCOUNT, TrainingAccount
 from shared.facts import Version
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
@@ -72,10 +73,14 @@ def _to_state(
     shared_with: Sequence[str] | None,
     awaits_file: bool,
     rulings: object,
+    unmappable: object,
+    account: object,
 ) -> PersonState:
     parsed = msgspec.convert(links, PersonLinks) if links else NO_LINKS
     recalls = RecallRulings(msgspec.convert(rulings, tuple[RecallRuling, ...])) if rulings else NO_RULINGS
-    return PersonState(state, hire_date, file_no, parsed, tuple(shared_with or ()), awaits_file, recalls)
+    work = msgspec.convert(unmappable, tuple[UnmappableWork, ...]) if unmappable else ()
+    sharing = tuple(shared_with or ())
+    return PersonState(state, hire_date, file_no, parsed, sharing, awaits_file, recalls, work, decode_account(account))
 
 
 def _encode_links(person: Person) -> str | None:
@@ -124,12 +129,29 @@ async def upsert_people(connection: AsyncConnection, received: Mapping[PersonKey
     )
 
 
-async def advance_history_revisions(connection: AsyncConnection, keys: Collection[PersonKey]) -> dict[PersonKey, int]:
-    """Return the next revision of each person's training history. The caller must hold their locks."""
-    if not keys:
+def decode_account(stored: object) -> TrainingAccount:
+    """Return a person's stored account."""
+    return msgspec.convert(stored, TrainingAccount) if stored else NO_ACCOUNT
+
+
+async def save_unmappable(connection: AsyncConnection, received: Iterable[AssignmentsChanged]) -> set[PersonKey]:
+    """Store people's latest work outside the certifications, and return those who have, or had, any."""
+    # Someone who has moved to another account has two events in one read, and the old account's is empty.
+    ordered = sorted(received, key=lambda event: (event.number, bool(event.unmappable)))
+    newest = {(event.vpd, event.person_id): event for event in ordered if event.person_id}
+    rows = [(*key, event.number, to_json(event.unmappable)) for key, event in sorted(newest.items())]
+    changed = await execute_bulk(connection, _SAVE_UNMAPPABLE, ("vpd", "person_id", "number", "work"), rows)
+    return {(row.vpd, row.person_id) for row in changed if row.has_work}
+
+
+async def advance_history_revisions(
+    connection: AsyncConnection, accounts: Mapping[PersonKey, TrainingAccount]
+) -> dict[PersonKey, int]:
+    """Store people's accounts, and return the next revision of each history. The caller must hold their locks."""
+    if not accounts:
         return {}
-    columns = {"vpd": [vpd for vpd, _ in keys], "person_id": [person_id for _, person_id in keys]}
-    rows = await connection.execute(_ADVANCE_HISTORY, columns)
+    columns = {"vpd": [vpd for vpd, _ in accounts], "person_id": [person_id for _, person_id in accounts]}
+    rows = await connection.execute(_ADVANCE_HISTORY, columns | {"account": list(map(to_json, accounts.values()))})
     return {(vpd, person_id): revision for vpd, person_id, revision in rows.all()}
 
 
@@ -248,7 +270,7 @@ _RULINGS: Final = """(SELECT jsonb_agg(jsonb_build_array(r.record, r.state = 'un
 _PEOPLE: Final = (
     "SELECT p.vpd, p.person_id, p.state, "
     "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, "
-    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_RULINGS} "
+    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_RULINGS}, p.unmappable, p.account "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
 )
@@ -270,11 +292,25 @@ _UPSERT_PEOPLE: Final = build_bulk_insert(
     update_if="held.revision < excluded.revision",
 )
 
-_ADVANCE_HISTORY: Final = text(
-    "UPDATE competency.people SET history_revision = history_revision + 1 WHERE ctid = ANY(ARRAY("
-    f"SELECT p.at FROM {_KEYS} CROSS JOIN LATERAL (SELECT ctid AS at FROM competency.people p "
-    "WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) OFFSET 0) p)) RETURNING vpd, person_id, history_revision"
-)
+# The rows exist. An insert finds each by its key, where an update with a join could scan the whole table.
+_ADVANCE_HISTORY: Final = text(f"""
+INSERT INTO competency.people AS held (vpd, person_id, state, revision, account)
+SELECT vpd, person_id, '', 0, NULLIF(CAST(account AS jsonb), '{{}}') FROM {build_unnest("vpd", "person_id", "account")}
+ON CONFLICT (vpd, person_id) DO UPDATE SET history_revision = held.history_revision + 1, account = excluded.account
+RETURNING vpd, person_id, history_revision
+""")
+
+_SAVE_UNMAPPABLE: Final = text(f"""
+INSERT INTO competency.people AS held (vpd, person_id, state, revision, unmappable_read, unmappable)
+SELECT vpd, person_id, '', 0, number, NULLIF(CAST(work AS jsonb), '[]')
+FROM {build_unnest("vpd", "person_id", number="bigint", work="text")} ORDER BY 1, 2
+ON CONFLICT (vpd, person_id) DO UPDATE SET unmappable_read = excluded.unmappable_read,
+    unmappable = COALESCE(excluded.unmappable, CASE WHEN held.unmappable IS NOT NULL THEN CAST('[]' AS jsonb) END)
+WHERE held.unmappable_read < excluded.unmappable_read OR held.unmappable_read = excluded.unmappable_read
+    AND (excluded.unmappable IS NOT NULL OR COALESCE(held.unmappable, '[]') = '[]')
+RETURNING vpd, person_id, unmappable IS NOT NULL AS has_work
+""")
+"""The column is null only for someone who has never had such work, and who need not be derived again."""
 
 _SCHEDULE_REVIEWS: Final = text(
     "UPDATE competency.people p SET review_on = t.day "

@@ -14,6 +14,8 @@ from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.recall_rulings import NO_RULINGS, RecallRulings
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import Acceptance, TrainingSource
+from shared.events import UnmappableWork
+from shared.events.fates import NO_ACCOUNT, TrainingAccount
 
 
 class PersonState(msgspec.Struct, frozen=True, gc=False):
@@ -30,6 +32,9 @@ class PersonState(msgspec.Struct, frozen=True, gc=False):
     awaits_file: bool = False
     """For a linked record, whether that file may still have achievements to come."""
     recalls: RecallRulings = NO_RULINGS
+    unmappable: tuple[UnmappableWork, ...] = ()
+    account: TrainingAccount = NO_ACCOUNT
+    """As it was last published."""
 
 
 class AcceptanceBasis(msgspec.Struct, frozen=True, array_like=True, gc=False):

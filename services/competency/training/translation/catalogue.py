@@ -3,6 +3,7 @@
 import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
+from functools import cached_property
 from typing import Final
 
 from services.competency.training.renewal.esr_expiry import (
@@ -15,6 +16,7 @@ from services.competency.training.renewal.esr_expiry import (
 from services.competency.training.renewal.periods import MonthRule, Period
 from services.competency.training.renewal.totara_expiry import RenewalMethod, RenewalRules
 from services.competency.training.translation.definitions import Definition as Definition  # noqa: PLC0414
+from services.competency.training.translation.unsettled import UnsettledEntry
 from shared.config.mappings import Acceptance, AcceptanceRule, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError
 from shared.events import ListedCertification
@@ -34,6 +36,7 @@ class Catalogue:
         mappings: MappingSet | Sequence[MappingRow] = (),
         listed: Mapping[str, ListedCertification] | None = None,
         framework: Framework | None = None,
+        unsettled: Sequence[UnsettledEntry] = (),
     ) -> None:
         """Index definitions by name. If several share a name, the latest wins unless a date is given.
 
@@ -42,6 +45,7 @@ class Catalogue:
         """
         self.definitions = definitions
         self.listed = listed
+        self.unsettled = unsettled
         self.framework = framework or next((item.read_by for item in definitions.values()), load_built_in())
         if not isinstance(mappings, MappingSet):
             mappings = mappings_from_config(MappingSet(mappings=tuple(mappings)))
@@ -58,7 +62,9 @@ class Catalogue:
         self._for_esr = frozenset(self.mapping_set.for_esr)
         self._renewals = {rule.certification: rule for rule in self.mapping_set.renewals}
         self._spellings: dict[str, set[str]] = {}
+        self._by_certification: dict[str, list[MappingRow]] = {}
         for row in self.mapping_set.mappings:
+            self._by_certification.setdefault(row.certification, []).append(row)
             self._spellings.setdefault(row.certification.lower(), set()).add(row.certification)
         self._rows: dict[str, list[MappingRow]] = {}
         self.counting = ExpiryRules(MonthRule(self.mapping_set.dates.months), DayRule(self.mapping_set.dates.day))
@@ -113,9 +119,42 @@ class Catalogue:
         """Return one mapping for each certification that an achievement on ``day`` maps to."""
         matches: dict[str, MappingRow] = {}
         for row in self.rows_for(definition):
-            if row.to_lms and row.covers(day):
+            is_replaced_and_gone = row.settled and row.until and self.lacks(row.certification)
+            if row.to_lms and row.covers(day) and not is_replaced_and_gone:
                 matches.setdefault(row.certification, row)
         return list(matches.values())
+
+    def list_rows(self, certification: str) -> Sequence[MappingRow]:
+        """Return a certification's mappings in order."""
+        return self._by_certification.get(certification, ())
+
+    @cached_property
+    def combined_subjects(self) -> dict[str, set[tuple[str, ...]]]:
+        """The subjects that a person must have, for each certification that needs several."""
+        subjects: dict[str, set[tuple[str, ...]]] = {}
+        for row in self.mapping_set.mappings:
+            if row.combined and row.to_lms:
+                definition = self.definition_for(row)
+                subject = version_family(definition) if definition else (row.competence_reference,)
+                subjects.setdefault(row.certification, set()).add(subject)
+        return subjects
+
+    def lacks(self, certification: str) -> bool:
+        """Whether the LMS lists its certifications, and not this one."""
+        return self.listed is not None and certification not in self.listed
+
+    def is_hidden(self, certification: str) -> bool:
+        """Whether learners are known to be unable to take it."""
+        return self.listed is not None and (self.lacks(certification) or self.listed[certification].is_hidden)
+
+    def needs_listing(self, certification: str, day: date) -> bool:
+        """Whether the mappings rely on it. One that has been replaced only sends late passes, and may be deleted."""
+        rows = self.list_rows(certification)
+        return any(row.is_open_on(day) and not row.is_winding_down for row in rows)
+
+    def is_declined(self, definition: Definition) -> bool:
+        """Whether the trust has said that a competence counts for nothing in the LMS."""
+        return definition.competence_id in self.mapping_set.not_for_lms
 
     def acceptance_for(self, row: MappingRow, definition: Definition) -> Acceptance:
         """Return the mapping's own acceptance rule, or else the trust's first matching rule."""
@@ -193,8 +232,8 @@ class Catalogue:
         level, only the newest that is valid on that day counts; ESR would reject one that is not valid.
         """
         matches: dict[str, tuple[MappingRow, Definition | None]] = {}
-        for row in self.mapping_set.mappings:
-            if row.certification != certification or not row.to_esr or not row.covers(day):
+        for row in self.list_rows(certification):
+            if not row.to_esr or not row.covers(day):
                 continue
             definition = self.definition_for(row, day)
             if self.is_sent_to_esr(row, definition):
@@ -213,7 +252,7 @@ class Catalogue:
 
     def is_mapped(self, certification: str, day: date) -> bool:
         """Whether any mapping covers a certification on ``day``, in either direction."""
-        return any(row.certification == certification and row.covers(day) for row in self.mapping_set.mappings)
+        return any(row.covers(day) for row in self.list_rows(certification))
 
     def find_other_spellings(self, certification: str) -> list[str]:
         """Return the mapped certifications that differ only in capitals from one that no mapping or LMS list has."""

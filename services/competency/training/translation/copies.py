@@ -78,7 +78,9 @@ def _find_review(
     return "", None
 
 
-def mark_left_over(completion: Decision, statuses: Mapping[str, CertificationStatus]) -> Decision:
+def mark_left_over(
+    completion: Decision, statuses: Mapping[str, CertificationStatus], context: PersonContext
+) -> Decision:
     """Mark a copy that no achievement stands behind any more. The LMS may still count it."""
     provenance = completion.provenance
     if (
@@ -86,6 +88,9 @@ def mark_left_over(completion: Decision, statuses: Mapping[str, CertificationSta
         or date.fromisoformat(provenance.day) in statuses.get(completion.certification, NO_STATUS).days
     ):
         return completion
+    name = completion.certification
+    if not (context.catalogue.list_rows(name) or context.lineage.was_copied_to(name)):
+        return completion  # it was written under another ID number, which has been edited since
     return replace(completion, provenance=replace(provenance, is_left_over=True))
 
 

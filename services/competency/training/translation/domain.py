@@ -21,6 +21,7 @@ from services.competency.training.translation.certification_status import (
     certification_statuses,
     flag_outdated_current_records,
 )
+from services.competency.training.translation.combined import require_all_subjects
 from services.competency.training.translation.copies import mark_left_over
 from services.competency.training.translation.corrections import apply_corrections, decide_removals
 from services.competency.training.translation.decision import (
@@ -117,9 +118,11 @@ def decide(
     )
     parsed = [parse_achievement(fact, msgspec.convert(fact.data, Element), context) for fact in elements]
     decided = [item for item in parsed if isinstance(item, Decision)]
-    achievements = [item for item in parsed if isinstance(item, Achievement)]
+    achievements = require_all_subjects([item for item in parsed if isinstance(item, Achievement)], context)
     counting = [item for item in achievements if context.is_plausible_date(item.day) and not item.is_outdated_copy]
     imported = shared_imports.parse_imports(imports, achievements, context) if imports else []
+    # Training that another record shares is never combined with this one's, and does not count alone.
+    imported = [(item, require_all_subjects([found], context)[0]) for item, found in imported]
     shared = [item for _, item in imported if context.is_plausible_date(item.day)]
     certifications = _describe_certifications([*counting, *shared], lms, context)
     for achievement in achievements:
@@ -133,7 +136,7 @@ def decide(
         completions = deduplicate_for_esr(completions, before, catalogue)
         newest = _find_newest_days(achievements)
         completions = [track_newer_records(decision, before, newest) for decision in completions]
-        completions = [mark_left_over(decision, certifications.statuses) for decision in completions]
+        completions = [mark_left_over(decision, certifications.statuses, context) for decision in completions]
         completions = drop_repeated_conflicts(completions, achievements)
         completions = note_uncounted_work(completions, lms, catalogue)
         decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)

@@ -6,6 +6,7 @@ import msgspec
 
 from services.competency.training.translation.decision import Decision
 from shared.events import EsrRecord, LmsCompletion, TrainingConflict, UncountedWork
+from shared.events.fates import NO_ACCOUNT, TrainingAccount
 
 
 class TrainingHistory(msgspec.Struct, frozen=True, gc=False):
@@ -17,6 +18,7 @@ class TrainingHistory(msgspec.Struct, frozen=True, gc=False):
     esr_records: tuple[EsrRecord, ...] | None = None
     left_over: tuple[LmsCompletion, ...] = ()
     uncounted: tuple[UncountedWork, ...] = ()
+    account: TrainingAccount = NO_ACCOUNT
 
 
 def list_sent_competences(decisions: Iterable[Decision]) -> set[str]:

@@ -82,6 +82,10 @@ class Lineage:
         earlier = [decision.provenance for decision in self.by_element.get(element_id, {}).values()]
         return any(provenance.copies and not provenance.is_copy for provenance in earlier)
 
+    def was_copied_to(self, certification: str) -> bool:
+        """Whether any achievement was ever published for this certification."""
+        return any(name == certification for name, _ in self._copied_days)
+
     def is_known(self, completion_key: str) -> bool:
         """Whether the completion has ever been decided on."""
         return completion_key in self._by_completion

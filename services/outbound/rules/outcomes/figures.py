@@ -21,7 +21,7 @@ SUDDEN_SHARE: Final = 0.05
 
 def count_verdicts(outcome: Outcome, verdicts: Sequence[Verdict], today: date, baseline_on: date) -> Figures:
     """Return an outcome's figures. Misses that were found by ``baseline_on`` may be of any age."""
-    counts_everyone = outcome not in (Outcome.STARTERS_READY, Outcome.LEAVERS_CLOSED)
+    counts_everyone = outcome.is_about_training
     counts: Counter[str] = Counter()
     current = [verdict for verdict in verdicts if not (verdict.misses and verdict.misses[0].is_upcoming)]
     for verdict in current:

@@ -1,6 +1,6 @@
 """Collects a trust's verdicts as its people are read, and carries ages over from the last judgement."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -12,6 +12,7 @@ from services.outbound.model.drift import PersonRecords, RunResult
 from services.outbound.model.outcomes import (
     CompletionProgress,
     Figures,
+    KeptBack,
     Memory,
     Miss,
     Obstacles,
@@ -25,7 +26,7 @@ from services.outbound.rules.outcomes.figures import count_verdicts
 from services.outbound.rules.outcomes.judge import judge_person
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.config.defaults import LEAVERS_WORKLIST
+from shared.config.defaults import EVERY_FATE, LEAVERS_WORKLIST
 from shared.contracts.attention.outcomes import Outcome
 from shared.lms.product import Capability
 
@@ -53,13 +54,18 @@ class OutcomeTally:
         self._earlier: dict[str, list[Miss]] = defaultdict(list)
         for miss in stored.misses:
             self._earlier[miss.person_id].append(miss)
+        self._kept_back: dict[str, list[KeptBack]] = defaultdict(list)
+        for kept in stored.kept_back:
+            self._kept_back[kept.person_id].append(kept)
         self._verdicts: dict[str, list[Verdict]] = {}
         self._open_accounts: set[str] = set()
 
     def add(self, row: AccountRow, records: PersonRecords) -> list[Verdict]:
         """Judge a person, in place of any earlier verdicts."""
         person_id = row.person_id
-        facts = PersonFacts(row, records, self._completions.get(person_id, ()), self._earlier.get(person_id, ()))
+        completions = self._completions.get(person_id, ())
+        earlier = self._earlier.get(person_id, ())
+        facts = PersonFacts(row, records, completions, earlier, self._kept_back.get(person_id, ()))
         self._verdicts[person_id] = judge_person(facts, self._site)
         account = records.observed_account
         if account and not account.suspended and row.person.state == "employee":
@@ -110,7 +116,14 @@ class OutcomeTally:
         }
         if unreadable.get(outcome):
             return Figures(outcome, unreadable=unreadable[outcome])
-        return count_verdicts(outcome, verdicts, self._site.day, memory.baseline_on)
+        judged = [verdict for verdict in verdicts if verdict.is_judged]
+        figures = count_verdicts(outcome, judged, self._site.day, memory.baseline_on)
+        if not (self._site.counts_fates and outcome.is_about_training):
+            return figures
+        fates: Counter[str] = Counter()
+        for verdict in verdicts:
+            fates.update(verdict.fates)
+        return replace(figures, fates=dict(fates))
 
     def _build_memory(self) -> Memory:
         site = self._site
@@ -160,6 +173,7 @@ def _describe_site(
         for_esr=stored.for_esr | configured,
         lists_leavers=trust.has_default(LEAVERS_WORKLIST),
         withholds_leavers=trust.completions.leavers == "withhold",
+        counts_fates=trust.has_default(EVERY_FATE),
     )
 
 

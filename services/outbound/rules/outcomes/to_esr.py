@@ -1,16 +1,18 @@
 """Whether ESR has confirmed what a person passed in the LMS."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import date
 from typing import Final
 
 from msgspec.structs import replace
 
 from services.outbound.model.outcomes import CompletionProgress, Miss, PersonFacts, SiteFacts, Verdict
+from services.outbound.rules.outcomes.fates import count_passes
 from services.outbound.rules.outcomes.to_lms import find_newest_shown
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import MissReason, Outcome
 from shared.events import NON_STAFF_PREFIX, Person
+from shared.events.fates import TrainingGap
 
 TRANSIT_DAYS: Final = 2
 """A completion has been read from the LMS, and a file delivered to ESR, within this time."""
@@ -34,14 +36,26 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     parked = [own for own in facts.records.completions if own.is_parked]
     misses += [_build_unsent(facts, site, own.certification, date.fromisoformat(own.completed_on)) for own in parked]
     misses += _find_unread(facts, site)
-    uncounted = list(_find_uncounted(facts, site))
-    if misses or uncounted:
-        # Real training that has not arrived may make an incident, so uncounted work neither hides nor re-dates it.
-        by_subject = {miss.subject: miss for miss in (*uncounted, *misses)}
-        return Verdict(_OUTCOME, max(miss.due for miss in misses or uncounted), list(by_subject.values()))
+    gaps = [gap for gap in facts.records.account.gaps if gap.is_for_esr and site.is_valid(gap.until)]
+    unmapped = [_describe_gap(gap, facts, site) for gap in gaps if gap.is_certain and _is_staff(facts.row.person)]
+    fates: Mapping[str, int] = {}
+    if site.counts_fates:
+        fates = count_passes(facts, site, {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped)})
+    waiting = [*_find_uncounted(facts, site), *unmapped]
+    if misses or waiting:
+        # Training that has failed to arrive may make an incident, so what only waits neither hides nor re-dates it.
+        by_subject = {miss.subject: miss for miss in (*waiting, *misses)}
+        return Verdict(_OUTCOME, max(miss.due for miss in misses or waiting), list(by_subject.values()), fates=fates)
+    if gaps and _is_staff(facts.row.person):
+        return Verdict(_OUTCOME, is_verified=False, fates=fates)
     if days:
-        return Verdict(_OUTCOME, max(days))
-    return None
+        return Verdict(_OUTCOME, max(days), fates=fates)
+    return Verdict(_OUTCOME, is_judged=False, fates=fates) if fates else None
+
+
+def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss:
+    miss = _build_unsent(facts, site, gap.certification, date.fromisoformat(gap.day))
+    return replace(miss, cause=IssueKind.CATALOGUE_CHANGED, is_ordinary=True)
 
 
 def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:

@@ -1,16 +1,24 @@
 """Whether the LMS shows an employee as valid for as long as ESR's training says."""
 
 from collections.abc import Iterator, Mapping
-from datetime import date
+from datetime import date, timedelta
 from typing import Final, NamedTuple
+
+from msgspec.structs import replace
 
 from services.outbound.model.drift import ExpectedTraining, PersonRecords
 from services.outbound.model.outcomes import Miss, PersonFacts, SiteFacts, Verdict
+from services.outbound.rules.outcomes.fates import count_achievements
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import MissReason, Outcome
 from shared.events import ConflictCode, LmsCompletion
+from shared.events.fates import FateRule, TrainingGap
 from shared.lms.writer_port import ObservedTraining
 
 _VALIDITY_CONFLICTS: Final = (ConflictCode.VALIDITY_DIFFERS, ConflictCode.NOT_CURRENT)
+
+_RETURN_TIME: Final = timedelta(days=5)
+"""A pass has been sent to ESR and has come back within this time, even over a weekend."""
 
 _Training = ExpectedTraining | LmsCompletion
 
@@ -33,14 +41,33 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     for conflict in records.conflicts:
         if conflict.code in _VALIDITY_CONFLICTS:
             faults.append(_Fault(MissReason.WRONG_VALIDITY, conflict.certification, conflict.achieved_on))
-    if not (valid or faults):
-        return None
     misses: dict[str, Miss] = {}
     for fault in faults:
+        if fault.certification in records.account.deleted:
+            continue
         due = date.fromisoformat(fault.completed_on or site.iso_day)
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
         misses.setdefault(fault.certification, miss)
-    return Verdict(Outcome.ESR_TRAINING_COUNTS, misses=list(misses.values()))
+    fates = count_achievements(facts, site, misses) if site.counts_fates else {}
+    for gap in records.account.gaps:
+        if not gap.is_for_esr and gap.day <= site.iso_day and site.is_valid(gap.until):
+            misses.setdefault(gap.certification, _describe_gap(gap, facts, site))
+    is_verified = FateRule.UNKNOWN not in fates or not records.account.deleted
+    is_judged = bool(valid or misses) or not is_verified
+    if not (is_judged or fates):
+        return None
+    return Verdict(Outcome.ESR_TRAINING_COUNTS, None, list(misses.values()), is_verified, is_judged, fates)
+
+
+def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss:
+    due = date.fromisoformat(gap.day)
+    miss = Miss(
+        facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, MissReason.NOT_IN_LMS, due, site.now, gap.certification
+    )
+    if gap.entry:
+        return replace(miss, cause=IssueKind.CATALOGUE_CHANGED, is_ordinary=True)
+    since = min((earlier.since for earlier in facts.earlier_misses if earlier.key == miss.key), default=site.now)
+    return replace(miss, cause=IssueKind.CHANGES_OVERDUE if site.now - since < _RETURN_TIME else "", is_ordinary=True)
 
 
 def find_newest_shown(records: PersonRecords) -> dict[str, ObservedTraining]:
@@ -62,6 +89,7 @@ def _list_valid(records: PersonRecords, site: SiteFacts) -> list[_Training]:
     if site.has_own_completions:
         training += [own for own in records.completions if own.mapped]
     today = site.iso_day
+    training = [item for item in training if item.certification not in records.account.deleted]
     return [item for item in training if item.completed_on <= today <= (item.expires_on or today)]
 
 

@@ -108,7 +108,7 @@ def _compare_training(
     else:
         changes += training.find_forgotten_copies(day)
     is_suspended = last.suspended or (observed.account is not None and observed.account.suspended)
-    return [replace(change, is_suspended=is_suspended) for change in changes]
+    return [replace(change, is_suspended=is_suspended) for change in changes if training.is_comparable(change)]
 
 
 def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate) -> AccountRow:

@@ -19,6 +19,10 @@ class TrainingComparison:
         self._markers = {(it.kind, it.reference, it.completed_on): it for it in observed if it.is_removed}
         self._has_moves = any(record.replaces for record in observed)
 
+    def is_comparable(self, drift: Drift) -> bool:
+        """Whether the LMS still has the certification. Its deletion is one change, and no news of each learner."""
+        return drift.kind != "certification" or drift.reference not in self._records.account.deleted
+
     def list_pending(self) -> Iterator[Drift]:
         """Yield the copies that have not been written yet."""
         pending = (delivery for delivery in self._records.deliveries if delivery.status == "pending")

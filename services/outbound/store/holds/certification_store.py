@@ -146,7 +146,8 @@ _IS_TRANSFERRED: Final = f"""(d.written = '[]' AND a.person->>'hire_date' >= {_b
 _HAS_HAPPENED: Final = f"(d.content->>'achieved_on' <= {_build_days_ago(0)} OR d.withdrawals <> '[]')"
 _REPLACES_CERTIFICATION: Final = """EXISTS (SELECT FROM jsonb_array_elements(d.withdrawals) c
     WHERE c->>'certification' <> '' AND d.written @> jsonb_build_array(c))"""
-_IS_ADMITTED: Final = f"""(d.content->>'admitted' = {TRAINING_FINGERPRINT} OR NOT d.there
+_IS_ADMITTED: Final = f"""(d.content->>'admitted' = {TRAINING_FINGERPRINT} OR d.content->>'approved' = 'true'
+    OR NOT d.there
     AND starts_with(d.content->>'admitted', concat(d.content->>'certification', ' ', d.content->>'achieved_on')))"""
 """The expiry may still change before the first write, when a linked account's own training becomes known."""
 _IS_UNADMITTED: Final = f"""d.state = 'wanted' AND {_IS_ADMITTED} IS NOT TRUE

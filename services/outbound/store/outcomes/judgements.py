@@ -14,6 +14,7 @@ from services.outbound.store.conditions import HAS_WAY_IN
 from services.outbound.store.outcomes.news import IS_DUE
 from services.outbound.store.schema import CANNOT_SIGN_IN, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
 from shared.db.bulk import to_json
+from shared.events.fates import FateRule
 
 REST_MINUTES: Final = 10
 """The least time between two judgements of a running service."""
@@ -61,23 +62,36 @@ _IS_FROM_EARLIER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts a
     WHERE (a.vpd, a.person_id) = (:vpd, progress.person_id) AND a.own_person->>'hire_date' > progress.achieved_on)"""
 """SQL condition: it predates one of a person's several records, so ESR had it before, or it is judged on the other."""
 
+_IS_SUPERSEDED_IN_ESR: Final = """(EXISTS (SELECT FROM outbound.mirrors m
+    WHERE (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id')
+        AND m.completed_on >= c.content->>'achieved_on' AND NOT m.ended
+) OR EXISTS (SELECT FROM outbound.completions n
+    WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id) AND n.state = 'confirmed' AND NOT n.withdrawn
+        AND n.content->>'competence_id' = c.content->>'competence_id'
+        AND n.content->>'achieved_on' >= c.content->>'achieved_on'))"""
+"""SQL condition: ESR has shown or confirmed the same or newer training than the completion ``c``."""
+
 _COMPLETIONS: Final = f"""
 SELECT * FROM (
     SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
         waits_for, {HAS_TASKS} AS is_on_worklist,
-        {_IS_CONFIRMED} OR EXISTS (SELECT FROM outbound.mirrors m
-            WHERE (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id')
-                AND m.completed_on >= c.content->>'achieved_on' AND NOT m.ended
-        ) OR EXISTS (SELECT FROM outbound.completions n
-            WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id) AND n.state = 'confirmed' AND NOT n.withdrawn
-                AND n.content->>'competence_id' = c.content->>'competence_id'
-                AND n.content->>'achieved_on' >= c.content->>'achieved_on') AS is_in_esr,
+        {_IS_CONFIRMED} OR {_IS_SUPERSEDED_IN_ESR} AS is_in_esr,
         CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
             FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
     FROM outbound.completions c WHERE vpd = :vpd AND {_IS_MEANT_FOR_ESR} AND content->>'certification' IS NOT NULL
         AND (NOT {_IS_CONFIRMED} OR content->>'achieved_on' > :too_old) OFFSET 0
 ) progress WHERE CASE WHEN is_in_esr THEN achieved_on > :too_old ELSE NOT {_IS_FROM_EARLIER_RECORD} END
 ORDER BY achieved_on, state, code"""
+
+_KEPT_BACK: Final = f"""
+SELECT person_id, certification, achieved_on AS day, rule FROM (
+    SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, CASE
+        WHEN code = 'O106' THEN '{FateRule.NEWER}' WHEN code = 'O111' THEN '{FateRule.KEPT_BACK}'
+        WHEN {_IS_MEANT_FOR_ESR} THEN '{FateRule.OTHER_RECORD}' ELSE '{FateRule.DECLINED}' END AS rule
+    FROM outbound.completions c WHERE vpd = :vpd AND NOT withdrawn AND content->>'certification' IS NOT NULL
+        AND (NOT {_IS_CONFIRMED} OR barred) AND NOT (code = 'O106' AND {_IS_SUPERSEDED_IN_ESR})
+) progress WHERE rule <> '{FateRule.OTHER_RECORD}' OR {_IS_FROM_EARLIER_RECORD}"""
+"""The completions that ESR lacks, and that ``_COMPLETIONS`` leaves out."""
 
 _BEGIN: Final = text(f"""
 INSERT INTO outbound.outcome_checks (vpd, begun_on) VALUES (:vpd, :day)
@@ -87,6 +101,7 @@ RETURNING CAST(json_build_object(
     'assigned_on', date(assigned_at AT TIME ZONE 'Europe/London'),
     'misses', ARRAY(SELECT to_json(m) FROM outbound.outcome_misses m WHERE m.vpd = :vpd),
     'completions', ARRAY(SELECT to_json(c) FROM ({_COMPLETIONS}) c),
+    'kept_back', ARRAY(SELECT to_json(k) FROM ({_KEPT_BACK}) k),
     'for_esr', ARRAY(SELECT DISTINCT COALESCE(content->>'certification', '') FROM outbound.completions WHERE vpd = :vpd)
 ) AS text)
 """)

@@ -20,7 +20,7 @@ NOTE_NEWS: Final = (
 
 
 async def note_events(engine: AsyncEngine, received: Sequence[events.Event], today: date) -> None:
-    """Store who is assigned anything, and note ESR's answers and the training of people who miss."""
+    """Store who is assigned anything, and note ESR's answers and the training of people who miss or now do."""
     answered = set()
     learners: dict[str, list[str]] = {}
     for event in received:
@@ -31,6 +31,8 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
         elif isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue):
             answered.add(event.vpd)
         elif isinstance(event, events.TrainingHistoryChanged):
+            if event.account.gaps or event.account.deleted:
+                answered.add(event.vpd)
             learners.setdefault(event.vpd, []).append(event.person_id)
     for vpd in answered | learners.keys():
         params = {"vpd": vpd, "day": today, "is_answered": vpd in answered, "people": learners.get(vpd, [])}

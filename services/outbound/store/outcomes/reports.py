@@ -12,6 +12,7 @@ from services.outbound.model.outcomes import Figures
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
+from shared.contracts.attention.fates import describe_fates
 from shared.contracts.attention.outcomes import (
     MissQuery,
     MissReason,
@@ -66,9 +67,14 @@ def _describe(figures: Figures, judged_at: datetime) -> OutcomeFigures:
     if figures.unreadable:
         return _describe_unverified(figures.outcome, figures.unreadable)
     numbers = {name: getattr(figures, name) for name in ("held", "missed", "earlier", "unverified")}
+    fates = None
+    if figures.fates is not None:
+        fates = describe_fates(figures.fates, of_passes=figures.outcome is Outcome.LMS_TRAINING_REACHES_ESR)
     return OutcomeFigures(
         outcome=figures.outcome,
         verified=True,
+        records=None if fates is None else sum(count.number for count in fates),
+        fates=fates,
         judged=figures.held + figures.missed,
         text=describe_outcome(figures.outcome, **numbers),
         judged_on=judged_at.astimezone(LONDON).date(),

@@ -168,6 +168,25 @@ NAME_UNKNOWN: Final = Declaration(
     """,
 )
 
+CATALOGUE_CHANGED: Final = Declaration(
+    "catalogue-changed",
+    since="0.6.0",
+    meaning="a course or competence in one of ESR's subjects is not mapped, or a mapped course has gone",
+    advice="Say what it is on the page Mappings, or with 'esrbridge mappings settle'. Then have the draft applied.",
+    page="mappings",
+    section="mappings",
+    command=NextCommand("mappings show"),
+    needs_decision=True,
+    category=Category.TASK,
+    alert=Alert("CatalogueChanged", after="1d"),
+    topic=Topic.TRAINING,
+    runbook="""
+    Until the learning team [settles the change](reference/catalogue.md#settle-a-change), passes in the course do not
+    reach ESR, and people may repeat training that they have. Nothing is lost: the passes are sent afterwards, with
+    their own dates.
+    """,
+)
+
 MAPPING_REPLACED: Final = Declaration(
     "mapping-replaced",
     since="0.4.0",

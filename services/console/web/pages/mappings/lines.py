@@ -66,7 +66,7 @@ def read_form(values: dict[str, str], before: MappingRow | None) -> tuple[Mappin
     if before is None:
         return row, None
     is_confirmed = row.is_confirmed_by(before)
-    return row.model_copy(update={"accept": before.accept, "confirmed": is_confirmed}), None
+    return row.inherit_from(before).model_copy(update={"confirmed": is_confirmed}), None
 
 
 def _validate(values: dict[str, str]) -> Problem | None:

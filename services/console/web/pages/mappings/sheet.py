@@ -163,13 +163,15 @@ def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
         names = (mapping.competence for mapping in existing.mappings if mapping.competence_id == row.competence_id)
         row = row.model_copy(update={"competence": next(names, "")})
     identity = (row.competence_reference, row.certification, row.direction)
-    accept = [
-        mapping.accept
+    same = [
+        mapping
         for mapping in existing.mappings
         if (mapping.competence_reference, mapping.certification, mapping.direction) == identity
     ]
     is_confirmed = any(row.is_confirmed_by(mapping) for mapping in existing.mappings)
-    return row.model_copy(update={"accept": accept[0] if accept else None, "confirmed": is_confirmed})
+    if same:
+        row = row.inherit_from(same[0])
+    return row.model_copy(update={"confirmed": is_confirmed})
 
 
 def _certification_aliases(names: DisplayNames) -> list[tuple[str, str]]:

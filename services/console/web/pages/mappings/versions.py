@@ -20,8 +20,8 @@ from services.console.web.page_helpers import (
     read_confirmation,
     submit_action,
 )
+from services.console.web.pages.mappings import changes, proposal, spreadsheet
 from services.console.web.pages.mappings import draft as mapping_edit
-from services.console.web.pages.mappings import proposal, spreadsheet
 from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.effects import describe_effects
 from services.console.web.pages.mappings.lines import table_rows, without_mappings
@@ -60,7 +60,7 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         fetch_optional(context, mappings.LIST_HISTORY.at(context.vpd)),
         fetch_names(context),
     )
-    variables = {"problem": None, "done": ""} | extra
+    variables = {"problem": None, "done": "", "chosen": {}} | extra
     return context.page(
         "mappings/versions.html",
         status,
@@ -72,6 +72,7 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         fitting=sum(bool(item) for item in display_names.fits.values()),
         missing=_unmapped_items(missing, state),
         most=MAX_UNMAPPED_SHOWN,
+        list_choices=changes.list_choices,
         history=history,
         **variables,
     )
@@ -251,6 +252,11 @@ async def answer(context: PageRequest) -> Response:
     return await submit_action(context, mappings.ANSWER_QUESTION, field, render, done_url, number=number, answer=choice)
 
 
+async def settle(context: PageRequest) -> Response:
+    """Add the answers about a change of the catalogue to the draft."""
+    return await changes.save_answers(context, _render_overview)
+
+
 _ACTIONS: Final[dict[str, AnyOperation]] = {
     "apply": mappings.APPLY_DRAFT,
     "discard": mappings.DISCARD_DRAFT,
@@ -302,4 +308,5 @@ PAGES: Final = {
     ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY),
     ("POST", f"{_BASE_PATH}/answer"): Page(answer, Right.APPLY),
+    ("POST", f"{_BASE_PATH}/settle"): Page(settle, Right.DRAFT),
 }

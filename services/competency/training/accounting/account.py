@@ -1,0 +1,174 @@
+"""Builds a person's account: what becomes of the training that their decisions do not simply carry across."""
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from datetime import date
+from typing import Final
+
+from services.competency.training.accounting.gaps import Findings, find_gaps
+from services.competency.training.accounting.learning import describe_as_facts, read_assignments
+from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.translation.acceptance import PersonState
+from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.recall_rulings import RECALLED
+from shared.events.fates import FateRule, TrainingAccount, UncopiedAchievement, UnsentPass
+from shared.facts import Fact
+
+Decide = Callable[[Sequence[Fact], Catalogue], Mapping[tuple[str, str], Decision]]
+"""Decides again for the same person, with other facts and mappings."""
+
+_RULES_BY_WHY: Final = {
+    RECALLED: FateRule.RECALLED,
+    "other_record": FateRule.OTHER_RECORD,
+    "not_accepted": FateRule.NOT_ACCEPTED,
+    "not_assigned": FateRule.NOT_ASSIGNED,
+    "run_out": FateRule.TOO_OLD,
+    "window_open": FateRule.TOO_OLD,
+    "taken_back": FateRule.REMOVED,
+    "ended": FateRule.REMOVED,
+    "newer_in_lms": FateRule.NEWER,
+    "newer_in_esr": FateRule.NEWER,
+    "kept_by_lms": FateRule.NEWER,
+}
+
+_RULES_BY_PRESUMED_VERDICT: Final = {"mirror": FateRule.NEWER, "certification": FateRule.NOT_ASSIGNED}
+"""For an unmapped achievement that nobody would repeat."""
+
+
+def build_account(
+    person: PersonState, facts: Sequence[Fact], decided: Collection[Decision], presumption: Presumption, decide: Decide
+) -> TrainingAccount:
+    """Return the account of a person whose ``decided`` follow from ``facts``."""
+    catalogue = presumption.catalogue
+    facts = [*facts, *describe_as_facts(person.unmappable)]
+    passes = _list_unsent_passes(facts, decided)
+    findings = find_gaps(
+        person,
+        passes,
+        decided,
+        read_assignments(facts),
+        presumption,
+        lambda presumed: decide(facts, presumed).values(),
+    )
+    by_element = _group_achievements(decided)
+    presumed = _group_achievements(findings.presumed)
+    achievements = [
+        _describe_achievement(element_id, own, presumed.get(element_id, ()), findings, presumption)
+        for element_id, own in by_element.items()
+    ]
+    return TrainingAccount(
+        gaps=tuple(sorted(findings.gaps)),
+        passes=tuple(sorted(_describe_passes(passes, findings, catalogue))),
+        achievements=tuple(sorted(filter(None, achievements))),
+        deleted=tuple(sorted(_list_deleted(decided, presumption))),
+    )
+
+
+def _list_unsent_passes(facts: Iterable[Fact], decided: Iterable[Decision]) -> dict[tuple[str, str], Decision | None]:
+    """Return the passes that go to ESR as no competence, by certification and day. Unmappable ones have no decision."""
+    passes: dict[tuple[str, str], Decision | None] = {}
+    published = set()
+    for decision in decided:
+        if decision.source != "lms" or not decision.provenance.completion or decision.provenance.is_copy:
+            continue
+        key = (decision.certification, decision.provenance.day)
+        if decision.verdict in ("unmapped", "not_for_esr"):
+            passes[key] = decision
+        else:
+            published.add(key)
+    for fact in facts:
+        if not fact.owner and "completed_at" in fact.data:
+            passes[fact.key, fact.data["completed_at"][:10]] = None
+    return {key: decision for key, decision in passes.items() if key not in published}
+
+
+def _describe_passes(
+    passes: Mapping[tuple[str, str], Decision | None], findings: Findings, catalogue: Catalogue
+) -> Iterable[UnsentPass]:
+    for (certification, day), decision in passes.items():
+        rule = findings.pass_rules.get((certification, day)) or _choose_pass_rule(certification, decision, catalogue)
+        if rule is not FateRule.LOCAL or decision is None:  # outbound knows of the others, and they are most
+            yield UnsentPass(certification, day, rule.value)
+
+
+def _choose_pass_rule(certification: str, decision: Decision | None, catalogue: Catalogue) -> FateRule:
+    if decision and decision.verdict == "not_for_esr":
+        return _RULES_BY_WHY.get(decision.why, FateRule.ONE_WAY)
+    if certification in catalogue.mapping_set.not_for_esr:
+        return FateRule.DECLARED
+    if catalogue.list_rows(certification):
+        return FateRule.MAPPING_DATES
+    return FateRule.LOCAL if catalogue.mapping_set.mappings else FateRule.UNKNOWN
+
+
+def _group_achievements(decided: Iterable[Decision]) -> dict[str, list[Decision]]:
+    by_element = defaultdict(list)
+    for decision in decided:
+        if decision.source == "esr" and decision.achieved_on and decision.why != "no_longer_mapped":
+            by_element[decision.key.partition("|")[0]].append(decision)
+    return by_element
+
+
+def _describe_achievement(
+    element_id: str,
+    own: Sequence[Decision],
+    presumed: Sequence[Decision],
+    findings: Findings,
+    presumption: Presumption,
+) -> UncopiedAchievement | None:
+    """Return None for one that has expired, is outside ESR's subjects, or is published as a certification."""
+    catalogue = presumption.catalogue
+    kept = [decision for decision in own if not _is_deleted(decision.certification, presumption)]
+    first = min(kept or own, key=lambda decision: (decision.verdict != "certification", decision.verdict != "mirror"))
+    definition = catalogue.definitions.get(first.competence_id)
+    if "" < first.valid_until < presumption.day.isoformat() or definition is None:
+        return None
+    if definition.skill is None and not catalogue.rows_for(definition):
+        return None
+    if element_id in findings.repeated:
+        rule = FateRule.MISS
+    elif not kept:
+        rule = FateRule.UNKNOWN if first.certification in presumption.deleted else FateRule.NOT_TAUGHT
+    elif first.verdict == "certification":
+        return None
+    elif first.why == "unmapped":
+        rule = _choose_unmapped_rule(first, presumed, catalogue)
+    elif first.verdict == "mirror" and not first.why:
+        rule = FateRule.FOLLOWS_LMS if first.certification else FateRule.FROM_LMS
+    else:
+        rule = _RULES_BY_WHY.get(first.why, FateRule.UNKNOWN)
+    certification = first.certification if rule is FateRule.FOLLOWS_LMS else ""
+    return UncopiedAchievement(element_id, first.achieved_on, first.valid_until, rule.value, certification)
+
+
+def _choose_unmapped_rule(decision: Decision, presumed: Sequence[Decision], catalogue: Catalogue) -> FateRule:
+    definition = catalogue.definitions[decision.competence_id]
+    for other in presumed:
+        if rule := _RULES_BY_WHY.get(other.why) or _RULES_BY_PRESUMED_VERDICT.get(other.verdict):
+            return rule
+    if catalogue.is_declined(definition):
+        return FateRule.DECLARED
+    rows = catalogue.rows_for(definition)
+    if any(row.combined and row.to_lms and row.covers(date.fromisoformat(decision.achieved_on)) for row in rows):
+        return FateRule.NOT_TAUGHT
+    if rows:
+        return FateRule.MAPPING_DATES if any(row.to_lms for row in rows) else FateRule.ONE_WAY
+    return FateRule.NOT_TAUGHT if catalogue.mapping_set.mappings else FateRule.UNKNOWN
+
+
+def _list_deleted(decided: Iterable[Decision], presumption: Presumption) -> set[str]:
+    names = set()
+    for decision in decided:
+        if decision.source == "esr" or decision.provenance.is_mapped:
+            names.add(decision.certification)
+        names.update(copy.certification for copy in decision.provenance.copies)
+    return {name for name in names if _is_deleted(name, presumption)}
+
+
+def _is_deleted(certification: str, presumption: Presumption) -> bool:
+    """A mapped name that the LMS has never listed is a mistake in the mappings, whose people do miss their training."""
+    catalogue = presumption.catalogue
+    if not certification or not catalogue.lacks(certification):
+        return False
+    return certification in presumption.deleted or not catalogue.needs_listing(certification, presumption.day)

@@ -1,0 +1,171 @@
+"""Finds the passes that ESR lacks, and the training that a person would repeat, because of what is not mapped."""
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import date
+
+from services.competency.training.accounting.learning import Assignments
+from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.translation.acceptance import PersonState
+from services.competency.training.translation.catalogue import Catalogue, version_family
+from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
+from shared.events.fates import FateRule, TrainingGap
+
+Passes = Mapping[tuple[str, str], Decision | None]
+"""The passes that do not go to ESR, by certification and day."""
+
+
+@dataclass(slots=True)
+class Findings:
+    """What the presumed mappings show for one person."""
+
+    gaps: set[TrainingGap] = field(default_factory=set)
+    pass_rules: dict[tuple[str, str], FateRule] = field(default_factory=dict)
+    """What has become of each pass in an unsettled entry."""
+    repeated: set[str] = field(default_factory=set)
+    """The IDs of the achievements that the person would have to earn again."""
+    presumed: Collection[Decision] = ()
+
+
+def find_gaps(
+    person: PersonState,
+    passes: Passes,
+    decided: Collection[Decision],
+    assignments: Assignments,
+    presumption: Presumption,
+    decide: Callable[[Catalogue], Collection[Decision]],
+) -> Findings:
+    """Compare a person's decisions with those under the presumed mappings, if any of those concerns them."""
+    findings = Findings()
+    keys = _sort_passes(person, passes, presumption, findings)
+    to_do: set[str] = set()
+    if person.state != "leaver":
+        to_do = _list_entries_to_do(assignments, presumption)
+        keys |= to_do | _list_versions(decided, presumption)
+    catalogue = presumption.catalogue
+    if keys:
+        catalogue = presumption.presume(keys)
+        findings.presumed = decide(catalogue)
+        _find_lost_passes(findings, presumption)
+        _find_repeats(findings, to_do, assignments, presumption)
+    if person.state != "leaver":
+        to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
+        findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, catalogue, presumption))
+    return findings
+
+
+def _sort_passes(person: PersonState, passes: Passes, presumption: Presumption, findings: Findings) -> set[str]:
+    """Give the old passes in unsettled entries their rule, and return the entries that have others."""
+    keys = set()
+    for (key, day), decision in passes.items():
+        entry = presumption.entries.get(key)
+        if entry is None or (decision and decision.verdict != "unmapped"):
+            continue
+        if _has_expired(entry, day, decision.provenance.lms_expiry if decision else "", presumption):
+            findings.pass_rules[key, day] = FateRule.EXPIRED
+        elif person.state == "leaver" and not entry.change and day < entry.since:
+            findings.pass_rules[key, day] = FateRule.LEFT
+        else:
+            findings.pass_rules[key, day] = FateRule.UNKNOWN
+            keys.add(key)
+    return keys
+
+
+def _has_expired(entry: UnsettledEntry, day: str, lms_expiry: str, presumption: Presumption) -> bool:
+    if lms_expiry:
+        return lms_expiry < presumption.day.isoformat()
+    catalogue = presumption.catalogue
+    definitions = filter(None, map(catalogue.definitions.get, entry.competence_ids))
+    expiries = [catalogue.esr_expiry(definition, date.fromisoformat(day)).day for definition in definitions]
+    return all(expiry and expiry < presumption.day for expiry in expiries)
+
+
+def _list_entries_to_do(assignments: Assignments, presumption: Presumption) -> set[str]:
+    keys = set()
+    for key in assignments.statuses.keys() & presumption.entries.keys():
+        entry = presumption.entries[key]
+        # People stay enrolled for years in old versions, and take the one that is mapped.
+        is_left_over = not entry.change and any(map(assignments.is_assigned, entry.predecessors))
+        if assignments.is_to_do(key) and not (entry.is_hidden or entry.is_deleted or entry.is_doubtful or is_left_over):
+            keys.add(key)
+    return keys
+
+
+def _list_versions(decided: Iterable[Decision], presumption: Presumption) -> set[str]:
+    today = presumption.day.isoformat()
+    return {
+        COMPETENCE_PREFIX + decision.competence_id
+        for decision in decided
+        if decision.why == "unmapped" and today <= (decision.valid_until or today)
+        if decision.competence_id in presumption.versions
+    }
+
+
+def _find_lost_passes(findings: Findings, presumption: Presumption) -> None:
+    definitions = presumption.catalogue.definitions
+    newest_sent: dict[tuple[str, ...], str] = {}
+    for decision in findings.presumed:
+        if decision.verdict == "to_esr" and (decision.certification, decision.achieved_on) not in findings.pass_rules:
+            subject = version_family(definitions[decision.competence_id])
+            newest_sent[subject] = max(newest_sent.get(subject, ""), decision.achieved_on)
+    for decision in findings.presumed:
+        key = (decision.certification, decision.provenance.day)
+        if decision.source != "lms" or findings.pass_rules.get(key) not in (FateRule.UNKNOWN, FateRule.IN_ESR):
+            continue
+        if decision.verdict == "held_by_esr":
+            findings.pass_rules[key] = FateRule.NEWER if decision.why == "told" else FateRule.IN_ESR
+        elif decision.verdict != "to_esr":
+            findings.pass_rules[key] = FateRule.ONE_WAY if decision.provenance.is_mapped else FateRule.MAPPING_DATES
+        elif decision.provenance.is_kept_back:
+            findings.pass_rules[key] = FateRule.KEPT_BACK
+        elif decision.achieved_on <= newest_sent.get(version_family(definitions[decision.competence_id]), ""):
+            findings.pass_rules[key] = FateRule.NEWER
+        else:
+            entry = presumption.entries[decision.certification]
+            findings.pass_rules[key] = FateRule.MISS
+            findings.gaps.add(TrainingGap(True, *key, decision.expires_on, entry.key, not entry.is_doubtful))
+
+
+def _find_repeats(
+    findings: Findings, to_do: Collection[str], assignments: Assignments, presumption: Presumption
+) -> None:
+    for decision in findings.presumed:
+        if decision.verdict != "certification":
+            continue
+        name = decision.certification
+        if name in to_do:
+            entry = name
+        elif (
+            name in presumption.entries
+            or decision.competence_id not in presumption.versions
+            or assignments.is_spared(name)
+        ):
+            continue
+        else:
+            entry = COMPETENCE_PREFIX + decision.competence_id
+        findings.repeated.add(decision.key.partition("|")[0])
+        findings.gaps.add(TrainingGap(False, name, decision.achieved_on, decision.valid_until, entry))
+
+
+def _find_unreturned(
+    decided: Collection[Decision], to_do: Collection[str], catalogue: Catalogue, presumption: Presumption
+) -> Iterator[TrainingGap]:
+    """A pass counts for another course of its subject by way of ESR's record. Until that comes, it does not."""
+    if not to_do:
+        return
+    today = presumption.day.isoformat()
+    newest: dict[str, str] = {}
+    for decision in decided:
+        day = decision.achieved_on or decision.provenance.day
+        newest[decision.certification] = max(newest.get(decision.certification, ""), day)
+    for decision in decided:
+        if decision.verdict != "to_esr" or decision.provenance.is_uncounted or "" < decision.expires_on < today:
+            continue
+        definition = catalogue.definitions[decision.competence_id]
+        for row in catalogue.certifications_for(definition, date.fromisoformat(decision.achieved_on)):
+            name = row.certification
+            is_lacking = name in to_do and newest.get(name, "") < decision.achieved_on
+            if is_lacking and row.is_open_on(presumption.day) and not (row.combined or catalogue.is_hidden(name)):
+                entry = name if name in presumption.entries else ""
+                yield TrainingGap(False, name, decision.achieved_on, decision.expires_on, entry)

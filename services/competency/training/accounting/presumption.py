@@ -1,0 +1,120 @@
+"""The mappings that a trust would have if it answered every open question with "yes, and earlier training counts".
+
+Training that these would carry, and the real ones do not, is missing. Nothing is ever published from them.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from datetime import date
+from functools import cached_property
+
+from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
+from shared.config.mappings import PERIOD, MappingRow
+from shared.formats.cstf import CoreSkill
+from shared.formats.framework.meanings import UNKNOWN_LEVEL, Framework
+
+
+class Presumption:
+    """A trust's open questions on a day, and the catalogues that presume their answers."""
+
+    def __init__(self, catalogue: Catalogue, day: date) -> None:
+        self.catalogue = catalogue
+        self.day = day
+        unsettled = [entry for entry in catalogue.unsettled if is_open(entry, catalogue, day)]
+        self.entries = {entry.key: entry for entry in unsettled if entry.competence_ids}
+        self.deleted = {entry.key for entry in unsettled if not entry.competence_ids}
+        self._catalogues: dict[frozenset[str], Catalogue] = {}
+
+    @cached_property
+    def versions(self) -> dict[str, list[MappingRow]]:
+        """The rows for each unmapped competence that is a version, or a higher level, of a mapped one. By its ID."""
+        catalogue = self.catalogue
+        mapped = [(row, catalogue.definition_for(row)) for row in catalogue.mapping_set.mappings]
+        current = [(row, found.skill) for row, found in mapped if found and row.to_lms and row.is_open_on(self.day)]
+        versions = {}
+        for definition in catalogue.definitions.values():
+            skill = definition.skill
+            if skill is None or catalogue.rows_for(definition) or catalogue.is_declined(definition):
+                continue
+            same = [row for row, taught in current if taught and taught.kind == skill.kind]
+            lower = [row for row, taught in current if taught and _includes(skill, taught, catalogue.framework)]
+            lower = [row for row in lower if not row.combined]  # there, another level would be a further condition
+            rows = {row.certification: _move_to_competence(row, definition, catalogue) for row in same or lower}
+            if rows:
+                versions[definition.competence_id] = list(rows.values())
+        return versions
+
+    def presume(self, keys: Iterable[str]) -> Catalogue:
+        """Return the catalogue with these entries and competences mapped."""
+        chosen = frozenset(keys)
+        if chosen not in self._catalogues:
+            self._catalogues[chosen] = self._build_catalogue(sorted(chosen))
+        return self._catalogues[chosen]
+
+    def _build_catalogue(self, keys: Sequence[str]) -> Catalogue:
+        catalogue = self.catalogue
+        rows = list(catalogue.mapping_set.mappings)
+        for key in keys:
+            if key in self.entries:
+                rows += build_successor_rows(self.entries[key], catalogue, self.day)
+            else:
+                rows += self.versions[key.removeprefix(COMPETENCE_PREFIX)]
+        mappings = catalogue.mapping_set.model_copy(update={"mappings": tuple(rows)})
+        return Catalogue(catalogue.definitions, mappings, catalogue.listed, catalogue.framework)
+
+
+def is_open(entry: UnsettledEntry, catalogue: Catalogue, day: date) -> bool:
+    """Whether the mappings still leave the question open. They may have changed since it was found."""
+    if not entry.competence_ids:
+        return catalogue.needs_listing(entry.key, day)
+    is_mapped = any(row.is_open_on(day) or row.settled for row in catalogue.list_rows(entry.key))
+    return not is_mapped and entry.key not in catalogue.mapping_set.not_for_esr
+
+
+def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date) -> list[MappingRow]:
+    """Return the rows by which an entry stands for what its predecessors do, or else for what it seems to teach."""
+    by_subject: dict[tuple[str, ...], dict[str, list[MappingRow]]] = defaultdict(lambda: defaultdict(list))
+    for name in entry.predecessors:
+        for row in catalogue.list_rows(name):
+            definition = catalogue.definition_for(row)
+            if definition:
+                by_subject[version_family(definition)][name].append(row)
+    rows = []
+    for by_predecessor in by_subject.values():
+        in_use = [own for own in by_predecessor.values() if any(row.is_open_on(day) for row in own)]
+        rows += (in_use or list(by_predecessor.values()))[0]
+    for competence_id in entry.competence_ids:
+        definition = catalogue.definitions.get(competence_id)
+        if definition and version_family(definition) not in by_subject:
+            by_subject[version_family(definition)] = {}
+            rows.append(MappingRow(competence_id=competence_id, certification=entry.key))
+    is_merger = len(by_subject) > 1 and len(entry.predecessors) != 1
+    changes = {"certification": entry.key, "settled": True, "confirmed": False}
+    return [row.model_copy(update=changes | {"combined": is_merger or row.combined}) for row in rows]
+
+
+def _move_to_competence(row: MappingRow, definition: Definition, catalogue: Catalogue) -> MappingRow:
+    """A version with another period counts for the course's or, if the LMS does not say, the mapped competence's."""
+    names = {"competence_id": definition.competence_id, "competence": ""}
+    mapped = catalogue.definition_for(row)
+    if mapped and mapped.period != definition.period and row.expiry != "local":
+        renewal = catalogue.renewal_for(row.certification) if row.expiry == "lms" else None
+        period = str(renewal.active if renewal else mapped.period)
+        if re.match(PERIOD, period):
+            names |= {"expiry": "local", "period": period}
+    return row.model_copy(update=names | {"direction": "to-lms", "settled": True, "confirmed": False})
+
+
+def _includes(held: CoreSkill, taught: CoreSkill, framework: Framework) -> bool:
+    """Whether a level includes another of its subject, for the same patients."""
+    if held.subject != taught.subject or UNKNOWN_LEVEL in (held.level, taught.level):
+        return False
+    higher = framework.parse_range(held.subject, held.level)
+    lower = framework.parse_range(taught.subject, taught.level)
+    if higher is None or lower is None:
+        return False
+    if higher[1] > lower[1]:
+        return not taught.topic or framework.find_patients(held.topic) == framework.find_patients(taught.topic)
+    return higher[0] <= lower[0] and lower[1] <= higher[1] and held.topic.casefold() == taught.topic.casefold()

@@ -1,0 +1,87 @@
+"""Compares a trust's catalogue each day, and whenever it or the mappings have changed."""
+
+import asyncio
+from collections.abc import Collection
+from datetime import date, timedelta
+from typing import Final
+
+from msgspec.structs import replace
+
+from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.mappings.catalogue_changes import store
+from services.competency.training.mappings.catalogue_changes.comparison import (
+    ComparisonResult,
+    Observation,
+    compare_catalogue,
+)
+from services.competency.training.mappings.catalogue_changes.model import CatalogueMemory
+from services.competency.training.store import queue
+from services.competency.training.translation.catalogue import Catalogue, competence_names
+from services.competency.training.translation.definitions import list_references
+from services.competency.training.translation.unsettled import UnsettledEntry, is_entry_key
+from shared.config.mappings import MappingSet
+from shared.db.engine import Connection
+
+_SETTLING_TIME: Final = timedelta(days=2)
+"""An LMS moves learners after a change, and the bridge then looks after every read."""
+
+
+async def check_catalogue(
+    connection: Connection, vpd: str, catalogue: Catalogue, today: date, *, is_planning: bool
+) -> None:
+    """Store what is unsettled, and queue the people for whom that has changed. The mappings must be locked."""
+    state = await store.load_state(connection, vpd, today)
+    learners = await store.load_learners(connection, vpd)
+    observed = Observation(catalogue, state.unmappable, learners, today, is_planning)
+    result = await asyncio.to_thread(compare_catalogue, observed, state.memory)
+    pace = _choose_pace(result, today)
+    await store.save_check(connection, vpd, state._replace(memory=result.memory), pace, result.unsettled)
+    changed = _list_changed(catalogue, result, state.memory)
+    if changed:
+        rows = [row for key in changed for row in catalogue.list_rows(key)]
+        await queue.enqueue(connection, vpd, competence_names(rows, catalogue), sorted(changed))
+        await store.enqueue_learners(connection, vpd, list(filter(is_entry_key, changed)))
+
+
+async def enqueue_concerned(
+    connection: Connection, vpd: str, before: MappingSet, after: Catalogue, today: date
+) -> None:
+    """Queue the people whose accounts new mappings change, although their decisions stay."""
+    mappings = after.mapping_set
+    if bool(before.mappings) != bool(mappings.mappings):
+        keys = set(await store.load_learners(connection, vpd))
+        competence_ids = set(after.definitions)
+    else:
+        keys = set(before.not_for_esr) ^ set(mappings.not_for_esr)
+        old = Presumption(Catalogue(after.definitions, before, after.listed, after.framework), today).versions
+        new = Presumption(after, today).versions
+        competence_ids = {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
+        competence_ids |= set(before.not_for_lms) ^ set(mappings.not_for_lms)
+    names = list_references(after.definitions[key] for key in competence_ids & after.definitions.keys())
+    if names or keys:
+        await queue.enqueue(connection, vpd, names, sorted(keys))
+        await store.enqueue_learners(connection, vpd, list(filter(is_entry_key, keys)))
+
+
+def _choose_pace(result: ComparisonResult, today: date) -> store.Pace:
+    memory = result.memory
+    if not result.has_unmapped:
+        return "nothing"
+    is_stirring = memory.stirred_on is not None and today - memory.stirred_on <= _SETTLING_TIME
+    return "files" if is_stirring or not memory.has_listing else "days"
+
+
+def _list_changed(catalogue: Catalogue, result: ComparisonResult, before: CatalogueMemory) -> set[str]:
+    """Return the entries whose people have to be derived again."""
+    changed = {entry.key for entry in _describe(catalogue.unsettled) ^ _describe(result.unsettled)}
+    if before.has_listing:
+        changed |= before.listed ^ result.memory.listed
+    for key, course in result.memory.mapped.items():
+        if key in before.mapped and before.mapped[key].is_closed != course.is_closed:
+            changed.add(key)
+    return changed
+
+
+def _describe(entries: Collection[UnsettledEntry]) -> set[UnsettledEntry]:
+    """Leave out what no person's account depends on."""
+    return {replace(entry, name="", retired=(), is_asked=False) for entry in entries}

@@ -1,0 +1,71 @@
+"""What a comparison of the catalogue reads, and what it leaves for the next."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date
+from functools import cached_property
+
+import msgspec
+
+
+@dataclass(frozen=True)
+class Learners:
+    """The employees of one entry. Each is a number that stands for them in this comparison only."""
+
+    assigned: Sequence[int] = ()
+    dropped: Sequence[int] = ()
+    """Those who had it, and no longer do."""
+    untrained: int = 0
+    """How many of the assigned have never passed it."""
+    first_pass: str = ""
+    """The ISO day of the earliest pass that anyone has."""
+
+    @cached_property
+    def current(self) -> frozenset[int]:
+        """The assigned, as a set."""
+        return frozenset(self.assigned)
+
+
+@dataclass(frozen=True, slots=True)
+class CatalogueEntry:
+    """Something that the LMS teaches, or of which it has reported a pass."""
+
+    key: str
+    name: str = ""
+    idnumber: str = ""
+    lms_id: int = 0
+    unmappable_kind: str = ""
+    is_hidden: bool = False
+    is_listed: bool = True
+
+
+class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
+    """What is remembered of a mapped certification."""
+
+    name: str = ""
+    was_listed: bool = False
+    is_closed: bool = False
+    """Whether it is hidden or deleted."""
+    orphans: int = 0
+    """Its former learners who have nothing else for its subjects."""
+    orphans_before: int = 0
+    """Their number on the last earlier day."""
+    lost_on: date | None = None
+    """When it was last closed, or lost many learners."""
+
+
+class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):
+    """What the last comparison found."""
+
+    began_on: date | None = None
+    checked_on: date | None = None
+    has_listing: bool = False
+    has_ids: bool = False
+    first_seen: dict[str, date | None] = {}
+    """When each entry appeared. None if it was there from the start, or has been mapped."""
+    listed: frozenset[str] = frozenset()
+    mapped: dict[str, MappedMemory] = {}
+    former_idnumbers: dict[str, str] = {}
+    """The certification that each edited ID number stood for."""
+    stirred_on: date | None = None
+    """When the catalogue last changed."""

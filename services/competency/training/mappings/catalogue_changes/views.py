@@ -1,0 +1,137 @@
+"""Describes the open changes of the catalogue, for the form and for the list of tasks."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from datetime import date, timedelta
+from typing import Final
+
+from services.competency.training.mappings.catalogue_changes import store
+from services.competency.training.mappings.catalogue_changes.answers import (
+    describe_remedy,
+    list_answers,
+    list_unsettled,
+)
+from services.competency.training.mappings.catalogue_changes.store import AffectedPeople
+from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
+from shared.common.counts import format_count
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.tasks import TaskCause
+from shared.contracts.training.catalogue import CatalogueChange, ChangedEntry, EntryAnswer
+from shared.db.engine import Connection
+from shared.formats.cstf import format_competence_name
+
+_NAMED_IN_A_TASK: Final = 3
+_NOBODY: Final = AffectedPeople([], [])
+
+
+class OpenChanges:
+    """A trust's changes that need an answer."""
+
+    def __init__(
+        self, catalogue: Catalogue, affected: Mapping[str, AffectedPeople], names: Mapping[str, str], day: date
+    ) -> None:
+        self._catalogue = catalogue
+        self._affected = affected
+        self._names = names
+        self._day = day
+        entries = list_unsettled(catalogue, day)
+        self._changes: dict[str, list[UnsettledEntry]] = defaultdict(list)
+        for entry in sorted(entries, key=lambda entry: (not entry.competence_ids, -len(self._list_people([entry])))):
+            if entry.is_asked or entry.key in affected:
+                self._changes[entry.change].append(entry)
+
+    def describe(self) -> list[CatalogueChange]:
+        """Return the changes, with the list of what was there from the start last."""
+        return [
+            CatalogueChange(text=self._summarise(entries), entries=list(map(self._describe_entry, entries)))
+            for _, entries in sorted(self._changes.items(), key=lambda item: (not item[0], item[0]))
+        ]
+
+    def list_tasks(self) -> list[TaskCause]:
+        """Return one task for each change."""
+        tasks = []
+        for change, entries in self._changes.items():
+            repeating = any(self._affected.get(entry.key, _NOBODY).repeating for entry in entries)
+            remedies = [describe_remedy(entry) for entry in entries if entry.unmappable_kind]
+            task = TaskCause(
+                what=IssueKind.CATALOGUE_CHANGED,
+                subject=change,
+                person_ids=self._list_people(entries),
+                number=len(entries),
+                due=self._day + timedelta(days=1) if repeating and change else None,
+                meaning=self._summarise(entries),
+                advice=" ".join((IssueKind.CATALOGUE_CHANGED.advice, *dict.fromkeys(remedies))),
+            )
+            tasks.append(task)
+        return tasks
+
+    def _list_people(self, entries: Sequence[UnsettledEntry]) -> list[str]:
+        groups = [self._affected.get(entry.key, _NOBODY) for entry in entries]
+        return sorted({person_id for group in groups for person_id in (*group.passed, *group.repeating)})
+
+    def _summarise(self, entries: Sequence[UnsettledEntry]) -> str:
+        named = {key for entry in entries for key in entry.predecessors}
+        entries = [entry for entry in entries if entry.key not in named]
+        sentences = [self._state(entry) for entry in entries[:_NAMED_IN_A_TASK]]
+        if len(entries) > _NAMED_IN_A_TASK:
+            others = format_count(len(entries) - _NAMED_IN_A_TASK, "other needs", "others need")
+            sentences.append(f"{others} an answer too")
+        return "; ".join(sentences)
+
+    def _state(self, entry: UnsettledEntry) -> str:
+        mapped = " and ".join(map(self._name_mapped, entry.predecessors))
+        if entry.key.startswith(COMPETENCE_PREFIX):
+            return f"ESR's '{entry.name}' is not mapped, and may count for {mapped}"
+        if not entry.competence_ids:
+            return f"{_quote(entry.key, entry.name)} is mapped, but is no longer in the LMS"
+        label = f"'{entry.name}'" if entry.unmappable_kind else _quote(entry.key, entry.name)
+        if mapped and entry.change:
+            verb = "seems to replace" if entry.retired else "may replace"
+            return f"{label} is not mapped, and {verb} {mapped}"
+        subjects = " and ".join(self._list_competences(entry).values())
+        return f"{label} is not mapped, and {'may teach' if entry.is_doubtful else 'seems to teach'} {subjects}"
+
+    def _name_mapped(self, key: str) -> str:
+        listed = (self._catalogue.listed or {}).get(key)
+        return _quote(key, listed.name if listed else self._names.get(key, ""))
+
+    def _list_competences(self, entry: UnsettledEntry) -> dict[str, str]:
+        definitions = filter(None, map(self._catalogue.definitions.get, entry.competence_ids))
+        return {item.competence_id: format_competence_name(item.competence_name) for item in definitions}
+
+    def _describe_entry(self, entry: UnsettledEntry) -> ChangedEntry:
+        affected = self._affected.get(entry.key, _NOBODY)
+        answers = list_answers(entry)
+        if not entry.predecessors:
+            answers = [
+                answer for answer in answers if answer not in (EntryAnswer.REPLACES, EntryAnswer.REPLACES_RETRAIN)
+            ]
+        effects = []
+        if affected.passed:
+            effects.append(f"{format_count(len(affected.passed), 'person has', 'people have')} a pass that ESR lacks.")
+        if affected.repeating:
+            effects.append(f"{format_count(len(affected.repeating), 'person', 'people')} would repeat training.")
+        if entry.unmappable_kind:
+            effects.append(describe_remedy(entry))
+        return ChangedEntry(
+            key=entry.key,
+            name=entry.name or entry.key,
+            text=" ".join((f"{self._state(entry)}.", *effects)),
+            mapped=list(entry.predecessors),
+            competence_ids=list(entry.competence_ids),
+            passed=len(affected.passed),
+            repeating=len(affected.repeating),
+            answers=answers,
+        )
+
+
+async def load_open_changes(connection: Connection, vpd: str, catalogue: Catalogue, day: date) -> OpenChanges:
+    """Return the changes under a trust's active mappings."""
+    affected = await store.load_affected(connection, vpd, day)
+    names = await store.load_mapped_names(connection, vpd) if catalogue.unsettled else {}
+    return OpenChanges(catalogue, affected, names, day)
+
+
+def _quote(key: str, name: str) -> str:
+    return f"'{name}' ({key})" if name not in ("", key) else f"'{key}'"

@@ -1,0 +1,47 @@
+"""An entry of the LMS's catalogue about which the trust has yet to decide. No I/O."""
+
+from typing import Final
+
+import msgspec
+
+COMPETENCE_PREFIX: Final = "competence:"
+"""Begins the key of an unmapped competence in ESR, which is asked about like an entry."""
+
+
+class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """Something that seems to teach one of ESR's subjects and is not mapped, or that is mapped and has been deleted."""
+
+    key: str
+    """A certification's ID number, or the result of ``make_entry_key``."""
+    name: str
+    competence_ids: tuple[str, ...] = ()
+    """What it seems to teach. Empty for a mapped certification that has been deleted."""
+    predecessors: tuple[str, ...] = ()
+    """The mapped certifications whose place it seems to take."""
+    retired: tuple[str, ...] = ()
+    """Those of them that are hidden, deleted or without learners."""
+    change: str = ""
+    """The same for all entries of one change. Empty for those that were there before the first check."""
+    unmappable_kind: str = ""
+    """What it is, if no mapping can name it."""
+    is_doubtful: bool = False
+    """Whether only a part of its name points to ESR."""
+    has_taken_over: bool = False
+    """Whether it was seen to take their learners. It then stays unsettled, whatever it is called."""
+    is_hidden: bool = False
+    is_deleted: bool = False
+    is_asked: bool = False
+    """Whether it is a task before anyone is affected."""
+    since: str = ""
+    """The ISO day on which it was found."""
+
+
+def make_entry_key(kind: str, lms_id: int) -> str:
+    """Return the key of something that no mapping can name."""
+    return f"{kind}:{lms_id}"
+
+
+def is_entry_key(key: str) -> bool:
+    """Whether a key is the result of ``make_entry_key``."""
+    kind, _, lms_id = key.partition(":")
+    return kind in ("certification", "programme", "course") and lms_id.isdecimal()

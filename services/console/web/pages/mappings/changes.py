@@ -1,0 +1,66 @@
+"""The form that settles a change of the LMS's catalogue, by writing its answers into the draft."""
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, call_action, fetch, form_field, form_reason
+from services.console.web.pages.mappings.naming import Choice, DisplayNames
+from shared.contracts.training import mappings
+from shared.contracts.training.catalogue import CatalogueChange, ChangedEntry, EntryAnswer
+from shared.formats.cstf import format_competence_name
+from shared.network.service_client import RefusedError
+
+_LABELS: Final = {
+    EntryAnswer.REPLACES: "It replaces {mapped}, and earlier training counts for it",
+    EntryAnswer.REPLACES_RETRAIN: "It replaces {mapped}, and everyone must take it anew",
+    EntryAnswer.NEW: "It replaces nothing. Send its passes to ESR as {competences}",
+    EntryAnswer.NOT_FOR_ESR: "It is not for ESR",
+    EntryAnswer.ENDED: "It has ended. Keep its training in ESR",
+    EntryAnswer.COUNTS: "It counts for {mapped}, within that course's period",
+    EntryAnswer.DOES_NOT_COUNT: "It does not count",
+}
+
+Render = Callable[..., Awaitable[Response]]
+
+
+def list_choices(entry: ChangedEntry, names: DisplayNames) -> list[Choice]:
+    """Return the answers that fit an entry. Any entry can be left for later."""
+    mapped = " and ".join(map(names.certification, entry.mapped))
+    competences = " and ".join(format_competence_name(names.competence(key)) for key in entry.competence_ids)
+    choices = [
+        (answer.value, _LABELS[answer].format(mapped=mapped, competences=competences)) for answer in entry.answers
+    ]
+    return [*choices, ("later", "Decide later")]
+
+
+def read_answers(context: PageRequest, changes: Iterable[CatalogueChange]) -> dict[str, EntryAnswer]:
+    """Return the answers in the form, by the entry's key."""
+    answers = {}
+    for change in changes:
+        for entry in change.entries:
+            given = form_field(context, f"answer {entry.key}")
+            if given in entry.answers:
+                answers[entry.key] = EntryAnswer(given)
+    return answers
+
+
+async def save_answers(context: PageRequest, render: Render) -> Response:
+    """Add one change's answers to the draft. ``render`` shows the page again, with a status and a problem."""
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    chosen = read_answers(context, state.changes)
+    field = f"change-{form_field(context, 'change', 10)}-why"
+    why = form_reason(context)
+    if not chosen:
+        return await render(context, 422, problem=(field, "Select an answer"))
+    if not why:
+        return await render(context, 422, problem=(field, REASON_REQUIRED_MESSAGE), chosen=chosen)
+    operation = mappings.SETTLE_ENTRY.at(context.vpd)
+    try:
+        for key, answer in chosen.items():
+            await call_action(context, operation, who=context.caller.who, why=why, entry=key, answer=answer)
+    except RefusedError as error:
+        return await render(context, 409, problem=(field, error.sentence), chosen=chosen)
+    return RedirectResponse(context.path("mappings", "preview"), 303)

@@ -1,0 +1,75 @@
+"""Gives each of a person's passes in the LMS, and each of their valid achievements in ESR, exactly one fate."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator
+
+from services.outbound.model.copies import RESTORE_KEY_PREFIX
+from services.outbound.model.outcomes import PersonFacts, SiteFacts
+from shared.contracts.attention.fates import Fate
+from shared.events import NON_STAFF_PREFIX
+from shared.events.fates import FateRule
+
+_Pass = tuple[str, str]
+"""A certification and an ISO day."""
+
+
+def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass]) -> Counter[str]:
+    """Count a member of staff's passes by ``Fate`` or, where a rule keeps them from ESR, by ``FateRule``."""
+    person = facts.row.person
+    records = facts.records
+    if person.state not in ("employee", "leaver") or person.person_id.startswith(NON_STAFF_PREFIX):
+        return Counter()
+    # Each source knows more than those before it.
+    fates: dict[_Pass, str] = dict(_list_unread(facts, site))
+    for own in records.completions:
+        fates[own.certification, own.completed_on] = Fate.IN_ESR if own.mapped else FateRule.LOCAL
+    for unsent in records.account.passes:
+        fates[unsent.certification, unsent.day] = unsent.rule
+    for kept in facts.kept_back:
+        if (kept.certification, kept.day) in fates:
+            fates[kept.certification, kept.day] = kept.rule
+    for completion in sorted(facts.completions, key=lambda completion: not completion.is_in_esr):
+        key = (completion.certification, completion.achieved_on.isoformat())
+        if key in fates:  # otherwise another of the person's records has shared it
+            fates[key] = Fate.IN_ESR if completion.is_in_esr else Fate.ON_ITS_WAY
+    for gap in records.account.gaps:
+        if gap.is_for_esr:
+            fates[gap.certification, gap.day] = FateRule.UNKNOWN if site.is_valid(gap.until) else FateRule.EXPIRED
+    fates.update((key, Fate.MISS) for key in missed if key in fates)
+    return Counter(fates.values())
+
+
+def _list_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[tuple[_Pass, str]]:
+    """Yield the passes that the LMS shows. Those that the feed has brought too get a better fate afterwards."""
+    records = facts.records
+    if not site.has_training or records.is_handed_over:
+        return
+    copies = {(item.certification, item.completed_on) for item in records.deliveries}
+    copies |= {(item.certification, item.completed_on) for item in records.left_over}
+    for record in records.observed_training:
+        if record.origin == "lms" and not record.is_removed:
+            key = (record.reference, record.completed_on)
+            if key not in copies:
+                yield key, Fate.ON_ITS_WAY if record.reference in site.for_esr else FateRule.UNKNOWN
+
+
+def count_achievements(facts: PersonFacts, site: SiteFacts, missed: Collection[str]) -> Counter[str]:
+    """Count an employee's valid achievements likewise. ``missed`` has the certifications that are wrong in the LMS."""
+    today = site.iso_day
+    records = facts.records
+    fates: dict[str, str] = {}
+    for item in records.deliveries:
+        is_valid = item.completed_on <= today <= (item.expires_on or today)
+        is_copy = (
+            item.kind == "certification" and item.status != "ended" and not item.key.startswith(RESTORE_KEY_PREFIX)
+        )
+        if is_valid and is_copy and item.certification not in records.account.deleted:
+            element_id = item.key.partition("|")[0]
+            fates[element_id] = Fate.MISS if item.certification in missed else fates.get(element_id, Fate.COUNTS)
+    for other in records.account.achievements:
+        if not other.day <= today <= (other.until or today):
+            continue
+        fates[other.element_id] = other.rule
+        if other.rule == FateRule.FOLLOWS_LMS:
+            fates[other.element_id] = Fate.MISS if other.certification in missed else Fate.COUNTS
+    return Counter(fates.values())

@@ -1,0 +1,80 @@
+"""What ``competency`` knows of the fate of a person's training, beyond what it has published for ESR and the LMS."""
+
+from enum import StrEnum
+from typing import Final
+
+import msgspec
+
+
+class FateRule(StrEnum):
+    """Why training is not copied to the other side. A later release may add others."""
+
+    IN_ESR = "in-esr"
+    FOLLOWS_LMS = "follows-lms"
+    MISS = "miss"
+    UNKNOWN = "unknown"
+    """These four are no rules: the record's fate is known otherwise, or not at all."""
+
+    LOCAL = "local"
+    DECLARED = "declared"
+    ONE_WAY = "one-way"
+    MAPPING_DATES = "mapping-dates"
+    RECALLED = "recalled"
+    OTHER_RECORD = "other-record"
+    KEPT_BACK = "kept-back"
+    DECLINED = "declined"
+    EXPIRED = "expired"
+    LEFT = "left"
+    NEWER = "newer"
+    NOT_ACCEPTED = "not-accepted"
+    NOT_ASSIGNED = "not-assigned"
+    NOT_TAUGHT = "not-taught"
+    TOO_OLD = "too-old"
+    FROM_LMS = "from-lms"
+    REMOVED = "removed"
+
+
+class UnsentPass(msgspec.Struct, frozen=True, order=True, array_like=True, gc=False):
+    """A pass in the LMS that is not published for ESR."""
+
+    certification: str
+    day: str
+    rule: str
+
+
+class UncopiedAchievement(msgspec.Struct, frozen=True, order=True, array_like=True, gc=False):
+    """An achievement in ESR that is not simply published for the LMS. ``until`` is empty if it never expires."""
+
+    element_id: str
+    day: str
+    until: str
+    rule: str
+    certification: str = ""
+
+
+class TrainingGap(msgspec.Struct, frozen=True, order=True, omit_defaults=True, gc=False):
+    """Training that the other side lacks, and that the mappings do not carry there."""
+
+    is_for_esr: bool
+    """True: ESR lacks a pass. False: the person would repeat training in the LMS."""
+    certification: str
+    day: str
+    until: str = ""
+    """The training's last valid day, if it expires."""
+    entry: str = ""
+    """The unsettled entry of the catalogue that causes it. Empty if the training has yet to come back from ESR."""
+    is_certain: bool = True
+    """Whether it is a miss. Otherwise it is not verified."""
+
+
+class TrainingAccount(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """The exceptions among a person's training. An unmapped pass that it does not list is local training."""
+
+    gaps: tuple[TrainingGap, ...] = ()
+    passes: tuple[UnsentPass, ...] = ()
+    achievements: tuple[UncopiedAchievement, ...] = ()
+    deleted: tuple[str, ...] = ()
+    """The certifications in which the person had training, and which the LMS no longer has."""
+
+
+NO_ACCOUNT: Final = TrainingAccount()

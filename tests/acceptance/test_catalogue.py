@@ -1,0 +1,227 @@
+"""When the LMS's catalogue changes, nobody misses out unseen, and one answer puts it right."""
+
+from collections import Counter
+
+from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
+from tests.support.acceptance.holds import WHY
+
+TO_LMS, TO_ESR = "esr-training-counts", "lms-training-reaches-esr"
+CAUSE = "catalogue-changed"
+SAFEGUARDING_2 = "3100016"
+
+
+def list_tasks(trust):
+    return trust.run("tasks list", "--json")["tasks"]
+
+
+def get_only_task(trust):
+    tasks = list_tasks(trust)
+    assert [task["what"] for task in tasks] == [CAUSE], [task["text"] for task in tasks]
+    return tasks[0]
+
+
+def list_misses(trust):
+    misses = trust.run("outcomes", "--json")
+    return {(miss["person_id"], miss["outcome"], miss["subject"], miss["cause"]) for miss in misses}
+
+
+def count_fates(trust, outcome):
+    (figures,) = [item for item in trust.report["trusts"][trust.vpd]["outcomes"] if item["outcome"] == outcome]
+    fates = Counter({item["rule"] or item["fate"]: item["number"] for item in figures["fates"]})
+    assert fates.total() == figures["records"]
+    return dict(fates)
+
+
+def settle(trust, *answers):
+    for answer in answers:
+        trust.run("mappings settle", *answer.split(), *WHY)
+    assert not trust.run("mappings apply", *WHY).get("questions")
+
+
+def assign(trust, people, *certifications):
+    for person in people:
+        for certification in certifications:
+            trust.lms.assign(trust.account(person), certification)
+
+
+def replace(trust, people, old, new):
+    for person in people:
+        trust.lms.unassign(trust.account(person), old)
+    assign(trust, people, new)
+
+
+def test_successor_is_one_task_and_its_answer_certifies_and_sends_what_waited(trust):
+    trust.settings["compliance"] = {"source": "lms"}
+    trust.settings["surges"] = {"max_completions_always": 1, "max_completions_factor": 0}
+    people = nurse, learner, colleague, untrained = [trust.employ() for _ in range(4)]
+    trust.esr.add(nurse, FIRE, trust.ago(100))
+    trust.lms.add_certification("WARDEN", name="Fire Warden")
+    trust.run_nights()
+    assign(trust, people, "FIRE")
+    trust.lms.complete(trust.account(learner), "FIRE", trust.ago(50))
+    trust.lms.complete(trust.account(nurse), "WARDEN", trust.ago(5))
+    trust.run_nights(2)
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+
+    trust.lms.add_certification("C0412", 2, name="Fire Safety 2027")
+    replace(trust, people, "FIRE", "C0412")
+    trust.lms.hide("FIRE")
+    passed_on = trust.clock.today()
+    trust.lms.complete(trust.account(colleague), "C0412", passed_on)
+    trust.run_nights()
+    task = get_only_task(trust)
+    assert task["people"] == 3
+    assert "'Fire Safety 2027' (C0412) is not mapped, and seems to replace 'FIRE" in task["text"]
+    repeats = {(person, TO_LMS, "C0412", CAUSE) for person in (nurse, learner)}
+    assert list_misses(trust) == {*repeats, (colleague, TO_ESR, "C0412", CAUSE)}
+    assert count_fates(trust, TO_ESR) == {"in-esr": 1, "local": 1, "miss": 1}
+    assert count_fates(trust, TO_LMS) == {"miss": 2}
+    assert not trust.esr.days(colleague, FIRE)
+
+    settle(trust, "C0412 replaces")
+    trust.run_nights(2)
+    certified = [trust.lms.certified_on(trust.account(person), "C0412") for person in people]
+    assert certified == [trust.ago(100), trust.ago(50), passed_on, None]
+    assert [trust.esr.days(person, FIRE) for person in people] == [[trust.ago(100)], [trust.ago(50)], [passed_on], []]
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert count_fates(trust, TO_ESR) == {"in-esr": 2, "local": 1}
+    assert count_fates(trust, TO_LMS) == {"counts": 3}
+
+    trust.lms.delete("FIRE")
+    trust.esr.add(untrained, FIRE, trust.ago(200))
+    trust.run_nights()
+    assert trust.lms.certified_on(trust.account(untrained), "C0412") == trust.ago(200)
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+
+
+def test_copy_without_an_id_number_is_seen_and_everyone_can_be_made_to_retrain(trust):
+    people = nurse, colleague = [trust.employ() for _ in range(2)]
+    trust.esr.add(nurse, FIRE, trust.ago(100))
+    trust.run_nights()
+    assign(trust, people, "FIRE")
+    trust.run_nights()
+    name = "Fire Safety copy 1"
+    trust.lms.copy_certification("FIRE", "", name)
+    replace(trust, people, "FIRE", name)
+    passed_on = trust.clock.today()
+    trust.lms.complete(trust.account(colleague), name, passed_on)
+    trust.run_nights()
+    task = get_only_task(trust)
+    assert "ID number" in task["advice"]
+    assert {(person, outcome) for person, outcome, _, _ in list_misses(trust)} == {(nurse, TO_LMS), (colleague, TO_ESR)}
+
+    trust.lms.change_idnumber(name, "FIRE27")
+    trust.run_nights()
+    assert [later["key"] for later in list_tasks(trust)] == [task["key"]]
+    assert count_fates(trust, TO_ESR) == {"miss": 1}
+    settle(trust, "FIRE27 replaces-retrain")
+    trust.run_nights(2)
+    assert trust.lms.certified_on(trust.account(nurse), "FIRE27") is None
+    assert trust.esr.days(colleague, FIRE) == [passed_on]
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+
+
+def test_merged_course_is_found_by_its_learners_and_needs_every_subject(trust):
+    people = both, one = [trust.employ() for _ in range(2)]
+    trust.esr.add(both, FIRE, trust.ago(100))
+    trust.esr.add(both, SAFEGUARDING, trust.ago(20))
+    trust.esr.add(one, FIRE, trust.ago(100))
+    trust.run_nights()
+    assign(trust, people, "FIRE", "SGA")
+    trust.run_nights()
+    trust.lms.add_certification("DAY1", 2, name="Staying Safe at Example Hospital")
+    assign(trust, people, "DAY1")
+    trust.lms.delete("FIRE")
+    trust.lms.hide("SGA")
+    trust.run_nights()
+    assert "seems to replace 'FIRE" in get_only_task(trust)["text"]
+    assert list_misses(trust) == {(both, TO_LMS, "DAY1", CAUSE)}
+
+    settle(trust, "DAY1 replaces")
+    trust.run_nights()
+    assert [trust.lms.certified_on(trust.account(person), "DAY1") for person in people] == [trust.ago(100), None]
+    passed_on = trust.clock.today()
+    trust.lms.complete(trust.account(one), "DAY1", passed_on)
+    trust.run_nights(2)
+    assert trust.esr.days(one, FIRE)[-1] == trust.esr.days(one, SAFEGUARDING)[-1] == passed_on
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+
+
+def test_deleted_certification_is_one_task_and_nothing_remains_of_it(trust):
+    brought, passed = trust.employ(), trust.employ()
+    trust.esr.add(brought, FIRE, trust.ago(100))
+    trust.run_nights()
+    assign(trust, (brought, passed), "SGA")
+    trust.lms.complete(trust.account(passed), "FIRE", trust.ago(10))
+    trust.run_nights(2)
+    trust.lms.delete("FIRE")
+    trust.run_nights(2)
+    task = get_only_task(trust)
+    assert "is mapped, but is no longer in the LMS" in task["text"]
+    assert count_fates(trust, TO_LMS) == {"not-verified": 2}
+
+    trust.apply_mappings(mappings=trust.settings["mappings"][1:])
+    (question,) = trust.run("mappings show")["questions"]
+    trust.run("mappings answer", question["number"], "ended", *WHY)
+    trust.run_nights()
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert trust.esr.days(passed, FIRE) == [trust.ago(10)]
+
+
+def test_what_was_there_from_the_start_is_one_list_of_what_affects_someone(trust):
+    for year in range(2019, 2026):
+        trust.lms.add_certification(f"OLD{year}", 2, name=f"Fire Safety {year}")
+        trust.lms.hide(f"OLD{year}")
+    trust.lms.add_certification("CONF", 3, name="Conflict Resolution")
+    trust.lms.add_certification("PANEL", name="Fire Alarm Panel Maintenance")
+    no_renewal = "3100099"
+    name = "NHS|CSTF|Resuscitation - Level 2 - Adult Basic Life Support - No Specified Renewal|"
+    trust.esr.add_version(RESUSCITATION, no_renewal, name, trust.ago(4000))
+    trust.esr.edit_competence(no_renewal, renewal_period_frequency="", renewal_period_units="")
+    people = veteran, recent, olive, rohan, senior = [trust.employ() for _ in range(5)]
+    trust.esr.add_without_expiry(olive, no_renewal, trust.ago(3000))
+    trust.esr.add_without_expiry(rohan, no_renewal, trust.ago(60))
+    trust.esr.add(senior, SAFEGUARDING_2, trust.ago(60))
+    trust.run_nights()
+    assign(trust, people, "RESUS", "SGA")
+    trust.lms.complete(trust.account(veteran), "OLD2019", trust.ago(2000))
+    trust.lms.complete(trust.account(veteran), "PANEL", trust.ago(20))
+    trust.lms.complete(trust.account(recent), "OLD2025", trust.ago(200))
+    trust.lms.complete(trust.account(recent), "CONF", trust.ago(20))
+    trust.run_nights()
+    assert len(list_tasks(trust)) == 1
+    (change,) = trust.run("mappings show")["changes"]
+    keys = {"OLD2025", "CONF", f"competence:{no_renewal}", f"competence:{SAFEGUARDING_2}"}
+    assert {entry["key"] for entry in change["entries"]} == keys
+    assert count_fates(trust, TO_ESR) == {"expired": 1, "local": 1, "miss": 2}
+    assert count_fates(trust, TO_LMS) == {"too-old": 1, "miss": 2}
+
+    answers = ["OLD2025 new", "CONF not-for-esr", f"competence:{no_renewal} counts"]
+    settle(trust, *answers, f"competence:{SAFEGUARDING_2} does-not-count")
+    trust.run_nights(2)
+    assert [trust.lms.certified_on(trust.account(person), "RESUS") for person in (olive, rohan)] == [
+        None,
+        trust.ago(60),
+    ]
+    assert trust.lms.certified_on(trust.account(senior), "SGA") is None
+    assert trust.esr.days(recent, FIRE) == [trust.ago(200)]
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert count_fates(trust, TO_ESR) == {"expired": 1, "local": 1, "in-esr": 1, "declared": 1}
+
+
+def test_earlier_defaults_ask_nothing_and_raising_them_gives_one_list(trust):
+    trust.settings["defaults"] = "0.5"
+    person = trust.employ()
+    trust.esr.add(person, SAFEGUARDING_2, trust.ago(60))
+    trust.run_nights()
+    for name in ("Fire Safety 2027", "Conflict Resolution"):
+        trust.lms.add_certification(name[:4], 2, name=name)
+        trust.lms.complete(trust.account(person), name[:4], trust.ago(3))
+    assign(trust, [person], "SGA")
+    trust.run_nights()
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert "fates" not in trust.report["trusts"][trust.vpd]["outcomes"][3]
+    trust.settings["defaults"] = "0.6"
+    trust.run_nights()
+    assert [task["number"] for task in list_tasks(trust)] == [3]
+    assert len(list_misses(trust)) == 3
