@@ -298,6 +298,7 @@ TOTARA_READS: Final = Table(
     Column("mapped", JSONB, nullable=False, server_default="[]", comment="the certifications to renew"),
     Column("mapped_number", BigInteger, nullable=False, server_default="0"),
     Column("unmappable", JSONB, nullable=False, server_default="[]", comment="the rest of the last list"),
+    Column("links", JSONB, nullable=False, server_default="[]", comment="the certifications' keys"),
 )
 
 LMS_ASSIGNMENTS: Final = Table(

@@ -13,6 +13,7 @@ from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.contracts.administration.connections import ConnectionCheck
 from shared.errors import BridgeError
+from shared.events import CertificationLink
 from shared.lms.driver_state import DriverStateStorage, StateEntries
 from shared.lms.writer_port import Account, PluginDescription
 from shared.platform.connection_checks import (
@@ -41,6 +42,9 @@ class _EmptyRecords:
         return ()
 
     async def list_certifications(self) -> Sequence[str]:
+        return ()
+
+    async def load_links(self) -> Sequence[CertificationLink]:
         return ()
 
     def driver_storage(self, driver: str) -> DriverStateStorage:

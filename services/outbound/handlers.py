@@ -12,7 +12,7 @@ from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import SCHEMA
 from services.outbound.store.to_esr import confirmation_store, esr_record_store
 from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS
-from services.outbound.store.to_lms import delivery_store
+from services.outbound.store.to_lms import catalogue_link_store, delivery_store
 from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
@@ -36,6 +36,7 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
     (confirmation_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
     (desired_store.upsert_mirrors, (events.CompetenceMirrored,)),
     (esr_record_store.save_deletions, (events.UnseenRecordDeleted,)),
+    (catalogue_link_store.save_links, (events.CertificationsListed,)),
 )
 """Writers that run first, each in its own transaction.
 

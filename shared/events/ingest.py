@@ -134,6 +134,17 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     """Its ID number in the LMS, if that is no longer ``idnumber``."""
 
 
+class CertificationLink(msgspec.Struct, frozen=True, gc=False):
+    """Ties a certification in the LMS to its key. ``ListedCertification`` describes ``id`` and ``created``."""
+
+    id: int
+    created: int
+    idnumber: str
+    """The ID number that it has in the LMS, or last had."""
+    key: str = ""
+    is_listed: bool = True
+
+
 class UnmappableEntry(msgspec.Struct, frozen=True, gc=False):
     """Something that the LMS teaches, and that no mapping can name.
 
@@ -166,6 +177,8 @@ class CertificationsListed(Event, frozen=True, kw_only=True):
     certifications: tuple[ListedCertification, ...]
     unmappable: tuple[UnmappableEntry, ...] = ()
     """The rest of the LMS's catalogue, if its plugin lists that."""
+    links: tuple[CertificationLink, ...] = ()
+    """The keys, also of certifications that are no longer listed. Empty if keys are simply the present ID numbers."""
 
 
 class ListedAssignment(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):

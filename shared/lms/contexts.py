@@ -1,6 +1,6 @@
 """The dependencies that the services pass to an LMS product to create a writer or a reader."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Generic, Protocol, TypeVar
@@ -8,6 +8,7 @@ from typing import Generic, Protocol, TypeVar
 import httpx2
 
 from shared.common.clock import Clock
+from shared.events import CertificationLink
 from shared.lms.account_settings import FieldMapping, LinkSettings
 from shared.lms.driver_state import DriverStateStorage
 from shared.lms.reader_port import ReaderStore
@@ -19,6 +20,8 @@ SettingsT = TypeVar("SettingsT", bound=SiteSettings)
 
 OpenSecret = Callable[[Path | None], Callable[[], str]]
 """Returns a function that rereads a secret file on each call, so that rotation needs no restart."""
+
+LoadLinks = Callable[[], Awaitable[Sequence[CertificationLink]]]
 
 
 class WriterRecords(Protocol):
@@ -34,6 +37,10 @@ class WriterRecords(Protocol):
 
     async def list_certifications(self) -> Sequence[str]:
         """Return the idnumbers of all certifications that training may have been written to."""
+        ...
+
+    async def load_links(self) -> Sequence[CertificationLink]:
+        """Return the certifications' keys as of ``ingest``'s last poll."""
         ...
 
     def driver_storage(self, driver: str) -> DriverStateStorage:
@@ -66,6 +73,8 @@ class WriterContext(Generic[SettingsT]):
     """Whether the trust needs a plugin that counts training which the LMS ignores."""
     links_listed_accounts: bool = False
     """Whether a listing links the accounts that are known by their idnumber alone. An upgrade must not start that."""
+    load_links: LoadLinks | None = None
+    """None if certifications are simply known by their present ID numbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,5 +96,8 @@ class ReaderContext(Generic[SettingsT]):
     """None if assignments are not to be read."""
     renews: bool = False
     """Whether a plugin that must be asked is to count training which the LMS ignores."""
-    get_mapped: Callable[[], Sequence[str]] = tuple
-    """Returns the ID numbers of the mapped certifications, once the cursor has been loaded."""
+    get_mapped: Callable[[Sequence[CertificationLink] | None], Sequence[str]] = lambda _: ()
+    """Returns the ID numbers of the mapped certifications, once the cursor has been loaded.
+
+    It takes the LMS's present entries, if the plugin has IDs for them.
+    """

@@ -7,7 +7,8 @@ list also reveals who is no longer assigned.
 from collections.abc import Awaitable, Callable, Sequence
 from typing import NamedTuple
 
-from shared.events import ListedCertification, UnmappableEntry
+from shared.events import CertificationLink, ListedCertification, UnmappableEntry
+from shared.lms.catalogue_links import have_idnumbers_moved, to_entries
 from shared.lms.files import REMOVED
 from shared.lms.reader_port import Changes, ReaderStore, ReadStatus
 
@@ -32,8 +33,12 @@ async def read_status_feed(
     store: ReaderStore,
     fetch_page: Callable[[str], Awaitable[StatusPage]],
     list_catalogue: Callable[[], Awaitable[Catalogue]],
-) -> None:
-    """Save all changes since the stored cursor, and the catalogue."""
+    entries: Sequence[CertificationLink] = (),
+) -> bool:
+    """Save all changes since the stored cursor, and the catalogue. ``entries`` are those from just before the read.
+
+    Return False if nothing was saved, because an ID number changed meanwhile and the rows may name either holder.
+    """
     cursor = await store.load_cursor()
     statuses: list[ReadStatus] = []
     is_first_read, is_relisted, has_more = not cursor, False, True
@@ -44,6 +49,8 @@ async def read_status_feed(
         statuses += page.statuses
         cursor, has_more = page.cursor, page.has_more
     catalogue = await list_catalogue()
+    if have_idnumbers_moved(entries, to_entries(catalogue.certifications)):
+        return False
     await store.save_changes(
         Changes(
             cursor,
@@ -54,6 +61,7 @@ async def read_status_feed(
             unmappable=catalogue.unmappable,
         )
     )
+    return True
 
 
 def _drop_superseded(statuses: Sequence[ReadStatus]) -> list[ReadStatus]:

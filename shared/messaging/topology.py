@@ -158,6 +158,7 @@ QUEUES: Final = (
             "confirmations.*",
             "ingest.FileCompleted",
             "ingest.FilesRead",
+            "ingest.CertificationsListed",
             "ingest.AssignmentsRead",
         ),
     ),

@@ -33,7 +33,7 @@ final class catalogue {
      */
     public static function list_idnumbers(): string {
         global $DB;
-        $where = "certifid > 0 AND idnumber <> '' AND " . tenant::program_condition('id');
+        $where = "certifid IN (SELECT id FROM {certif}) AND idnumber <> '' AND " . tenant::program_condition('id');
         $records = [];
         foreach ($DB->get_records_select('prog', $where, [], 'id', 'id, timecreated, idnumber') as $row) {
             $records[] = ['id' => (int) $row->id, 'created' => (int) $row->timecreated, 'idnumber' => $row->idnumber];

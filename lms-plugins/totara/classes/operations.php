@@ -60,6 +60,9 @@ final class operations {
             throw new \moodle_exception('operationunknown', 'local_esrbridge', '', $name);
         }
         require_capability(self::CAPABILITY, tenant::context());
+        if (isset($input['catalogue']) && $input['catalogue'] !== hash('sha256', catalogue::list_idnumbers())) {
+            throw new \moodle_exception('cataloguechanged', 'local_esrbridge');
+        }
         \core_php_time_limit::raise(300);
         return call_user_func(self::ALL[$name], $input);
     }

@@ -136,6 +136,8 @@ class SandboxPlugin:
         if "renew" in arguments.get("input", {}) and self._settings.plugin_protocol < 7:
             raise RefusedError('Field "renew" is not defined')
         with database.transaction(self._path) as db:
+            if "catalogue" in arguments.get("input", {}):
+                catalogue.require_unchanged(db, arguments["input"]["catalogue"])
             reports_extensions = self._settings.plugin_protocol < 4
             comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now(), reports_extensions)
             return handler(comparison, arguments.get("input", {}))

@@ -1,10 +1,12 @@
 """Lists everything that the site teaches, and users' work in the part that no mapping can name."""
 
+import hashlib
 import json
 import sqlite3
 from typing import Final
 
 from sandbox.totara.certifications.rules import METHODS
+from sandbox.totara.engine import RefusedError
 from sandbox.totara.plugin.comparison import Comparison
 from shared.common.json_types import Json
 
@@ -50,6 +52,12 @@ def list_idnumbers(db: sqlite3.Connection) -> str:
     """Return the id, time of creation and ID number of each certification that has one, as JSON."""
     rows = db.execute("select id, created, idnumber from certif where idnumber <> '' order by id")
     return json.dumps([dict(row) for row in rows])
+
+
+def require_unchanged(db: sqlite3.Connection, digest: str) -> None:
+    """Refuse a call whose ID numbers may have been meant for other certifications."""
+    if digest != hashlib.sha256(list_idnumbers(db).encode()).hexdigest():
+        raise RefusedError("An ID number has changed since the site was last described.")
 
 
 def list_work(comparison: Comparison, userid: int, open_certifications: list[int]) -> list[Json]:

@@ -13,14 +13,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest import file_names
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.erasure import find_erased_users
-from services.ingest.lms import report_store
+from services.ingest.lms import linking, report_store
 from services.ingest.lms.batch import to_csv_bytes
-from services.ingest.lms.certification_list import publish_if_changed
+from services.ingest.lms.certification_list import LIST_COLUMNS, load_last_list, publish_if_changed, to_list
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.events import CertificationsMapped
-from shared.lms.files import FIELDS, HISTORY, REMOVED
+from shared.events import CertificationLink, CertificationsListed, CertificationsMapped
+from shared.lms.catalogue_links import CatalogueKeys, link_entries, to_entries
+from shared.lms.files import FIELDS, GONE, HISTORY, REMOVED
 from shared.lms.product import Feed
 from shared.lms.reader_port import Changes, KnownCompletion, ReadCompletion, ReadStatus, ReportProgress, ReportRow
 from shared.lms.status_feed import Catalogue
@@ -37,11 +38,19 @@ log = structlog.get_logger(__name__)
 class DatabaseReaderStore:
     """Implements ``ReaderStore`` for one poll.
 
-    Despite their product-specific names, the tables are used for every LMS product.
+    Despite their product-specific names, the tables are used for every LMS product. With ``is_linked``,
+    certifications keep their keys when their ID numbers change.
     """
 
     def __init__(
-        self, work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, product: str, feed: Feed[Any]
+        self,
+        work: UnitOfWorkFactory,
+        archive_path: ArchivePathResolver,
+        vpd: str,
+        product: str,
+        feed: Feed[Any],
+        *,
+        is_linked: bool = False,
     ) -> None:
         self._work = work
         self._archive_path = archive_path
@@ -49,31 +58,44 @@ class DatabaseReaderStore:
         self._product = product
         self._feed = feed
         self._mapped: Sequence[str] = ()
+        self._is_linked = is_linked
+        self._last_list: CertificationsListed | None = None
+        self.links: Sequence[CertificationLink] = ()
+        """Those of the catalogue that this poll has saved."""
+        self.needs_full_read = False
+        """Whether this poll has dropped the cursor, so that the next should follow at once."""
         self.file_count = 0
 
     async def load_cursor(self) -> str:
         """Return the trust's cursor."""
-        query = select(TOTARA_READS.c.cursor, TOTARA_READS.c.mapped).where(TOTARA_READS.c.vpd == self._vpd)
+        query = select(TOTARA_READS.c.cursor, TOTARA_READS.c.mapped, *LIST_COLUMNS)
         async with self._work.reading() as connection:
-            row = (await connection.execute(query)).first()
+            row = (await connection.execute(query.where(TOTARA_READS.c.vpd == self._vpd))).first()
+        self._last_list = to_list(row)
         self._mapped = row.mapped if row else ()
         return row.cursor if row else ""
 
-    def get_mapped(self) -> Sequence[str]:
-        """Return the mapped certifications, which are loaded with the cursor to save a statement."""
-        return self._mapped
+    def get_mapped(self, entries: Sequence[CertificationLink] | None) -> Sequence[str]:
+        """Return the mapped certifications' ID numbers. Their keys are loaded with the cursor to save a statement."""
+        if not self._is_linked:
+            return self._mapped
+        known = self._list_known_links()
+        keys = CatalogueKeys(known if entries is None else link_entries(known, entries))
+        return [keys.to_idnumber(key) for key in self._mapped]
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
-        changes, _ = await self._drop_erased(changes, ())
+        changes, _ = await self._drop_erased(self._link(changes), ())
         files = self._format_files(changes)
         async with self._work.unit() as uow:
             for kind, content in files:
                 await self._archive(uow, self._describe(kind, content), content)
             if changes.certifications is not None:
-                await publish_if_changed(uow, self._vpd, Catalogue(changes.certifications, changes.unmappable))
+                last = self._last_list or await load_last_list(uow.connection, self._vpd)
+                catalogue = Catalogue(changes.certifications, changes.unmappable)
+                await publish_if_changed(uow, self._vpd, last, catalogue, self.links)
             if changes.cursor is not None:
-                row = insert(TOTARA_READS).values(vpd=self._vpd, cursor=changes.cursor)
+                row = insert(TOTARA_READS).values(vpd=self._vpd, cursor="" if self.needs_full_read else changes.cursor)
                 upsert = row.on_conflict_do_update(index_elements=["vpd"], set_={"cursor": row.excluded.cursor})
                 await uow.connection.execute(upsert)
         self._count(len(files), len(changes.statuses) + len(changes.completions))
@@ -115,6 +137,28 @@ class DatabaseReaderStore:
         for reason, count in sorted(counts.items()):
             self._work.metrics.report_rows_skipped.labels(self._feed.name, self._vpd, reason).inc(count)
             log.info("report rows skipped", job=self._feed.name, vpd=self._vpd, reason=reason, count=count)
+
+    def _link(self, changes: Changes) -> Changes:
+        """Return the changes under the certifications' keys. Only a plugin's feed has both a cursor and a catalogue."""
+        if changes.certifications is None or changes.cursor is None:
+            return changes
+        known = self._list_known_links()
+        self.links = link_entries(known, to_entries(changes.certifications)) if self._is_linked else ()
+        was_linked = self._last_list is not None and bool(self._last_list.links)
+        self.needs_full_read = was_linked and not changes.is_full and linking.needs_full_read(known, self.links)
+        if not self._is_linked:
+            return changes
+        statuses = linking.link_statuses(changes.statuses, known, self.links)
+        if self.needs_full_read:  # it will find who is really gone
+            statuses = [status for status in statuses if status.status != GONE]
+        certifications = linking.link_certifications(changes.certifications, self.links)
+        return replace(changes, statuses=statuses, certifications=certifications)
+
+    def _list_known_links(self) -> Sequence[CertificationLink]:
+        """In a list from before the trust had links, each key is the ID number."""
+        if self._last_list is None:
+            return ()
+        return self._last_list.links or link_entries((), to_entries(self._last_list.certifications))
 
     async def _drop_erased(
         self, changes: Changes, known: Sequence[KnownCompletion]

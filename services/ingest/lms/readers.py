@@ -13,10 +13,10 @@ import httpx2
 
 from services.ingest.arrival import collector_store
 from services.ingest.arrival.accept import ArchivePathResolver
-from services.ingest.lms import finding_store
+from services.ingest.lms import finding_store, linking
 from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.config import TrustConfig
-from shared.config.defaults import TOTARA_RENEWALS
+from shared.config.defaults import LINKED_CATALOGUE, TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsMisconfiguredError, LmsUnavailableError
@@ -24,11 +24,26 @@ from shared.lms.contexts import ReaderContext
 from shared.lms.finding import Finding
 from shared.lms.product import Feed, FeedContent, ReadLock
 from shared.lms.registry import PRODUCTS
-from shared.lms.requirement_feed import AssignmentStore
+from shared.lms.requirement_feed import AccountPage, AssignmentRead, AssignmentStore
 from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
 from shared.settings.watching import take_snapshot
+
+
+class _LinkedAssignments:
+    """An ``AssignmentStore`` that stores the keys which a poll has just given to the certifications."""
+
+    def __init__(self, assignments: AssignmentStore, poll: DatabaseReaderStore) -> None:
+        self.vpd = assignments.vpd
+        self._assignments = assignments
+        self._poll = poll
+
+    async def begin_read(self) -> AssignmentRead | None:
+        return await self._assignments.begin_read()
+
+    async def save_page(self, read: AssignmentRead, page: AccountPage) -> None:
+        await self._assignments.save_page(read, linking.link_assignments(page, self._poll.links))
 
 
 class FeedPoller:
@@ -100,7 +115,11 @@ class FeedPoller:
 
     async def _poll(self, trust: TrustConfig, transport: RateLimitedTransport) -> PollResult:
         interval_seconds = self._feed.get_interval_seconds(trust.lms)
-        store = DatabaseReaderStore(self._work, self._archive_path, trust.vpd, self._product, self._feed)
+        is_linked = trust.has_default(LINKED_CATALOGUE)
+        store = DatabaseReaderStore(
+            self._work, self._archive_path, trust.vpd, self._product, self._feed, is_linked=is_linked
+        )
+        assignments = self._assignment_stores.get(trust.vpd)
         context = ReaderContext(
             trust.vpd,
             trust.lms,
@@ -110,7 +129,7 @@ class FeedPoller:
             transport,
             is_live=trust.mode == "live",
             reads_basis=self._reads_basis,
-            assignments=self._assignment_stores.get(trust.vpd),
+            assignments=_LinkedAssignments(assignments, store) if assignments and is_linked else assignments,
             renews=trust.has_default(TOTARA_RENEWALS),
             get_mapped=store.get_mapped,
         )
@@ -121,7 +140,7 @@ class FeedPoller:
             began_at = self._work.clock.now()
             reader = self._feed.create_reader(context)
             try:
-                has_more = await reader.read()
+                has_more = await reader.read() or store.needs_full_read
             except LmsMisconfiguredError as error:
                 await self._save_finding(trust.vpd, Finding(error.finding, error.sentence))
                 raise
@@ -133,7 +152,8 @@ class FeedPoller:
             await self._save_finding(trust.vpd, None)
         if not has_more and trust.vpd in self.training_read_at:
             self.training_read_at[trust.vpd] = began_at
-        return PollResult(store.file_count, 0.0 if has_more else interval_seconds)
+        # A poll that must begin again may have no file, and a one-shot run would end before it.
+        return PollResult(max(store.file_count, int(has_more)), 0.0 if has_more else interval_seconds)
 
     async def _save_finding(self, vpd: str, finding: Finding | None) -> None:
         """Keep the finding of a feed of completions. Other feeds fail with their driver, which reports the cause."""

@@ -18,6 +18,11 @@ from tests.acceptance.test_corrections_in_lms import (
     test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer,
     test_moved_date_is_one_correction_and_a_removal_is_one_withdrawal,
 )
+from tests.acceptance.test_edited_idnumbers import (
+    test_edited_idnumber_changes_nothing_and_training_goes_on_flowing,
+    test_restored_lms_has_its_earlier_idnumber_again,
+    test_swapped_idnumbers_swap_nothing,
+)
 from tests.acceptance.test_established_accounts import (
     test_link_that_a_restore_lost_is_stored_again_without_touching_the_idnumber,
     test_only_the_taken_value_is_replaced_and_only_while_it_is_taken,

@@ -4,6 +4,7 @@
 defined('MOODLE_INTERNAL') || die();
 
 $string['busy'] = 'Another call is doing the same at this moment; try again.';
+$string['cataloguechanged'] = 'An ID number has changed since the site was last described.';
 $string['esrbridge:exchange'] = 'Exchange training records with ESR Bridge';
 $string['inputinvalid'] = 'The input of this operation is not valid: {$a}';
 $string['keepunfinishedwork'] = 'Keep unfinished courses when training from ESR falls due';

@@ -1,4 +1,4 @@
-"""Store the part of the LMS's catalogue that cannot be mapped."""
+"""Store the part of the LMS's catalogue that cannot be mapped, and the certifications' keys."""
 
 import sqlalchemy as sa
 from alembic import op
@@ -10,12 +10,15 @@ branch_labels = None
 depends_on = None
 
 SCHEMA = "ingest"
+_COMMENTS = {"unmappable": "the rest of the last list", "links": "the certifications' keys"}
 
 
 def upgrade() -> None:
-    column = sa.Column("unmappable", JSONB, nullable=False, server_default="[]", comment="the rest of the last list")
-    op.add_column("totara_reads", column, schema=SCHEMA)
+    for name, comment in _COMMENTS.items():
+        column = sa.Column(name, JSONB, nullable=False, server_default="[]", comment=comment)
+        op.add_column("totara_reads", column, schema=SCHEMA)
 
 
 def downgrade() -> None:
-    op.drop_column("totara_reads", "unmappable", schema=SCHEMA)
+    for name in _COMMENTS:
+        op.drop_column("totara_reads", name, schema=SCHEMA)

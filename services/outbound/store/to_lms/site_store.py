@@ -19,10 +19,12 @@ from services.outbound.store.accounts import people_store
 from services.outbound.store.accounts.people_store import TRUSTS_WITH_WORK
 from services.outbound.store.outcomes import news
 from services.outbound.store.schema import OPEN_PLAN, OPEN_RUN, SITE_MEMORY, SITES
+from services.outbound.store.to_lms import catalogue_link_store
 from shared.config import TrustConfig
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import any_of, has_rows
 from shared.db.engine import autocommit
+from shared.events import CertificationLink
 from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account, Finding, SiteProblem
 from shared.platform.subject_access import DataSubject
@@ -171,6 +173,11 @@ class DriverStore:
         """Return the idnumbers of all certifications that training may have been written to."""
         async with self._engine.connect() as connection:
             return list(await connection.scalars(_CERTIFICATIONS, {"vpd": self._vpd}))
+
+    async def load_links(self) -> list[CertificationLink]:
+        """Return the certifications' keys as of ``ingest``'s last poll."""
+        async with autocommit(self._engine) as connection:
+            return await catalogue_link_store.load_links(connection, self._vpd)
 
     def driver_storage(self, driver: str) -> "DriverStateStorage":
         """Return the storage for a driver's state."""

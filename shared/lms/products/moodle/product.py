@@ -76,7 +76,9 @@ class PluginDriver(_TokenDriver):
         from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 
         fields = context.fields if context.routing.accounts == self.name else ()
-        return MoodlePluginWriter(_create_plugin_client(context), fields, context.settings.time_zone)
+        return MoodlePluginWriter(
+            _create_plugin_client(context), fields, context.settings.time_zone, context.load_links
+        )
 
     def validate(self, settings: MoodleSiteSettings) -> None:
         super().validate(settings)

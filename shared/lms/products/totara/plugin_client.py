@@ -3,6 +3,7 @@
 It uses the site's external GraphQL API (Totara 17 and later), or REST web services if there is none.
 """
 
+import hashlib
 import json
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
@@ -11,8 +12,11 @@ from time import monotonic
 from typing import Any, Final, Literal, NamedTuple
 
 import httpx2
+import msgspec
 
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.events import CertificationLink
+from shared.lms.key_translator import CatalogueChangedError
 from shared.lms.products.totara.client import LostReplyError, TotaraClient
 from shared.lms.products.totara.responses import Reply, format_selection, has_missing_fields
 from shared.lms.products.totara.settings import TotaraSiteSettings
@@ -68,6 +72,8 @@ class Operation:
     selection: Mapping[str, Any]
     name: str = ""
     """The plugin's name for it, if this is another selection of an operation."""
+    optional: tuple[str, ...] = ()
+    """Further fields to select, which an older plugin leaves out."""
 
 
 def _fields(*names: str) -> Mapping[str, Any]:
@@ -91,7 +97,9 @@ _CHANGE: Final = {**_STATUS, **_fields("origin", "replaces", "relisted")}
 _PAGING: Final = _fields("cursor", "more")
 
 OPERATIONS: Final[Mapping[str, Operation]] = {
-    "site": Operation("query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks")),
+    "site": Operation(
+        "query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks"), optional=("idnumbers",)
+    ),
     "health": Operation("query", "health_input", {"problems": _fields("code", "subject")}),
     "certifications": Operation(
         "query",
@@ -132,6 +140,18 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "preview_completions": Operation("query", "completions_input", {"outcomes": _fields("outcome", "code", "assigns")}),
 }  # fmt: skip
 
+_GUARDED: Final = frozenset(
+    {
+        "record_completions",
+        "withdraw_completions",
+        "preview_completions",
+        "training_list",
+        "assignment_list",
+        "remove_assignments",
+    }
+)
+"""The operations that the plugin refuses if the ID numbers are not those of the last ``fetch_entries``."""
+
 
 class PluginCall(NamedTuple):
     """An operation with its parameters."""
@@ -153,9 +173,12 @@ class PluginClient(ABC):
     def __init__(self) -> None:
         self._site: PluginResponse = {}
         self._site_expires_at = 0.0
+        self._catalogue_digest = ""
 
     async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
         """Run an operation and return its response."""
+        if self._catalogue_digest and operation in _GUARDED:
+            params = {**(params or {}), "catalogue": self._catalogue_digest}
         (response,) = await self.request_all(PluginCall(operation, params))
         return response
 
@@ -173,6 +196,16 @@ class PluginClient(ABC):
             self._site = await self.request("site")
             self._site_expires_at = monotonic() + SITE_CACHE_SECONDS
         return self._site
+
+    async def fetch_entries(self) -> list[CertificationLink] | None:
+        """Return the certifications' IDs and ID numbers as of ``describe_site``, or None if the plugin is too old."""
+        listed = (await self.describe_site()).get("idnumbers")
+        try:
+            entries = None if listed is None else msgspec.json.decode(listed, type=list[CertificationLink])
+        except (msgspec.DecodeError, TypeError):
+            raise LmsUnavailableError("the plugin's list of ID numbers cannot be read") from None
+        self._catalogue_digest = hashlib.sha256(listed.encode()).hexdigest() if listed else ""
+        return entries
 
     @abstractmethod
     async def close(self) -> None:
@@ -261,6 +294,8 @@ def _read_response(operation: str, reply: Reply) -> PluginResponse:
         return _require_complete(operation, reply.data.get(f"{NAME}_{_get_name(operation)}"))
     if reply.code == "busy":
         raise LmsBusyError("the plugin is busy with another request")
+    if reply.code == "catalogue-changed":
+        raise CatalogueChangedError
     if reply.code == "right-missing":
         raise _permission_error()
     if reply.code == "schema-differs":
@@ -274,7 +309,8 @@ def _get_name(operation: str) -> str:
 
 def _build_document(operation: str, params: Mapping[str, Any]) -> Mapping[str, Any]:
     definition = OPERATIONS[operation]
-    name, selection = f"{NAME}_{_get_name(operation)}", format_selection(definition.selection)
+    name = f"{NAME}_{_get_name(operation)}"
+    selection = format_selection({**definition.selection, **_fields(*definition.optional)})
     if not definition.input_type:
         return {"query": f"{definition.kind} {{ {name} {{ {selection} }} }}"}
     head = f"{definition.kind}($input: {NAME}_{definition.input_type}!)"

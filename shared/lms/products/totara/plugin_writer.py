@@ -5,12 +5,15 @@ Existing records are not duplicated.
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence
+from functools import partial
 from itertools import groupby
 from typing import Final
 from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError
 from shared.lms.assignment_port import OwnAssignment
+from shared.lms.contexts import LoadLinks
+from shared.lms.key_translator import REFUSED_PREVIEW, REJECTED, KeyTranslator
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import health, plugin_listing
 from shared.lms.products.totara.plugin_client import (
@@ -85,7 +88,9 @@ class TotaraPlugin:
         assigns: bool | None = None,
         vpd: str = "",
         renews: bool = False,
+        load_links: LoadLinks | None = None,
     ) -> None:
+        self._keys = KeyTranslator(plugin.fetch_entries, load_links, is_guarded=True)
         self._renews = renews
         self._assigns = assigns
         self._prefix = f"{vpd}-" if vpd else ""
@@ -128,7 +133,7 @@ class TotaraPlugin:
         report, certifications = await self._plugin.request_all(health_call, PluginCall("certifications"))
         problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
         idnumbers = frozenset(item["idnumber"] for item in certifications["items"])
-        return PluginDescription(version, limits, problems, idnumbers)
+        return await self._keys.describe(PluginDescription(version, limits, problems, idnumbers))
 
     async def close(self) -> None:
         """Close connections."""
@@ -136,6 +141,9 @@ class TotaraPlugin:
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Record certifications as completed."""
+        return await self._keys.send(certifications, self._record_completions, REJECTED)
+
+    async def _record_completions(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         if not certifications:
             return []
         rows = [_completion_row(item) for item in certifications]
@@ -144,6 +152,9 @@ class TotaraPlugin:
 
     async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
         """Return what recording these completions would do. Recording sends no e-mails."""
+        return await self._keys.send(certifications, self._preview_completions, REFUSED_PREVIEW)
+
+    async def _preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
         options = self._choose_options(
             await require_protocol(self._plugin, LINKS_PROTOCOL_VERSION, "preview completions")
         )
@@ -173,6 +184,9 @@ class TotaraPlugin:
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Withdraw completions. An earlier one that is still valid becomes current again."""
+        return await self._keys.send(certifications, self._withdraw_completions, REJECTED)
+
+    async def _withdraw_completions(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         return await self._send_rows("withdraw_completions", [_completion_row(item) for item in certifications])
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
@@ -187,10 +201,13 @@ class TotaraPlugin:
 
     async def list_own_assignments(self, prefix: str) -> list[OwnAssignment]:
         """Return the individual assignments that recording training has made."""
-        return await plugin_listing.list_own_assignments(self._plugin, prefix)
+        return await self._keys.read(partial(plugin_listing.list_own_assignments, self._plugin, prefix))
 
     async def remove_assignments(self, assignments: Sequence[OwnAssignment]) -> list[OperationResult]:
         """Remove assignments that are still as they were listed. Their completions move to the history."""
+        return await self._keys.send(assignments, self._remove_assignments, REJECTED)
+
+    async def _remove_assignments(self, assignments: Sequence[OwnAssignment]) -> list[OperationResult]:
         if await fetch_protocol_version(self._plugin) < ASSIGNMENTS_PROTOCOL_VERSION:  # the site has been restored
             return [OperationResult("rejected", "plugin-old")] * len(assignments)
         rows = [
@@ -205,7 +222,7 @@ class TotaraPlugin:
 
     def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
         """Yield pages of completions, the bridge's evidence, and markers for those that a person removed."""
-        return plugin_listing.list_training(self._plugin, prefix, idnumbers)
+        return self._keys.read_training(partial(plugin_listing.list_training, self._plugin, prefix, idnumbers))
 
     def _choose_options(self, protocol: int) -> dict[str, bool]:
         """Return the inputs for recording completions, besides the rows."""

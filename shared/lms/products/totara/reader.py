@@ -1,13 +1,13 @@
 """Reads changes in people's certifications from the ESR Bridge plugin in Totara."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import lru_cache, partial
 
 import msgspec
 from msgspec.structs import replace
 
 from shared.errors import LmsUnavailableError
-from shared.events import ListedCertification, UnmappableEntry
+from shared.events import CertificationLink, ListedCertification, UnmappableEntry
 from shared.lms.contexts import ReaderContext
 from shared.lms.products.totara.plugin_client import (
     ASSIGNMENTS_PROTOCOL_VERSION,
@@ -46,8 +46,10 @@ class StatusReader:
         """Save all changes since the stored cursor, the catalogue and, once a day, the assignments."""
         self._page_count = 0
         protocol = int((await self._plugin.describe_site(refresh=True))["protocol"])
-        fetch_page = partial(self._fetch_page, protocol)
-        await read_status_feed(self._store, fetch_page, partial(self._list_catalogue, protocol))
+        entries = await self._plugin.fetch_entries()
+        fetch_page = partial(self._fetch_page, protocol, entries)
+        if not await read_status_feed(self._store, fetch_page, partial(self._list_catalogue, protocol), entries or ()):
+            return True
         if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, partial(self._plugin.request, "requirement_list"))
         return False
@@ -61,13 +63,13 @@ class StatusReader:
             return "changes_with_basis"
         return "changes" if protocol >= CORRECTIONS_PROTOCOL_VERSION else "standings"
 
-    async def _fetch_page(self, protocol: int, cursor: str) -> StatusPage:
+    async def _fetch_page(self, protocol: int, entries: Sequence[CertificationLink] | None, cursor: str) -> StatusPage:
         operation = self._choose_operation(protocol)
         params: dict[str, object] = {"cursor": cursor, "prefix": f"{self._vpd}-"}
         if operation == "changes_with_basis":
             params["with_basis"] = True
         if self._renews and protocol >= STARTERS_PROTOCOL_VERSION:
-            params["renew"] = list(self._get_mapped())
+            params["renew"] = list(self._get_mapped(entries))
         if self._page_count:
             page = await self._plugin.request(operation, params)
         else:  # most polls have a single page, and this saves them a request

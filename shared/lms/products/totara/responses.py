@@ -47,6 +47,7 @@ _ERROR_PATTERNS: Final = tuple(
         (r"^api user is invalid", "service-account"),
         (r"^sorry, but you do not currently have permissions", "right-missing"),
         (r"^another call is doing the same at this moment", "busy"),
+        (r"^an id number has changed since the site was last described", "catalogue-changed"),
         (r"^error (reading|writing) (from|to) database", UNKNOWN),
         (r"^(database|lock|.*timed? ?out)", UNKNOWN),
     )

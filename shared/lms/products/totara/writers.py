@@ -30,7 +30,13 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
         capabilities += JOB_CAPABILITIES
     client, settings = get_writer_client(context), context.settings
     return TotaraPlugin(
-        client, settings.time_zone, capabilities, assigns=settings.plugin.assign, vpd=context.vpd, renews=context.renews
+        client,
+        settings.time_zone,
+        capabilities,
+        assigns=settings.plugin.assign,
+        vpd=context.vpd,
+        renews=context.renews,
+        load_links=context.load_links,
     )
 
 

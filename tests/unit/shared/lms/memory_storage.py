@@ -33,6 +33,9 @@ class FakeBridgeRecords:
     async def get_account(self, idnumber: str) -> Account | None:
         return replace(self._account, idnumber=idnumber)
 
+    async def load_links(self):
+        return ()
+
     async def list_idnumbers(self) -> list[str]:
         return [self._account.idnumber]
 

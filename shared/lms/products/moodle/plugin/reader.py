@@ -7,6 +7,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from shared.events import ListedCertification, UnmappableEntry
+from shared.lms.catalogue_links import to_entries
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.responses import Course, Page, Status
 from shared.lms.reader_port import ReaderStore, ReadStatus
@@ -45,7 +46,11 @@ class StatusReader:
         courses = await self._plugin.request("list_courses", list[Course])
         protocol = courses[0].protocol if courses else (await self._plugin.fetch_site()).protocol
         fetch_page = partial(self._fetch_page, has_basis=protocol >= BASIS_PROTOCOL_VERSION)
-        await read_status_feed(self._store, fetch_page, partial(self._list_catalogue, courses, protocol))
+        entries = to_entries(map(_to_certification, courses))
+        if not await read_status_feed(
+            self._store, fetch_page, partial(self._list_catalogue, courses, protocol), entries
+        ):
+            return True
         if self._assignments and protocol >= ENROLMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, self._list_requirements, resets_early=True)
         return False

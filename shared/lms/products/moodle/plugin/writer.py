@@ -1,19 +1,23 @@
 """Driver ``moodle-plugin``: writes accounts, course completions and evidence in bulk through the plugin."""
 
 from collections.abc import AsyncIterator, Sequence
+from functools import partial
 from itertools import groupby
 from typing import Final, Literal, cast
 
 import msgspec
 
 from shared.errors import LmsMisconfiguredError
+from shared.events import CertificationLink
 from shared.lms.account_settings import FieldMapping
+from shared.lms.contexts import LoadLinks
+from shared.lms.key_translator import REFUSED_PREVIEW, REJECTED, KeyTranslator
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.moodle.plugin.accounts import PluginAccounts
 from shared.lms.products.moodle.plugin.checks import check_site
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.health import APPROVALS_PROTOCOL_VERSION, RESETS_PROTOCOL_VERSION, describe_site
-from shared.lms.products.moodle.plugin.responses import Page, Reset, Training
+from shared.lms.products.moodle.plugin.responses import Course, Page, Reset, Training
 from shared.lms.reset_port import DueReset
 from shared.lms.writer_port import (
     Certification,
@@ -36,10 +40,13 @@ class MoodlePluginWriter(PluginAccounts):
 
     lists_lms_completions = True
 
-    def __init__(self, plugin: PluginClient, fields: Sequence[FieldMapping], zone: str) -> None:
+    def __init__(
+        self, plugin: PluginClient, fields: Sequence[FieldMapping], zone: str, load_links: LoadLinks | None = None
+    ) -> None:
         super().__init__(plugin)
         self._fields = fields
         self._zone = zone
+        self._keys = KeyTranslator(self._fetch_entries, load_links)
 
     async def check(self) -> list[Finding]:
         """Check that the plugin is set up, and that the profile fields exist and are safe to fill."""
@@ -50,7 +57,7 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def describe_plugin(self) -> PluginDescription:
         """Ask the plugin for its protocol version and the site's health."""
-        return describe_site(await self._plugin.fetch_site())
+        return await self._keys.describe(describe_site(await self._plugin.fetch_site()))
 
     async def close(self) -> None:
         """Close connections."""
@@ -58,11 +65,17 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Complete the courses that have the certifications' idnumbers. Only a badge causes an e-mail."""
+        return await self._keys.send(certifications, self._record_completions, REJECTED)
+
+    async def _record_completions(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         rows = [_to_row(item) | {"expires": item.expires_on} for item in certifications]
         return await self._send_rows("record_completions", rows, MAX_COMPLETIONS_PER_CALL)
 
     async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
         """Return what recording these completions would do."""
+        return await self._keys.send(certifications, self._preview_completions, REFUSED_PREVIEW)
+
+    async def _preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
         # A person's completions stay in one call, because each affects the next, and a badge may need several.
         keyed = sorted((item.idnumber, item.certification, index) for index, item in enumerate(certifications))
         groups = [[index for _, _, index in group] for _, group in groupby(keyed, key=lambda entry: entry[0])]
@@ -80,11 +93,17 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Withdraw completions. An earlier one that is still valid becomes current again."""
+        return await self._keys.send(certifications, self._withdraw_completions, REJECTED)
+
+    async def _withdraw_completions(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         rows = [_to_row(item) for item in certifications]
         return await self._send_rows("withdraw_completions", rows, MAX_COMPLETIONS_PER_CALL)
 
     async def preview_resets(self, idnumbers: Sequence[str]) -> list[DueReset]:
         """Return the resets that the next night would do in these accounts if they were managed."""
+        return await self._keys.read(partial(self._preview_resets, idnumbers))
+
+    async def _preview_resets(self, idnumbers: Sequence[str]) -> list[DueReset]:
         batches = self._plugin.split([[{"user": key}] for key in idnumbers]) if await self._has_resets() else ()
         return [
             DueReset(*msgspec.structs.astuple(reset))
@@ -105,6 +124,9 @@ class MoodlePluginWriter(PluginAccounts):
         """Return the resets that wait for approval, unless the site's last report had none."""
         if not await self._has_resets(APPROVALS_PROTOCOL_VERSION) or "resets-waiting" not in self._plugin.problem_codes:
             return []
+        return await self._keys.read(partial(self._list_waiting_resets, prefix))
+
+    async def _list_waiting_resets(self, prefix: str) -> list[DueReset]:
         return [
             DueReset(*msgspec.structs.astuple(reset))
             async for page in self._plugin.fetch_pages("list_waiting_resets", Page[Reset], prefix=prefix)
@@ -114,8 +136,12 @@ class MoodlePluginWriter(PluginAccounts):
     async def approve_resets(self, resets: Sequence[DueReset]) -> None:
         """Approve those of these resets that still wait with the same day."""
         if resets and await self._has_resets(APPROVALS_PROTOCOL_VERSION):
-            for rows in self._plugin.split([[_to_row(reset)] for reset in resets]):
-                await self._plugin.request("approve_resets", object, rows=rows)
+            await self._keys.send(resets, self._approve_resets, None)
+
+    async def _approve_resets(self, resets: Sequence[DueReset]) -> list[None]:
+        for rows in self._plugin.split([[_to_row(reset)] for reset in resets]):
+            await self._plugin.request("approve_resets", object, rows=rows)
+        return [None] * len(resets)
 
     async def undo_resets(self, prefix: str) -> None:
         """Stop managing the accounts, and put back their work wherever that is possible."""
@@ -143,13 +169,20 @@ class MoodlePluginWriter(PluginAccounts):
         rows = [{"user": item.idnumber, "reference": item.reference} for item in evidence]
         return await self._send_rows("withdraw_evidence", rows)
 
-    async def list_training(
-        self, prefix: str, idnumbers: Sequence[str] = ()
-    ) -> AsyncIterator[Sequence[ObservedTraining]]:
+    def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
         """Yield pages of completions, the bridge's evidence, and markers for those that a person removed."""
+        return self._keys.read_training(partial(self._list_training, prefix, idnumbers))
+
+    async def _list_training(self, prefix: str, idnumbers: Sequence[str]) -> AsyncIterator[Sequence[ObservedTraining]]:
         for keys in list(self._plugin.split([[key] for key in sorted(set(idnumbers))])) or [[]]:
             async for page in self._plugin.fetch_pages("list_training", Page[Training], prefix=prefix, keys=keys):
                 yield [record.to_observed() for record in page.items]
+
+    async def _fetch_entries(self) -> list[CertificationLink] | None:
+        courses = await self._plugin.request("list_courses", list[Course])
+        if not all(course.id for course in courses):
+            return None
+        return [CertificationLink(course.id, course.created, course.idnumber) for course in courses]
 
     async def _has_resets(self, version: int = RESETS_PROTOCOL_VERSION) -> bool:
         return (self._plugin.protocol or (await self._plugin.fetch_site()).protocol) >= version
