@@ -103,7 +103,10 @@ def _report_plugin(plugin: PluginDescription, mapped: set[str]) -> Iterator[Conn
             yield report_failure("lms.health", problem.code, problem.sentence, _HEALTH_REMEDY)
     for name in sorted(mapped - plugin.certifications) if plugin.certifications is not None else ():
         detail = f"bridge.yaml maps '{name}', but nothing in the LMS has that ID number."
-        remedy = "Correct the LMS or the mapping. If an applied version has replaced these mappings, delete them."
+        remedy = (
+            "Correct the LMS or the mapping. If the ID number was edited, give the mapping the new one. If an applied "
+            "version has replaced these mappings, delete them."
+        )
         yield report_failure("lms.health", "certification-missing", detail, remedy)
     others = [
         f"{item.certification} ({item.code})" for item in plugin.problems if item.certification not in {"", *mapped}

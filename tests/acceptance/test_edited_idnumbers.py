@@ -1,6 +1,5 @@
 """When a certification's ID number is edited, nothing changes but the ID number."""
 
-from tests.acceptance.test_outcomes import list_misses, read_status
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
 
 
@@ -19,8 +18,8 @@ def start(trust, *others):
 
 
 def assert_quiet(trust):
-    assert (list_misses(trust), trust.people_needing_attention()) == (set(), set())
-    assert read_status(trust)["needs_somebody"] == []
+    assert (trust.run("outcomes", "--json"), trust.people_needing_attention()) == ([], set())
+    assert trust.report["trusts"][trust.vpd]["needs_somebody"] == []
 
 
 def test_edited_idnumber_changes_nothing_and_training_goes_on_flowing(trust):
@@ -74,7 +73,7 @@ def test_restored_lms_has_its_earlier_idnumber_again(trust):
     trust.lms.restore(backup)
     trust.run_nights(2)
     assert trust.lms.certified_on(trust.account(newcomer), "RESUS") == trust.ago(5)
-    assert (list_misses(trust), trust.received_by_esr()) == (set(), received)
+    assert (trust.run("outcomes", "--json"), trust.received_by_esr()) == ([], received)
 
 
 def test_edited_idnumber_is_another_certification_under_earlier_defaults(trust):

@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from datetime import date, datetime, timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from shared.config.lms import LmsSettings
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.products.totara.plugin_client import create_plugin_client
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
+from shared.lms.requirement_feed import ListedAccount, fetch_page
 from shared.lms.writer_port import Certification
 from tests.acceptance.sites import Site, open_site
 
@@ -54,6 +56,14 @@ class PluginRig:
             (item["status"], _parse(item["completed_at"]), item.get("origin", ""), _parse(item.get("replaces", "")))
             for item in items
         }
+
+    async def read_accounts(self) -> dict[str, ListedAccount]:
+        """Return the list of requirements by key, after checking it against Totara's own report."""
+        yesterday = datetime.now(LONDON) - timedelta(days=1)
+        page = await fetch_page(partial(self.client.request, "requirement_list"), 0, yesterday)
+        rows = [assignment for account in page.accounts for assignment in account.assignments]
+        assert (sum(row.status == "certified" for row in rows), len(rows)) == self.site.count_certified()
+        return {account.key: account for account in page.accounts}
 
     async def list_training(self, *idnumbers: str) -> list:
         return [record async for page in self.driver.list_training("999-", idnumbers) for record in page]

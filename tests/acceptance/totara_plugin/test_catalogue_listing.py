@@ -5,7 +5,6 @@ import json
 import pytest
 
 from tests.acceptance.totara_plugin.conftest import LEARNER, days_ago
-from tests.acceptance.totara_plugin.test_requirements import read_accounts
 
 
 async def read_catalogue(rig):
@@ -61,7 +60,7 @@ async def test_work_is_the_last_recent_pass_or_an_open_assignment(rig):
     await rig.read_feed()
     _, entries = await read_catalogue(rig)
     names = {(item["kind"], item["id"]): name for name, item in entries.items()}
-    accounts = await read_accounts(rig)
+    accounts = await rig.read_accounts()
     work = {key: {names[it.kind, it.id]: it.completed_on for it in accounts[key].unmappable} for key in accounts}
     assert work[LEARNER] == dict.fromkeys(("Induction", "Parking & permits", "Fire 2027"))
     assert work["999-2"] == dict.fromkeys(work[LEARNER], days_ago(5))
@@ -84,7 +83,7 @@ async def test_learner_sees_what_is_assigned_and_neither_hidden_nor_held_up(rig,
     site.assign("exception", "WARDEN")
 
     async def list_seeing():
-        accounts = {key: account for key, account in (await read_accounts(rig)).items() if key}
+        accounts = {key: account for key, account in (await rig.read_accounts()).items() if key}
         for key in accounts if site.is_real else ():
             assert accounts[key].sees_training == bool(site.list_current_learning(key)), key
         return {key for key, account in accounts.items() if account.sees_training}

@@ -1,19 +1,6 @@
 """The plugin lists the rows of Totara's own report, and says how each came about."""
 
-from datetime import datetime, timedelta
-from functools import partial
-
-from shared.common.clock import LONDON
-from shared.lms.requirement_feed import fetch_page
 from tests.acceptance.totara_plugin.conftest import LEARNER, days_ago
-
-
-async def read_accounts(rig):
-    yesterday = datetime.now(LONDON) - timedelta(days=1)
-    page = await fetch_page(partial(rig.client.request, "requirement_list"), 0, yesterday)
-    rows = [assignment for account in page.accounts for assignment in account.assignments]
-    assert (sum(row.status == "certified" for row in rows), len(rows)) == rig.site.count_certified()
-    return {account.key: account for account in page.accounts}
 
 
 async def test_assignment_is_followed_from_its_start_to_its_end(rig):
@@ -24,7 +11,7 @@ async def test_assignment_is_followed_from_its_start_to_its_end(rig):
     site.run_cron()
     site.complete(LEARNER, "FIRE", days_ago(10))
     site.extend(LEARNER, "FIRE", days_ago(-2000))
-    accounts = await read_accounts(rig)
+    accounts = await rig.read_accounts()
     (due,), (done,) = accounts["agency"].assignments, accounts[LEARNER].assignments
     assert (due.certification, due.status, due.assigned_on, due.due_on) == (
         "FIRE",
@@ -37,24 +24,24 @@ async def test_assignment_is_followed_from_its_start_to_its_end(rig):
 
     site.set_audience("Ward", ["agency"])
     site.run_cron()
-    moved = (await read_accounts(rig))[LEARNER]
+    moved = (await rig.read_accounts())[LEARNER]
     assert (moved.assignments, moved.ended_on) == ((), {done.id: days_ago(0)})
 
 
 async def test_expired_certification_keeps_its_expiry(rig):
     rig.site.complete(LEARNER, "FIRE", days_ago(2000))
-    (before,) = (await read_accounts(rig))[LEARNER].assignments
+    (before,) = (await rig.read_accounts())[LEARNER].assignments
     rig.site.run_cron()
-    (after,) = (await read_accounts(rig))[LEARNER].assignments
+    (after,) = (await rig.read_accounts())[LEARNER].assignments
     assert (before.status, after.status, after.expires_on) == ("certified", "expired", before.expires_on)
 
 
 async def test_assignment_is_the_bridges_until_the_trust_makes_it_too(rig):
     rig.site.import_as_plugin_2(LEARNER, "FIRE", days_ago(10))
-    assert [row.is_bridge_made for row in (await read_accounts(rig))[LEARNER].assignments] == [True]
+    assert [row.is_bridge_made for row in (await rig.read_accounts())[LEARNER].assignments] == [True]
     rig.site.assign_group("FIRE")
     rig.site.run_cron()
-    assert [row.is_bridge_made for row in (await read_accounts(rig))[LEARNER].assignments] == [False]
+    assert [row.is_bridge_made for row in (await rig.read_accounts())[LEARNER].assignments] == [False]
 
 
 async def test_exception_counts_until_it_is_dismissed(rig):
@@ -62,8 +49,8 @@ async def test_exception_counts_until_it_is_dismissed(rig):
     rig.site.share_course("FIRE", "WARDEN")
     for certification in ("FIRE", "WARDEN"):
         rig.site.assign(LEARNER, certification)
-    assert [row.is_dismissed for row in (await read_accounts(rig))[LEARNER].assignments] == [False, False]
+    assert [row.is_dismissed for row in (await rig.read_accounts())[LEARNER].assignments] == [False, False]
     rig.site.dismiss_exception(LEARNER, "WARDEN")
-    account = (await read_accounts(rig))[LEARNER]
+    account = (await rig.read_accounts())[LEARNER]
     assert [row.is_dismissed for row in account.assignments] == [False, True]
     assert account.ended_on == {account.assignments[1].id: days_ago(0)}

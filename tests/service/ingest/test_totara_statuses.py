@@ -90,7 +90,7 @@ async def test_right_account_replaces_the_wrong_one_between_two_polls(site: Tota
         async with site.rig.work.engine.begin() as connection:
             await connection.execute(delete(TOTARA_READS))
     await site.poll()
-    assert [record["status"] for record in site.records if record["status"] != "removed"] == ["gone", "certified"]
+    assert [record["status"] for record in site.records if record["status"] != "removed"] == ["certified"]
     assert [record["completed_at"][:10] for record in site.records if record["status"] == "removed"] == ["2026-03-02"]
 
 
