@@ -5,7 +5,7 @@ A user's key is their link, or else their idnumber. In Moodle, a certification i
 
 import sqlite3
 import uuid
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from shared.common.json_types import Json
@@ -56,8 +56,8 @@ def update_feed(
     ``deleted_seconds`` is the time since the user was deleted, or 0.
     """
     reported = {
-        _identify_status(dict(row)): dict(row)
-        for row in rows
+        _identify_status(row): row
+        for row in _follow_idnumbers(db, rows, statuses)
         # Removals under an earlier key stay until the user has that key again.
         if user["deleted"] or row["status"] != "removed" or row["user"] == user["key"]
     }
@@ -77,6 +77,17 @@ def update_feed(
             db.execute("delete from plugin_status where id = ?", (old["id"],))
     db.executemany(_INSERT_STATUS, [{"basis": ""} | NOTHING_UNCOUNTED | status for status in desired.values()])
     return db.total_changes != changes_before
+
+
+def _follow_idnumbers(db: sqlite3.Connection, rows: list[sqlite3.Row], statuses: list[Json]) -> Iterator[Json]:
+    """Give removals the present ID numbers in place, so that they are not reported again."""
+    idnumbers = {status["certifid"]: status["certification"] for status in statuses}
+    for row in map(dict, rows):
+        idnumber = idnumbers.get(row["certifid"], row["certification"])
+        if row["status"] == "removed" and idnumber != row["certification"]:
+            db.execute("update plugin_status set certification = ? where id = ?", (idnumber, row["id"]))
+            row["certification"] = idnumber
+        yield row
 
 
 def retract_days(db: sqlite3.Connection, userid: int, key: str, days: Iterable[Json], noticed: int) -> None:

@@ -48,7 +48,7 @@ final class statuses {
         $desired = self::describe_users($users);
         $oldids = $unchanged = [];
         foreach ($DB->get_records_list(self::TABLE, 'userid', array_keys($users)) as $old) {
-            $old = (array) $old;
+            $old = self::follow_idnumber((array) $old);
             $user = $users[$old['userid']];
             $haslostkey = $old['personkey'] !== $user->personkey;
             if ($old['status'] === 'removed' && $haslostkey && !$user->deleted) {
@@ -97,6 +97,22 @@ final class statuses {
             }
         }
         self::replace_rows([], array_diff_key($newrows, $reported));
+    }
+
+    /**
+     * Gives a removal the present ID number in place. As a new row, it would be reported as if it had happened again.
+     *
+     * @param array $row
+     * @return array
+     */
+    private static function follow_idnumber(array $row): array {
+        global $DB;
+        $course = $row['status'] === 'removed' ? courses::load()[$row['courseid']] ?? null : null;
+        if ($course && $course->idnumber !== $row['courseidnumber']) {
+            $DB->set_field(self::TABLE, 'courseidnumber', $course->idnumber, ['id' => $row['id']]);
+            $row['courseidnumber'] = $course->idnumber;
+        }
+        return $row;
     }
 
     /**

@@ -48,7 +48,7 @@ final class statuses {
         }
         $oldids = $unchanged = [];
         foreach ($DB->get_recordset_list(self::TABLE, 'userid', array_keys($users)) as $old) {
-            $old = (array) $old;
+            $old = self::follow_idnumber((array) $old, (string) ($programs[$old->certifid]->idnumber ?? ''));
             $key = self::identify($old);
             $user = $users[$old['userid']];
             $haslostkey = $old['useridnumber'] !== $user->personkey;
@@ -105,6 +105,18 @@ final class statuses {
             comparison::replace_rows(self::TABLE, [], $newrows);
             cursor::create_token();
         }
+    }
+
+    /**
+     * Gives a removal the present ID number in place. As a new row, it would be reported as if it had happened again.
+     */
+    private static function follow_idnumber(array $row, string $idnumber): array {
+        global $DB;
+        if ($row['status'] === 'removed' && $idnumber !== '' && $idnumber !== $row['certifidnumber']) {
+            $DB->set_field(self::TABLE, 'certifidnumber', $idnumber, ['id' => $row['id']]);
+            $row['certifidnumber'] = $idnumber;
+        }
+        return $row;
     }
 
     /**

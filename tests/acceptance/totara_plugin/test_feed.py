@@ -217,3 +217,17 @@ async def test_old_bridge_sees_no_removals_and_gets_them_after_its_upgrade(rig: 
     rig.site.complete(LEARNER, "FIRE", NEWEST)
     assert await rig.read_feed("standings") == {("certified", NEWEST, "", None)}
     assert await rig.read_feed() == {("removed", OLD, "lms", None)}
+
+
+async def test_edited_idnumber_lists_everything_again_except_removals_that_were_read(rig):
+    """A removal that is reported again would undo the trust's rejection of it."""
+    read, unread, kept = days_ago(30), days_ago(20), days_ago(10)
+    for day in (kept, unread, read):
+        rig.site.complete(LEARNER, "FIRE", day)
+    await rig.read_feed()
+    rig.site.remove(LEARNER, "FIRE", read)
+    await rig.read_feed()
+    rig.site.remove(LEARNER, "FIRE", unread)
+    await rig.list_training()
+    rig.site.change_idnumber("FIRE", "FIRE-L1")
+    assert {row[:2] for row in await rig.read_feed()} == {("gone", None), ("certified", kept), ("removed", unread)}
