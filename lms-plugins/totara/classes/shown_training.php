@@ -27,7 +27,8 @@ final class shown_training {
         ];
         if (!\totara_core\advanced_feature::is_disabled('learningplans')) {
             // An approved plan's course is listed before its learner is enrolled. Both approvals have the value 50.
-            $sources[] = "{dp_plan} d JOIN {dp_plan_course_assign} item ON item.planid = d.id JOIN {course} c ON c.id = item.courseid
+            $sources[] = "{dp_plan} d JOIN {dp_plan_course_assign} item ON item.planid = d.id
+                 JOIN {course} c ON c.id = item.courseid
                 WHERE d.userid = u.id AND d.status = 50 AND item.approved = 50 AND $isshowncourse";
         }
         $found = 'EXISTS (SELECT 1 FROM ' . implode(') OR EXISTS (SELECT 1 FROM ', $sources) . ')';
