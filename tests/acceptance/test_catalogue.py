@@ -225,3 +225,19 @@ def test_earlier_defaults_ask_nothing_and_raising_them_gives_one_list(trust):
     trust.run_nights()
     assert [task["number"] for task in list_tasks(trust)] == [3]
     assert len(list_misses(trust)) == 3
+
+
+def test_mappings_may_follow_an_edited_id_number(trust):
+    brought, passed = trust.employ(), trust.employ()
+    trust.esr.add(brought, FIRE, trust.ago(100))
+    trust.run_nights()
+    assign(trust, (brought, passed), "FIRE")
+    trust.lms.complete(trust.account(passed), "FIRE", trust.ago(10))
+    trust.run_nights(2)
+    before = trust.lms.checksum(), trust.received_by_esr()
+    trust.lms.change_idnumber("FIRE", "FS-01")
+    trust.settings["mappings"][0]["certification"] = "FS-01"
+    trust.run_nights(2)
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert (trust.lms.checksum(), trust.received_by_esr()) == before
+    assert count_fates(trust, TO_LMS) == {"counts": 2}

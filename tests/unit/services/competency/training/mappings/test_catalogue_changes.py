@@ -1,0 +1,289 @@
+"""Which changes of a catalogue are asked about, and the mappings that each answer makes."""
+
+from datetime import date, timedelta
+
+import pytest
+from msgspec.structs import replace
+
+from sandbox.catalogue import COMPETENCES
+from services.competency.training.mappings.catalogue_changes.answers import Settlement, find_entry, settle_entry
+from services.competency.training.mappings.catalogue_changes.comparison import Observation, compare_catalogue
+from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
+from services.competency.training.mappings.catalogue_changes.model import CatalogueMemory, Learners
+from services.competency.training.mappings.validation import validate_mappings
+from services.competency.training.translation.catalogue import Catalogue, Definition
+from shared.config.mappings import MappingRow, MappingSet
+from shared.contracts.training.catalogue import EntryAnswer
+from shared.errors import DecisionError
+from shared.events import ListedCertification, UnmappableEntry
+
+FIRE, SAFEGUARDING, SAFEGUARDING_2, CONFLICT, GASES = "3100001", "3100002", "3100016", "3100004", "3190001"
+DEFINITIONS = {
+    item.competence_id: Definition(
+        competence_id=item.competence_id,
+        competence_name=item.name.format(vpd="999"),
+        date_from=date(2015, 1, 1),
+        renewal_period_frequency=str(item.months),
+        renewal_period_units="Month",
+    )
+    for item in COMPETENCES
+}
+MAPPED = {
+    "FIRE": (FIRE, "Fire Safety 2026"),
+    "C0007": (SAFEGUARDING, "Keeping Adults Safe"),
+    "GAS": (GASES, "Medical Gases"),
+}
+STAFF = range(40)
+
+
+class Site:
+    """A catalogue that has been compared once, with everyone in each mapped course."""
+
+    def __init__(self, **old_courses):
+        rows = tuple(MappingRow(competence_id=key, certification=name) for name, (key, _) in MAPPED.items())
+        self.mappings = MappingSet(mappings=rows, for_esr=(GASES,))
+        self.listed, self.learners, self.unmappable, self.unsettled = {}, {}, [], []
+        self.memory, self.day = CatalogueMemory(), date(2026, 9, 1)
+        for key, (_, name) in MAPPED.items():
+            self.add(key, name, STAFF, untrained=0)
+        for key, name in old_courses.items():
+            self.add(key, name, STAFF, untrained=0)
+        self.check()
+
+    @property
+    def catalogue(self):
+        return Catalogue(DEFINITIONS, self.mappings, self.listed, unsettled=self.unsettled)
+
+    def add(self, key, name, people=(), *, untrained=None, is_hidden=False):
+        self.listed[key] = ListedCertification(
+            key, name, "completion", "2 year", "1 month", id=len(self.listed) + 1, is_hidden=is_hidden
+        )
+        self.learners[key] = Learners(list(people), untrained=len(people) if untrained is None else untrained)
+
+    def edit(self, key, **values):
+        self.listed[key] = replace(self.listed[key], **values)
+
+    def unassign(self, key, people=STAFF):
+        self.learners[key] = Learners([person for person in STAFF if person not in people], list(people))
+
+    def check(self, days=1):
+        """Return each change as the sorted keys of the entries that are asked about at once."""
+        self.day += timedelta(days=days)
+        observed = Observation(self.catalogue, self.unmappable, self.learners, self.day)
+        self.unsettled, self.memory, _ = compare_catalogue(observed, self.memory)
+        changes = {entry.change for entry in self.unsettled if entry.is_asked}
+        return sorted([entry.key for entry in self.unsettled if entry.change == change] for change in changes)
+
+    def find(self, key):
+        return find_entry(key, self.catalogue, self.day)
+
+    def answer(self, key, answer, *replaced, draft=None, competence=""):
+        given = Settlement(EntryAnswer(answer), replaced, competence)
+        settled = settle_entry(self.find(key), given, self.catalogue, draft or self.mappings, self.day)
+        findings = validate_mappings(Catalogue(DEFINITIONS, settled, self.listed), self.day)
+        assert [finding.message for finding in findings if finding.is_error] == []
+        return settled
+
+
+def describe_rows(mappings, key):
+    return [
+        (row.competence_id, row.direction, row.starts, row.until)
+        for row in mappings.mappings
+        if row.certification == key
+    ]
+
+
+@pytest.mark.parametrize(
+    ("name", "predecessors", "competences"),
+    [
+        ("Fire Safety 2027", ("FIRE",), (FIRE,)),
+        ("Fire Safety 2026 copy 1", ("FIRE",), (FIRE,)),
+        ("NEW Fire Safety eLearning 27/28", ("FIRE",), (FIRE,)),
+        ("Keeping Adults Safe (2027-28) v2", ("C0007",), (SAFEGUARDING,)),
+        ("Copy of Medical Gases", ("GAS",), (GASES,)),
+        ("Medical Gases Refresher", ("GAS",), (GASES,)),
+        ("Safeguarding Adults", ("C0007",), (SAFEGUARDING,)),
+        ("Safeguarding Adults Level 2", (), (SAFEGUARDING_2,)),
+        ("Conflict Resolution Certification", (), (CONFLICT,)),
+        ("Fire Safety and Safeguarding Adults Level 1", ("C0007", "FIRE"), (FIRE, SAFEGUARDING)),
+    ],
+)
+def test_name_that_esrs_subjects_explain_is_asked_about_before_anyone_has_the_course(name, predecessors, competences):
+    site = Site()
+    site.add("C0008", name)
+    assert site.check() == [["C0008"]]
+    entry = site.find("C0008")
+    assert (entry.predecessors, entry.competence_ids, entry.is_doubtful) == (predecessors, competences, False)
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "Fire Warden",
+        "Fire Alarm Panel Maintenance",
+        "Falls Prevention",
+        "Medical Devices",
+        "Conflict of Interest",
+        "2027",
+    ],
+)
+@pytest.mark.parametrize("people", [(), range(2), range(10), STAFF])
+def test_local_course_raises_nothing(name, people):
+    site = Site()
+    site.add("C0008", name, people)
+    site.check()
+    assert site.unsettled == []
+
+
+def test_full_name_with_other_words_is_asked_about_but_makes_no_miss():
+    site = Site()
+    site.add("WARDEN", "Fire Safety for Wardens", range(5))
+    assert (site.check(), site.find("WARDEN").is_doubtful) == ([["WARDEN"]], True)
+
+
+def test_old_versions_and_hidden_copies_wait_until_someone_is_affected():
+    site = Site(OLD="Fire Safety 2019")
+    site.add("DRAFT", "Fire Safety 2027", is_hidden=True)
+    assert (site.check(), [entry.key for entry in site.unsettled]) == ([], ["DRAFT", "OLD"])
+    site.edit("DRAFT", name="Hand Hygiene Audit", is_hidden=False)
+    assert (site.check(), [entry.key for entry in site.unsettled]) == ([], ["OLD"])
+
+
+@pytest.mark.parametrize("closing", ["hide", "delete", "unassign"])
+@pytest.mark.parametrize("days_ahead", [-20, 0, 20])
+def test_successor_of_any_name_is_found_by_its_learners_in_any_order(closing, days_ahead):
+    site = Site(PARKING="Car Parking")
+
+    def close():
+        if closing == "hide":
+            site.edit("FIRE", is_hidden=True)
+        else:
+            site.unassign("FIRE")
+        if closing == "delete":
+            del site.listed["FIRE"]
+
+    def launch():
+        site.add("SAFE", "Staying Safe", STAFF)
+        site.add("WARD", "Ward 9 Induction", range(3))
+
+    first, second = (launch, close) if days_ahead > 0 else (close, launch)
+    first()
+    if days_ahead:
+        site.check()
+    second()
+    expected = [["FIRE", "SAFE"]] if closing == "delete" else [["SAFE"]]
+    assert site.check(abs(days_ahead) or 1) == site.check(90) == expected
+    assert site.find("SAFE").retired == ("FIRE",)
+
+
+def test_course_that_was_built_before_go_live_becomes_a_change_when_it_takes_over():
+    site = Site(NEXT="Fire Safety 2027")
+    site.learners["NEXT"] = Learners()
+    assert site.check() == []
+    site.learners["NEXT"] = Learners(list(STAFF), untrained=len(STAFF))
+    site.unassign("FIRE")
+    assert site.check() == [["NEXT"]]
+
+
+def test_split_and_merger_are_each_one_change_and_unrelated_changes_are_two():
+    site = Site()
+    site.add("ACUTE", "Fire in Acute Wards", range(25))
+    site.add("HOME", "Staying Safe in Homes", range(25, 40))
+    site.unassign("FIRE")
+    site.add("CONF", "Conflict Resolution")
+    assert site.check() == [["ACUTE", "HOME"], ["CONF"]]
+    merged = Site()
+    merged.add("DAY", "Fire and Friends Day", STAFF)
+    for key in ("FIRE", "GAS"):
+        merged.unassign(key)
+    assert (merged.check(), merged.find("DAY").predecessors) == ([["DAY"]], ("FIRE", "GAS"))
+
+
+def test_people_who_change_jobs_take_over_nothing():
+    site = Site()
+    site.unassign("GAS", range(4))
+    site.add("DESK", "Working at a Desk", range(4))
+    assert site.check() == []
+
+
+def test_course_for_those_who_lack_a_subject_that_most_have_stands_in_for_it():
+    site = Site()
+    site.add("COMM", "Fire in the Community", range(40, 44))
+    assert (site.check(), site.find("COMM").is_doubtful) == ([["COMM"]], False)
+
+
+def test_unrelated_course_is_no_successor_while_a_namesake_is_or_after_the_answer():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027", STAFF)
+    site.add("PARK", "Car Parking", STAFF)
+    site.edit("FIRE", is_hidden=True)
+    assert site.check() == [["FIRE27"]]
+    site.mappings = site.answer("FIRE27", "replaces")
+    del site.listed["FIRE"]
+    assert site.check() == []
+    site.add("FIRE28", "Fire Safety 2028")
+    assert (site.check(365), site.find("FIRE28").predecessors) == ([["FIRE28"]], ("FIRE27",))
+
+
+def test_plugin_that_begins_to_list_other_courses_brings_no_changes():
+    site = Site()
+    site.memory = replace(site.memory, has_ids=False)
+    site.unmappable = [UnmappableEntry("programme", 1, "Fire Safety 2020")]
+    assert site.check() == []
+    site.unmappable.append(UnmappableEntry("programme", 2, "Fire Safety 2027"))
+    assert site.check() == [["programme:2"]]
+    with pytest.raises(DecisionError, match="A programme cannot be mapped"):
+        site.answer("programme:2", "replaces")
+
+
+def test_without_a_list_only_id_numbers_and_days_tell():
+    site = Site()
+    site.listed, site.memory = None, CatalogueMemory()
+    site.check()
+    for key, day in {"FIRE-2027": "2026-09-05", "FIRE-2019": "2019-05-01", "C0008": "2026-09-05"}.items():
+        site.learners[key] = Learners(first_pass=day)
+    assert (site.check(), [entry.key for entry in site.unsettled]) == ([["FIRE-2027"]], ["FIRE-2019", "FIRE-2027"])
+
+
+def test_answers_leave_a_course_in_use_alone_and_can_be_changed():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027", range(5))
+    site.check()
+    assert describe_rows(site.answer("FIRE27", "replaces"), "FIRE") == describe_rows(site.mappings, "FIRE")
+    assert describe_rows(site.answer("FIRE27", "new"), "FIRE27") == [(FIRE, "to-esr", None, None)]
+    site.unassign("FIRE")
+    site.check()
+    draft = site.answer("FIRE27", "replaces-retrain")
+    assert describe_rows(draft, "FIRE") == [(FIRE, "to-esr", None, None), (FIRE, "to-lms", None, site.day)]
+    assert describe_rows(draft, "FIRE27") == [(FIRE, "to-esr", None, None), (FIRE, "to-lms", site.day, None)]
+    declined = site.answer("FIRE27", "not-for-esr", draft=draft)
+    assert (set(declined.mappings), declined.not_for_esr) == (set(site.mappings.mappings), ("FIRE27",))
+    assert site.answer("FIRE27", "replaces", draft=declined).not_for_esr == ()
+
+
+def test_course_that_was_taken_for_local_can_be_settled_and_mistakes_are_refused():
+    site = Site(BLOOD="Transfusion")
+    settled = site.answer("BLOOD", "new", competence="3190002")
+    assert (describe_rows(settled, "BLOOD"), settled.for_esr) == ([("3190002", "both", None, None)], (GASES, "3190002"))
+    for arguments, options, message in (
+        (("BLOOD", "new"), {}, "say which competence"),
+        (("BLOOD", "new"), {"competence": "7"}, "ESR has no competence '7'"),
+        (("BLOOD", "replaces"), {}, "say which mapped certification"),
+        (("BLOOD", "replaces", "FIER"), {}, "Choose from: C0007, FIRE, GAS"),
+        (("BLOOD", "ended"), {}, "must be replaces or"),
+        (("FIRE", "not-for-esr"), {}, "mapped already"),
+        (("BLOD", "new"), {}, "in no open change"),
+        ((f"competence:{SAFEGUARDING_2}", "counts", "FIRE"), {}, "can count for: C0007"),
+    ):
+        with pytest.raises(DecisionError, match=message):
+            site.answer(*arguments, **options)
+
+
+def test_mapping_may_name_any_id_number_that_a_certification_has_had():
+    site = Site()
+    for idnumber in ("FS", "FS-1"):
+        site.edit("FIRE", renamed_to=idnumber)
+        assert site.check() == []
+    for idnumber in ("FIRE", "FS", "FS-1"):
+        typed = MappingSet(mappings=(MappingRow(competence_id=FIRE, certification=idnumber),))
+        assert use_first_idnumbers(typed, site.memory.former_idnumbers).mappings[0].certification == "FIRE"
