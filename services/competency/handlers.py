@@ -251,7 +251,7 @@ class CompetencyHandlers:
         return with_doubts | esr_confirmations.list_affected_people(confirmations)
 
     async def _save_lms_assignments(self, received: Sequence[events.Event]) -> set[PersonKey]:
-        """Store the LMS's assignments, and return the people whose accounts they may change."""
+        """Store the LMS's assignments, and return the people whose coverage they may change."""
         read_events = [event for event in received if isinstance(event, lms_assignments.ReadEvent)]
         if not read_events:
             return set()
@@ -260,7 +260,7 @@ class CompetencyHandlers:
             learners = await store.save_unmappable(connection, changes)
             await lms_assignments.save_events(connection, read_events)
             await lms_assignments.mark_arrived(connection, read_events)
-        return {key for key in learners if key[0] in self.deriver.accounting}
+        return {key for key in learners if key[0] in self.deriver.with_fates}
 
     async def _queue_shared_updates(self) -> None:
         async with self._work.reading() as connection:

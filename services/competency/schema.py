@@ -45,7 +45,7 @@ GATES: Final = tables.gates(METADATA)
 WAITING: Final = tables.waiting(METADATA)
 HEARD: Final = tables.heard(METADATA)
 
-HAS_GAPS: Final = "account -> 'gaps' IS NOT NULL"
+HAS_GAPS: Final = "coverage -> 'gaps' IS NOT NULL"
 
 PEOPLE: Final = Table(
     "people",
@@ -63,7 +63,7 @@ PEOPLE: Final = Table(
     Column("shared_with", ARRAY(Text), comment="keys of the records that hold its training"),
     Column("unmappable", JSONB, comment="recent work in the LMS that no mapping can name"),
     Column("unmappable_read", BigInteger, nullable=False, server_default="0"),
-    Column("account", JSONB, comment="what becomes of the training that the mappings do not carry"),
+    Column("coverage", JSONB, comment="what becomes of the training that the mappings do not carry"),
     Index("people_with_gaps", "vpd", postgresql_where=text(HAS_GAPS)),
     Index("people_review_on", "review_on", postgresql_where=text("review_on IS NOT NULL")),
 )

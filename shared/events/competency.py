@@ -5,7 +5,7 @@ from typing import Literal
 
 import msgspec
 
-from shared.events.fates import NO_ACCOUNT, TrainingAccount
+from shared.events.fates import FULL_COVERAGE, TrainingCoverage
 from shared.events.terms import Event
 
 
@@ -155,7 +155,7 @@ class TrainingHistoryChanged(Event, frozen=True, kw_only=True):
     """The copies that the LMS still shows after ESR ended, corrected or removed them, with the LMS's own expiry."""
     uncounted: tuple[UncountedWork, ...] = ()
     """At most one for each certification, and only of those whose completions go to ESR."""
-    account: TrainingAccount = NO_ACCOUNT
+    coverage: TrainingCoverage = FULL_COVERAGE
     """What becomes of the training that the mappings do not carry. Empty before defaults 0.6."""
 
 

@@ -67,7 +67,7 @@ class TrainingGap(msgspec.Struct, frozen=True, order=True, omit_defaults=True, g
     """Whether it is a miss. Otherwise it is not verified."""
 
 
-class TrainingAccount(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The exceptions among a person's training. An unmapped pass that it does not list is local training."""
 
     gaps: tuple[TrainingGap, ...] = ()
@@ -77,4 +77,4 @@ class TrainingAccount(msgspec.Struct, frozen=True, omit_defaults=True, gc=False)
     """The certifications in which the person had training, and which the LMS no longer has."""
 
 
-NO_ACCOUNT: Final = TrainingAccount()
+FULL_COVERAGE: Final = TrainingCoverage()

@@ -111,6 +111,8 @@ def test_copy_without_an_id_number_is_seen_and_everyone_can_be_made_to_retrain(t
     assert {(person, outcome) for person, outcome, _, _ in list_misses(trust)} == {(nurse, TO_LMS), (colleague, TO_ESR)}
 
     trust.lms.change_idnumber(name, "FIRE27")
+    if hasattr(trust.lms, "set_period"):  # a copy in Moodle has none
+        trust.lms.set_period("FIRE27", 24)
     trust.run_nights()
     assert [later["key"] for later in list_tasks(trust)] == [task["key"]]
     assert count_fates(trust, TO_ESR) == {"miss": 1}

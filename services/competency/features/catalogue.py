@@ -23,16 +23,16 @@ if TYPE_CHECKING:
     from shared.contracts.attention.tasks import TaskCause
 
 
-def list_accounting(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
+def list_with_fates(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
     """Return the parameter of ``OPEN_CHANGES``."""
-    return {"accounting": [trust.vpd for trust in trusts if trust.has_default(EVERY_FATE)]}
+    return {"with_fates": [trust.vpd for trust in trusts if trust.has_default(EVERY_FATE)]}
 
 
 def _build_parts(context: Context) -> Parts:
     handlers = context.share(build_handlers)
-    if not handlers.deriver.accounting:
+    if not handlers.deriver.with_fates:
         return Parts()
-    is_due = f"EXISTS ({build_due_query(handlers.deriver.accounting)})"
+    is_due = f"EXISTS ({build_due_query(handlers.deriver.with_fates)})"
     check = handlers.mapping_commands.check_catalogues
     return Parts(jobs=(BackgroundTask("catalogue", check, seldom=True, phase=Phase.ANNOUNCE, when=is_due),))
 
@@ -54,6 +54,6 @@ async def _find_changes(connection: AsyncConnection, trust: TrustConfig, now: da
 
 FEATURE: Final = Feature(
     build_parts=_build_parts,
-    issues=(IssueQuery(IssueKind.CATALOGUE_CHANGED, issue_store.CATALOGUE_CHANGED, list_accounting),),
+    issues=(IssueQuery(IssueKind.CATALOGUE_CHANGED, issue_store.CATALOGUE_CHANGED, list_with_fates),),
     task_causes=(_find_changes,),
 )

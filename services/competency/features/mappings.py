@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.features.catalogue import list_accounting
+from services.competency.features.catalogue import list_with_fates
 from services.competency.features.translation import build_handlers
 from services.competency.training import issue_store
 from services.competency.training.renewal.periods import uk_day
@@ -64,7 +64,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.MAPPING_DRAFT, issue_store.MAPPING_DRAFT),
         IssueQuery(IssueKind.MAPPING_REPLACED, issue_store.MAPPING_REPLACED),
         IssueQuery(IssueKind.NOTHING_MAPPED, issue_store.NOTHING_MAPPED, _list_configured),
-        IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING, list_accounting),
+        IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING, list_with_fates),
         IssueCheck(_check_active),
     ),
     add_routes=_add_routes,

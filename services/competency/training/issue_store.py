@@ -68,7 +68,7 @@ WHERE s.vpd = ANY(CAST(:vpds AS text[]))
     AND (m ->> 'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')
     AND NOT (m -> 'settled' IS NOT NULL AND (m -> 'until' IS NOT NULL OR m @> '{"direction": "to-esr"}'))
     AND NOT EXISTS (SELECT FROM competency.catalogue_checks c WHERE c.vpd = s.vpd
-        AND c.vpd = ANY(CAST(:accounting AS text[]))
+        AND c.vpd = ANY(CAST(:with_fates AS text[]))
         AND c.unsettled @> jsonb_build_array(jsonb_build_object('key', m -> 'certification')))
 GROUP BY s.vpd
 """

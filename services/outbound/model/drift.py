@@ -10,7 +10,7 @@ import msgspec
 
 from services.outbound.model.holds import HeldChange, HoldState, make_digest
 from shared.events import LmsCompletion, TrainingConflict, TrainingCopy, UncountedWork
-from shared.events.fates import NO_ACCOUNT, TrainingAccount
+from shared.events.fates import FULL_COVERAGE, TrainingCoverage
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import Candidate, JobAssignment, ObservedTraining
 
@@ -317,7 +317,7 @@ class PersonRecords(msgspec.Struct, array_like=True, gc=False):
     conflicts: Sequence[TrainingConflict] = ()
     left_over: Sequence[LmsCompletion] = ()
     uncounted: Sequence[UncountedWork] = ()
-    account: TrainingAccount = NO_ACCOUNT
+    coverage: TrainingCoverage = FULL_COVERAGE
     """These four are as in ``TrainingHistoryChanged``."""
 
 

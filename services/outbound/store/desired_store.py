@@ -73,7 +73,7 @@ async def upsert_training_history(
         (item.vpd, item.person_id): (
             item.revision,
             *map(to_json, (item.completions, item.removed, item.conflicts, item.left_over, item.uncounted)),
-            to_json(item.account),
+            to_json(item.coverage),
         )
         for item in sorted(received, key=attrgetter("revision"))
     }
@@ -284,7 +284,7 @@ _HISTORY_COLUMNS: Final = (
     "conflicts",
     "left_over",
     "uncounted",
-    "account",
+    "coverage",
 )
 _HISTORY: Final = build_bulk_insert(TRAINING_HISTORY, _HISTORY_COLUMNS, on_conflict="update", update_if=_IS_NEWER)
 

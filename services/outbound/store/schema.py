@@ -177,7 +177,7 @@ TRAINING_HISTORY: Final = _define_table(
     Column("conflicts", JSONB, nullable=False),
     _defaulted("left_over", JSONB, "[]"),
     _defaulted("uncounted", JSONB, "[]", comment="work that may have been a renewal, and renewed nothing"),
-    _defaulted("account", JSONB, "{}"),
+    _defaulted("coverage", JSONB, "{}"),
     Index("training_history_conflicts", "vpd", "person_id", postgresql_where=text("conflicts <> '[]'")),
 )
 """Each person's latest ``TrainingHistoryChanged``."""

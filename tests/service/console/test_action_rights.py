@@ -225,11 +225,12 @@ FORMS_ABOUT_A_PERSON = {
     "console.EXPORT_PERSON": ("person/file", {}),
     "erasure.ERASE_PERSON": ("erasure/confirm", {}),
     "erasure.READMIT_PERSON": ("erasure/1/readmit", {}),
+    "mappings.SETTLE_ENTRY": ("mappings/settle", {}),
     "people.DECIDE_DUPLICATE": ("duplicates/decide", {}),
     "staff_list.PREVIEW_COLUMNS": ("staff-list/columns", {}),
     "tasks.SET_TASK_ASIDE": ("tasks/1", {}),
 }
-"""These pages stop before the action if there is no such person. Their own tests check the audit entry."""
+"""These pages stop before the action if there is no such person or change. Their own tests check the audit entry."""
 WITHOUT_A_PAGE = {
     # The pages decide these holds by checksum.
     *("accounts.RELEASE_SUSPENSIONS", "accounts.REFUSE_SUSPENSIONS", "suspensions.APPROVE_UPCOMING"),

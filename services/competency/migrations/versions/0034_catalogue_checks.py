@@ -16,7 +16,7 @@ def upgrade() -> None:
     for column in (
         sa.Column("unmappable", JSONB, comment="recent work in the LMS that no mapping can name"),
         sa.Column("unmappable_read", sa.BigInteger, nullable=False, server_default="0"),
-        sa.Column("account", JSONB, comment="what becomes of the training that the mappings do not carry"),
+        sa.Column("coverage", JSONB, comment="what becomes of the training that the mappings do not carry"),
     ):
         op.add_column("people", column, schema=SCHEMA)
     op.add_column("listings", sa.Column("unmappable", JSONB, nullable=False, server_default="[]"), schema=SCHEMA)
@@ -39,5 +39,5 @@ def upgrade() -> None:
 def downgrade() -> None:
     op.drop_table("catalogue_checks", schema=SCHEMA)
     op.drop_column("listings", "unmappable", schema=SCHEMA)
-    for name in ("unmappable", "unmappable_read", "account"):
+    for name in ("unmappable", "unmappable_read", "coverage"):
         op.drop_column("people", name, schema=SCHEMA)

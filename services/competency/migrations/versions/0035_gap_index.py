@@ -13,7 +13,7 @@ SCHEMA = "competency"
 
 
 def upgrade() -> None:
-    create_index("people_with_gaps", "people", ["vpd"], schema=SCHEMA, where="account -> 'gaps' IS NOT NULL")
+    create_index("people_with_gaps", "people", ["vpd"], schema=SCHEMA, where="coverage -> 'gaps' IS NOT NULL")
 
 
 def downgrade() -> None:

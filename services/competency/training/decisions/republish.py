@@ -61,7 +61,7 @@ async def _publish_histories(deriver: DecisionDeriver, uow: UnitOfWork, vpd: str
     for row in rows:
         own = stored.get((vpd, row.person_id), {})
         history = deriver.summarise(vpd, active_decisions(own).values(), all_decisions(own).values())
-        history = msgspec.structs.replace(history, account=store.decode_account(row.account))
+        history = msgspec.structs.replace(history, coverage=store.decode_coverage(row.coverage))
         publish_history(uow, (vpd, row.person_id), history, row.history_revision, Cause("feed", "", 0))
     return str(rows[-1].person_id) if len(rows) == limit else ""
 

@@ -27,9 +27,9 @@ async def load_decision_page(
 async def lock_history_page(
     connection: AsyncConnection, vpd: str, after: str, limit: int
 ) -> Sequence[Row[str, int, object]]:
-    """Return the next people who have a history, with its revision and account, which cannot change meanwhile."""
+    """Return the next people who have a history, with its revision and coverage, which cannot change meanwhile."""
     condition = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after) & (PEOPLE.c.history_revision > 0)
-    query = select(PEOPLE.c.person_id, PEOPLE.c.history_revision, PEOPLE.c.account).where(condition)
+    query = select(PEOPLE.c.person_id, PEOPLE.c.history_revision, PEOPLE.c.coverage).where(condition)
     query = query.order_by(PEOPLE.c.person_id)
     return (await connection.execute(query.limit(limit).with_for_update(read=True))).all()
 

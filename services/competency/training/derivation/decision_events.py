@@ -66,7 +66,7 @@ def publish_history(uow: UnitOfWork, key: PersonKey, history: TrainingHistory, r
         vpd=key[0], cause=cause, person_id=key[1], revision=revision,
         completions=history.completions, removed=history.removed, conflicts=history.conflicts,
         esr_records=history.esr_records, left_over=history.left_over, uncounted=history.uncounted,
-        account=history.account,
+        coverage=history.coverage,
     )  # fmt: skip
     uow.emit(event, key[1], revision)
 

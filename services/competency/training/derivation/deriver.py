@@ -14,9 +14,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from services.competency.training.accounting.account import build_account
-from services.competency.training.accounting.awaited import list_awaited
-from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.coverage.awaited import list_awaited
+from services.competency.training.coverage.presumption import Presumption
+from services.competency.training.coverage.summary import build_coverage
 from services.competency.training.derivation.decision_events import (
     line_outcome,
     publish_decision,
@@ -51,7 +51,7 @@ from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.profile import list_profiles
 from shared.events import NON_STAFF_PREFIX, Cause, MappingMissing
-from shared.events.fates import NO_ACCOUNT
+from shared.events.fates import FULL_COVERAGE
 from shared.facts import Fact, newest
 from shared.formats.framework.meanings import Framework
 
@@ -75,7 +75,7 @@ class DecisionDeriver:
         self._clock = clock
         self._ending_short_records = {trust.vpd for trust in config.trusts if trust.has_default(SHORT_RECORDS_END)}
         self._withdrawing = {trust.vpd for trust in config.trusts if trust.has_default(REMOVALS_WITHDRAWN)}
-        self.accounting = {trust.vpd for trust in config.trusts if trust.has_default(EVERY_FATE)}
+        self.with_fates = {trust.vpd for trust in config.trusts if trust.has_default(EVERY_FATE)}
         """The trusts in which unmapped training is accounted for."""
         built_in = list_profiles()
         self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
@@ -152,7 +152,7 @@ class DecisionDeriver:
         for key, state in states.items():
             vpd, _ = key
             person = _Person(vpd, state, facts.get(key, ()), before.get(key, {}), presumptions[vpd])
-            if not (person.stored or person.facts or state.unmappable or state.account != NO_ACCOUNT):
+            if not (person.stored or person.facts or state.unmappable or state.coverage != FULL_COVERAGE):
                 continue
             # Long histories take seconds in all, during which calls to the broker would time out.
             await asyncio.sleep(0)
@@ -187,12 +187,12 @@ class DecisionDeriver:
         changes.holdings[publisher.key] = compute_holdings(person.catalogue, decided, person.state.recalls)
         _apply_decisions(publisher, decided, stored)
         history = self.summarise(person.vpd, decided.values(), chain(earlier.values(), decided.values()))
-        account = NO_ACCOUNT
-        if person.vpd in self.accounting and person.state.state and not publisher.key[1].startswith(NON_STAFF_PREFIX):
-            account = build_account(person.state, person.facts, decided.values(), person.presumption, decide_person)
+        coverage = FULL_COVERAGE
+        if person.vpd in self.with_fates and person.state.state and not publisher.key[1].startswith(NON_STAFF_PREFIX):
+            coverage = build_coverage(person.state, person.facts, decided.values(), person.presumption, decide_person)
         published = self.summarise(person.vpd, active_decisions(stored).values(), earlier.values())
-        if history != published or account != person.state.account:
-            changes.histories[publisher.key] = (replace(history, account=account), publisher.cause)
+        if history != published or coverage != person.state.coverage:
+            changes.histories[publisher.key] = (replace(history, coverage=coverage), publisher.cause)
         return decided
 
 
@@ -265,8 +265,8 @@ async def _save_changes(uow: UnitOfWork, changes: _Changes, states: Dictionary[P
     await store.mark_approved(uow.connection, changes.approved)
     await store.mark_recalls_derived(uow.connection, [key for key in states if states[key].recalls.list_due()])
     await store.schedule_reviews(uow.connection, changes.reviews)
-    accounts = {key: history.account for key, (history, _) in changes.histories.items()}
-    revisions = await store.advance_history_revisions(uow.connection, accounts)
+    coverages = {key: history.coverage for key, (history, _) in changes.histories.items()}
+    revisions = await store.advance_history_revisions(uow.connection, coverages)
     for key, revision in revisions.items():
         history, cause = changes.histories[key]
         publish_history(uow, key, history, revision, cause)

@@ -82,7 +82,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         from services.competency.training.mappings.catalogue_changes.views import load_open_changes  # noqa: PLC0415
 
         shown = await super().show(vpd)
-        if vpd in self._deriver.accounting:
+        if vpd in self._deriver.with_fates:
             async with self._work.unit() as uow:
                 active = await self._load_active_catalogue(uow, vpd)
                 changes = await load_open_changes(uow.connection, vpd, active, self._work.clock.today())
@@ -110,7 +110,7 @@ class MappingCommands(VersionCommands[MappingSet]):
     async def check_catalogues(self) -> int:
         """Compare the catalogue of each trust for which that is due, and return their number."""
         async with self._work.reading() as connection:
-            due = await catalogue_store.list_due(connection, self._deriver.accounting, self._work.clock.today())
+            due = await catalogue_store.list_due(connection, self._deriver.with_fates, self._work.clock.today())
         for vpd in due:
             async with self._work.unit() as uow:
                 status = await self.versions.lock_exclusive(uow.connection, vpd)
@@ -225,7 +225,7 @@ class MappingCommands(VersionCommands[MappingSet]):
     def _identify_reading(self, vpd: str) -> str:
         """Return a text that changes with the framework, and when a trust begins to account for unmapped training."""
         checksum = self.get_framework(vpd).checksum
-        return f"{checksum}+fates" if vpd in self._deriver.accounting else checksum
+        return f"{checksum}+fates" if vpd in self._deriver.with_fates else checksum
 
     async def _adopt_framework(self, vpd: str) -> None:
         """Derive everyone again, because any competence may now mean something else."""
@@ -335,7 +335,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         if before.dates.period != after.dates.period:  # also for competences that are not mapped
             names += list_references(item for item in catalogue.definitions.values() if item.earlier_periods)
         people = await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
-        if vpd in self._deriver.accounting and before != after:
+        if vpd in self._deriver.with_fates and before != after:
             await enqueue_concerned(uow.connection, vpd, before, catalogue, self._work.clock.today())
             await self._check_catalogue(uow, vpd, catalogue)
         return people

@@ -20,7 +20,7 @@ from services.competency.training.translation.shared_training import NO_LINKS, P
 from shared.contracts.completions.confirmation_codes.remedies import get_remedy
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
 from shared.events import AssignmentsChanged, Person, PersonEvent, UnmappableWork
-from shared.events.fates import NO_ACCOUNT, TrainingAccount
+from shared.events.fates import FULL_COVERAGE, TrainingCoverage
 from shared.facts import Version
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
@@ -74,13 +74,15 @@ def _to_state(
     awaits_file: bool,
     rulings: object,
     unmappable: object,
-    account: object,
+    coverage: object,
 ) -> PersonState:
     parsed = msgspec.convert(links, PersonLinks) if links else NO_LINKS
     recalls = RecallRulings(msgspec.convert(rulings, tuple[RecallRuling, ...])) if rulings else NO_RULINGS
     work = msgspec.convert(unmappable, tuple[UnmappableWork, ...]) if unmappable else ()
     sharing = tuple(shared_with or ())
-    return PersonState(state, hire_date, file_no, parsed, sharing, awaits_file, recalls, work, decode_account(account))
+    return PersonState(
+        state, hire_date, file_no, parsed, sharing, awaits_file, recalls, work, decode_coverage(coverage)
+    )
 
 
 def _encode_links(person: Person) -> str | None:
@@ -129,9 +131,9 @@ async def upsert_people(connection: AsyncConnection, received: Mapping[PersonKey
     )
 
 
-def decode_account(stored: object) -> TrainingAccount:
-    """Return a person's stored account."""
-    return msgspec.convert(stored, TrainingAccount) if stored else NO_ACCOUNT
+def decode_coverage(stored: object) -> TrainingCoverage:
+    """Return a person's stored coverage."""
+    return msgspec.convert(stored, TrainingCoverage) if stored else FULL_COVERAGE
 
 
 async def save_unmappable(connection: AsyncConnection, received: Iterable[AssignmentsChanged]) -> set[PersonKey]:
@@ -145,13 +147,13 @@ async def save_unmappable(connection: AsyncConnection, received: Iterable[Assign
 
 
 async def advance_history_revisions(
-    connection: AsyncConnection, accounts: Mapping[PersonKey, TrainingAccount]
+    connection: AsyncConnection, coverages: Mapping[PersonKey, TrainingCoverage]
 ) -> dict[PersonKey, int]:
-    """Store people's accounts, and return the next revision of each history. The caller must hold their locks."""
-    if not accounts:
+    """Store each coverage, and return the next revision of each history. The caller must hold their locks."""
+    if not coverages:
         return {}
-    columns = {"vpd": [vpd for vpd, _ in accounts], "person_id": [person_id for _, person_id in accounts]}
-    rows = await connection.execute(_ADVANCE_HISTORY, columns | {"account": list(map(to_json, accounts.values()))})
+    columns = {"vpd": [vpd for vpd, _ in coverages], "person_id": [person_id for _, person_id in coverages]}
+    rows = await connection.execute(_ADVANCE_HISTORY, columns | {"coverage": list(map(to_json, coverages.values()))})
     return {(vpd, person_id): revision for vpd, person_id, revision in rows.all()}
 
 
@@ -270,7 +272,7 @@ _RULINGS: Final = """(SELECT jsonb_agg(jsonb_build_array(r.record, r.state = 'un
 _PEOPLE: Final = (
     "SELECT p.vpd, p.person_id, p.state, "
     "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, "
-    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_RULINGS}, p.unmappable, p.account "
+    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_RULINGS}, p.unmappable, p.coverage "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
 )
@@ -294,9 +296,9 @@ _UPSERT_PEOPLE: Final = build_bulk_insert(
 
 # The rows exist. An insert finds each by its key, where an update with a join could scan the whole table.
 _ADVANCE_HISTORY: Final = text(f"""
-INSERT INTO competency.people AS held (vpd, person_id, state, revision, account)
-SELECT vpd, person_id, '', 0, NULLIF(CAST(account AS jsonb), '{{}}') FROM {build_unnest("vpd", "person_id", "account")}
-ON CONFLICT (vpd, person_id) DO UPDATE SET history_revision = held.history_revision + 1, account = excluded.account
+INSERT INTO competency.people AS held (vpd, person_id, state, revision, coverage)
+SELECT vpd, person_id, '', 0, NULLIF(CAST(coverage AS jsonb), '{{}}') FROM {build_unnest("vpd", "person_id", "coverage")}
+ON CONFLICT (vpd, person_id) DO UPDATE SET history_revision = held.history_revision + 1, coverage = excluded.coverage
 RETURNING vpd, person_id, history_revision
 """)
 

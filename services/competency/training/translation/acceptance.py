@@ -15,7 +15,7 @@ from services.competency.training.translation.recall_rulings import NO_RULINGS, 
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import Acceptance, TrainingSource
 from shared.events import UnmappableWork
-from shared.events.fates import NO_ACCOUNT, TrainingAccount
+from shared.events.fates import FULL_COVERAGE, TrainingCoverage
 
 
 class PersonState(msgspec.Struct, frozen=True, gc=False):
@@ -33,7 +33,7 @@ class PersonState(msgspec.Struct, frozen=True, gc=False):
     """For a linked record, whether that file may still have achievements to come."""
     recalls: RecallRulings = NO_RULINGS
     unmappable: tuple[UnmappableWork, ...] = ()
-    account: TrainingAccount = NO_ACCOUNT
+    coverage: TrainingCoverage = FULL_COVERAGE
     """As it was last published."""
 
 

@@ -6,7 +6,7 @@ import msgspec
 
 from services.competency.training.translation.decision import Decision
 from shared.events import EsrRecord, LmsCompletion, TrainingConflict, UncountedWork
-from shared.events.fates import NO_ACCOUNT, TrainingAccount
+from shared.events.fates import FULL_COVERAGE, TrainingCoverage
 
 
 class TrainingHistory(msgspec.Struct, frozen=True, gc=False):
@@ -18,7 +18,7 @@ class TrainingHistory(msgspec.Struct, frozen=True, gc=False):
     esr_records: tuple[EsrRecord, ...] | None = None
     left_over: tuple[LmsCompletion, ...] = ()
     uncounted: tuple[UncountedWork, ...] = ()
-    account: TrainingAccount = NO_ACCOUNT
+    coverage: TrainingCoverage = FULL_COVERAGE
 
 
 def list_sent_competences(decisions: Iterable[Decision]) -> set[str]:

@@ -23,7 +23,7 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
     fates: dict[_Pass, str] = dict(_list_unread(facts, site))
     for own in records.completions:
         fates[own.certification, own.completed_on] = Fate.IN_ESR if own.mapped else FateRule.LOCAL
-    for unsent in records.account.passes:
+    for unsent in records.coverage.passes:
         fates[unsent.certification, unsent.day] = unsent.rule
     for kept in facts.kept_back:
         if (kept.certification, kept.day) in fates:
@@ -32,7 +32,7 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
         key = (completion.certification, completion.achieved_on.isoformat())
         if key in fates:  # otherwise another of the person's records has shared it
             fates[key] = Fate.IN_ESR if completion.is_in_esr else Fate.ON_ITS_WAY
-    for gap in records.account.gaps:
+    for gap in records.coverage.gaps:
         if gap.is_for_esr:
             fates[gap.certification, gap.day] = FateRule.UNKNOWN if site.is_valid(gap.until) else FateRule.EXPIRED
     fates.update((key, Fate.MISS) for key in missed if key in fates)
@@ -63,10 +63,10 @@ def count_achievements(facts: PersonFacts, site: SiteFacts, missed: Collection[s
         is_copy = (
             item.kind == "certification" and item.status != "ended" and not item.key.startswith(RESTORE_KEY_PREFIX)
         )
-        if is_valid and is_copy and item.certification not in records.account.deleted:
+        if is_valid and is_copy and item.certification not in records.coverage.deleted:
             element_id = item.key.partition("|")[0]
             fates[element_id] = Fate.MISS if item.certification in missed else fates.get(element_id, Fate.COUNTS)
-    for other in records.account.achievements:
+    for other in records.coverage.achievements:
         if not other.day <= today <= (other.until or today):
             continue
         fates[other.element_id] = other.rule

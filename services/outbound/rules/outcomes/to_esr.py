@@ -36,7 +36,7 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     parked = [own for own in facts.records.completions if own.is_parked]
     misses += [_build_unsent(facts, site, own.certification, date.fromisoformat(own.completed_on)) for own in parked]
     misses += _find_unread(facts, site)
-    gaps = [gap for gap in facts.records.account.gaps if gap.is_for_esr and site.is_valid(gap.until)]
+    gaps = [gap for gap in facts.records.coverage.gaps if gap.is_for_esr and site.is_valid(gap.until)]
     unmapped = [_describe_gap(gap, facts, site) for gap in gaps if gap.is_certain and _is_staff(facts.row.person)]
     fates: Mapping[str, int] = {}
     if site.counts_fates:

@@ -43,16 +43,16 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
             faults.append(_Fault(MissReason.WRONG_VALIDITY, conflict.certification, conflict.achieved_on))
     misses: dict[str, Miss] = {}
     for fault in faults:
-        if fault.certification in records.account.deleted:
+        if fault.certification in records.coverage.deleted:
             continue
         due = date.fromisoformat(fault.completed_on or site.iso_day)
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
         misses.setdefault(fault.certification, miss)
     fates = count_achievements(facts, site, misses) if site.counts_fates else {}
-    for gap in records.account.gaps:
+    for gap in records.coverage.gaps:
         if not gap.is_for_esr and gap.day <= site.iso_day and site.is_valid(gap.until):
             misses.setdefault(gap.certification, _describe_gap(gap, facts, site))
-    is_verified = FateRule.UNKNOWN not in fates or not records.account.deleted
+    is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
     is_judged = bool(valid or misses) or not is_verified
     if not (is_judged or fates):
         return None
@@ -89,7 +89,7 @@ def _list_valid(records: PersonRecords, site: SiteFacts) -> list[_Training]:
     if site.has_own_completions:
         training += [own for own in records.completions if own.mapped]
     today = site.iso_day
-    training = [item for item in training if item.certification not in records.account.deleted]
+    training = [item for item in training if item.certification not in records.coverage.deleted]
     return [item for item in training if item.completed_on <= today <= (item.expires_on or today)]
 
 

@@ -21,7 +21,7 @@ class TrainingComparison:
 
     def is_comparable(self, drift: Drift) -> bool:
         """Whether the LMS still has the certification. Its deletion is one change, and no news of each learner."""
-        return drift.kind != "certification" or drift.reference not in self._records.account.deleted
+        return drift.kind != "certification" or drift.reference not in self._records.coverage.deleted
 
     def list_pending(self) -> Iterator[Drift]:
         """Yield the copies that have not been written yet."""

@@ -385,10 +385,10 @@ SELECT a.person_id, CAST(json_build_array(
     COALESCE((SELECT o.records FROM outbound.observed_training o
         WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)), '[]'),
     a.inherited IS NOT NULL, COALESCE(h.conflicts, '[]'), COALESCE(h.left_over, '[]'),
-    COALESCE(h.uncounted, '[]'), COALESCE(h.account, '{{}}')) AS text)
+    COALESCE(h.uncounted, '[]'), COALESCE(h.coverage, '{{}}')) AS text)
 FROM unnest(CAST(:people AS text[])) AS p(person_id)
 CROSS JOIN LATERAL (SELECT * FROM outbound.accounts WHERE (vpd, person_id) = (:vpd, p.person_id) LIMIT 1) a
-LEFT JOIN LATERAL (SELECT completions, removed, conflicts, left_over, uncounted, account FROM outbound.training_history
+LEFT JOIN LATERAL (SELECT completions, removed, conflicts, left_over, uncounted, coverage FROM outbound.training_history
     WHERE (vpd, person_id) = (a.vpd, a.person_id) LIMIT 1) h ON true
 """)
 """One JSON text per person, which is decoded straight into typed objects.

@@ -31,7 +31,7 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
         elif isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue):
             answered.add(event.vpd)
         elif isinstance(event, events.TrainingHistoryChanged):
-            if event.account.gaps or event.account.deleted:
+            if event.coverage.gaps or event.coverage.deleted:
                 answered.add(event.vpd)
             learners.setdefault(event.vpd, []).append(event.person_id)
     for vpd in answered | learners.keys():

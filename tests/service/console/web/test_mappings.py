@@ -464,3 +464,21 @@ async def test_a_large_upload_is_not_written_to_disk(monkeypatch: pytest.MonkeyP
     request = httpx2.Request("POST", "http://x", data={"why": "café"}, files={"file": ("C:\\in\\a.csv", content)})
     fields, files = await parse_form(request.headers["content-type"], request.read(), decode_files=False)
     assert (fields, files) == ({"why": "café", "file": ""}, {"file": Upload("a.csv", content)})
+
+
+async def test_change_of_the_catalogue_is_settled_in_one_form(site: ConsoleRig) -> None:
+    entry = {"name": "<b>Fire", "text": "<b>Fire is not mapped.", "mapped": ["FIRE"], "competence_ids": ["3100001"]}
+    entry |= {"passed": 1, "repeating": 0, "answers": ["replaces", "not-for-esr"]}
+    change = {"text": "It was split", "entries": [entry | {"key": key} for key in ("A 1", "B", "C")]}
+    site.responses["competency/mappings"] = OVERVIEW | {"changes": [change]}
+    site.responses["POST competency/mappings/settle"] = {"version": 4, "mappings": 3}
+    body = await get_page(site, MAPPINGS_PAGE)
+    assert ("<b>Fire" in body, "To settle: &lt;b&gt;Fire and 2 others" in body) == (False, True)
+    answers = {"answer A 1": "replaces", "answer B": "not-for-esr", "answer C": "later", "change": "1"}
+    unexplained = await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/settle", why="", **answers)
+    assert (unexplained.status_code, 'value="replaces" checked' in unexplained.text) == (422, True)
+    assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/settle", why="new year", change="1")).status_code == 422
+    response = await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/settle", why="new year", **answers)
+    assert response.headers["location"] == f"{MAPPINGS_PAGE}/preview"
+    assert [(sent["entry"], sent["answer"]) for _, sent in site.posted] == [("A 1", "replaces"), ("B", "not-for-esr")]
+    assert "mappings: settle" in str(await site.audit_events())

@@ -6,6 +6,11 @@ from tests.service.console.web.rig import open_console_rig
 
 PAGE = "/trusts/991/outcomes"
 FIGURES = {"outcome": "starters-ready", "verified": True, "text": "41 of 43 starters are ready"}
+FATES = [
+    {"fate": "in-esr", "rule": "", "number": 1200, "text": "In ESR"},
+    {"fate": "not-for-esr", "rule": "local", "number": 34, "text": "Not for ESR"},
+]
+PASSES = FIGURES | {"outcome": "lms-training-reaches-esr", "text": "All have", "records": 1234, "fates": FATES}
 MISS = {
     "person_id": "9000001",
     "name": "<b>Ada",
@@ -23,9 +28,11 @@ MISS = {
 
 async def test_misses_link_to_the_person_and_the_cause_and_names_need_the_right(module_database, passwords):
     async with open_console_rig(module_database, passwords["console"]) as site:
-        site.responses |= {"outbound/outcomes": [FIGURES], "outbound/outcomes/misses": [MISS] * 101}
+        site.responses |= {"outbound/outcomes": [FIGURES, PASSES], "outbound/outcomes/misses": [MISS] * 101}
         await site.sign_in("viewer")
-        assert FIGURES["text"] in (await site.browser.get(PAGE)).text
+        body = (await site.browser.get(PAGE)).text
+        assert FIGURES["text"] in body
+        assert re.search(r"Passes in the LMS.*In ESR.*1,200.*Not for ESR.*34.*In all.*1,234", body, re.DOTALL)
         assert "outcomes: reveal" not in str(await site.audit_events())
 
         await site.sign_in("learning manager")

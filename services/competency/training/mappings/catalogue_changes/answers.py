@@ -6,7 +6,7 @@ from datetime import date, timedelta
 
 from msgspec.structs import replace
 
-from services.competency.training.accounting.presumption import Presumption, build_successor_rows
+from services.competency.training.coverage.presumption import Presumption, build_successor_rows
 from services.competency.training.mappings.catalogue_changes.names import list_subjects
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry

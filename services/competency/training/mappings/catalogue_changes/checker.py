@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.mappings.catalogue_changes import store
 from services.competency.training.mappings.catalogue_changes.comparison import (
     ComparisonResult,
@@ -46,7 +46,7 @@ async def check_catalogue(
 async def enqueue_concerned(
     connection: Connection, vpd: str, before: MappingSet, after: Catalogue, today: date
 ) -> None:
-    """Queue the people whose accounts new mappings change, although their decisions stay."""
+    """Queue the people whose coverage new mappings change, although their decisions stay."""
     mappings = after.mapping_set
     if bool(before.mappings) != bool(mappings.mappings):
         keys = set(await store.load_learners(connection, vpd))
@@ -83,5 +83,5 @@ def _list_changed(catalogue: Catalogue, result: ComparisonResult, before: Catalo
 
 
 def _describe(entries: Collection[UnsettledEntry]) -> set[UnsettledEntry]:
-    """Leave out what no person's account depends on."""
+    """Leave out what no person's coverage depends on."""
     return {replace(entry, name="", retired=(), is_asked=False) for entry in entries}

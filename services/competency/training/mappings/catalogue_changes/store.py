@@ -162,7 +162,7 @@ _MAPPED: Final = text("SELECT memory -> 'mapped' FROM competency.catalogue_check
 
 _GAPS: Final = f"""
 SELECT p.vpd, p.person_id, gap ->> 'entry' AS entry, CAST(gap -> 'is_for_esr' AS boolean) AS is_for_esr
-FROM competency.people p, jsonb_array_elements(p.account -> 'gaps') gap
+FROM competency.people p, jsonb_array_elements(p.coverage -> 'gaps') gap
 WHERE p.vpd = ANY(CAST(:vpds AS text[])) AND {HAS_GAPS} AND gap ->> 'entry' IS NOT NULL
     AND COALESCE(gap ->> 'until' >= to_char(CAST(:day AS date), 'YYYY-MM-DD'), true)"""
 
@@ -178,6 +178,6 @@ SELECT vpd, COALESCE(e ->> 'change', '') AS change, e -> 'predecessors' IS NOT N
 FROM (SELECT c.vpd, e ->> 'key' AS entry, e FROM competency.catalogue_checks c, jsonb_array_elements(c.unsettled) e
     WHERE c.vpd = ANY(CAST(:vpds AS text[]))) unsettled
 FULL JOIN (SELECT DISTINCT vpd, entry, true AS has_gaps FROM ({_GAPS}) gaps) affected USING (vpd, entry)
-WHERE vpd = ANY(CAST(:accounting AS text[]))
+WHERE vpd = ANY(CAST(:with_fates AS text[]))
     AND (e -> 'is_asked' IS NOT NULL OR has_gaps AND (e IS NOT NULL OR starts_with(entry, 'competence:')))"""
 """SQL for each entry that is asked about. ``views.list_changes`` finds the same."""

@@ -1,18 +1,18 @@
-"""Builds a person's account: what becomes of the training that their decisions do not simply carry across."""
+"""Builds a person's coverage: what becomes of the training that their decisions do not simply carry across."""
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final
 
-from services.competency.training.accounting.gaps import Findings, find_gaps
-from services.competency.training.accounting.learning import describe_as_facts, read_assignments
-from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.coverage.gaps import Findings, find_gaps
+from services.competency.training.coverage.learning import describe_as_facts, read_assignments
+from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.recall_rulings import RECALLED
-from shared.events.fates import FateRule, TrainingAccount, UncopiedAchievement, UnsentPass
+from shared.events.fates import FateRule, TrainingCoverage, UncopiedAchievement, UnsentPass
 from shared.facts import Fact
 
 Decide = Callable[[Sequence[Fact], Catalogue], Mapping[tuple[str, str], Decision]]
@@ -36,10 +36,10 @@ _RULES_BY_PRESUMED_VERDICT: Final = {"mirror": FateRule.NEWER, "certification": 
 """For an unmapped achievement that nobody would repeat."""
 
 
-def build_account(
+def build_coverage(
     person: PersonState, facts: Sequence[Fact], decided: Collection[Decision], presumption: Presumption, decide: Decide
-) -> TrainingAccount:
-    """Return the account of a person whose ``decided`` follow from ``facts``."""
+) -> TrainingCoverage:
+    """Return the coverage of a person whose ``decided`` follow from ``facts``."""
     catalogue = presumption.catalogue
     facts = [*facts, *describe_as_facts(person.unmappable)]
     passes = _list_unsent_passes(facts, decided)
@@ -57,7 +57,7 @@ def build_account(
         _describe_achievement(element_id, own, presumed.get(element_id, ()), findings, presumption)
         for element_id, own in by_element.items()
     ]
-    return TrainingAccount(
+    return TrainingCoverage(
         gaps=tuple(sorted(findings.gaps)),
         passes=tuple(sorted(_describe_passes(passes, findings, catalogue))),
         achievements=tuple(sorted(filter(None, achievements))),

@@ -4,8 +4,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import date
 
-from services.competency.training.accounting.learning import Assignments
-from services.competency.training.accounting.presumption import Presumption
+from services.competency.training.coverage.learning import Assignments
+from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue, version_family
 from services.competency.training.translation.decision import Decision

@@ -12,9 +12,9 @@ depends_on = None
 
 def upgrade() -> None:
     op.add_column(
-        "training_history", sa.Column("account", JSONB, nullable=False, server_default="{}"), schema="outbound"
+        "training_history", sa.Column("coverage", JSONB, nullable=False, server_default="{}"), schema="outbound"
     )
 
 
 def downgrade() -> None:
-    op.drop_column("training_history", "account", schema="outbound")
+    op.drop_column("training_history", "coverage", schema="outbound")
