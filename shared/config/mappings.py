@@ -414,6 +414,11 @@ class MappingCode(Code):
         "ESR has not sent its competences yet, so the mappings wait for its first full file",
         "You can apply them now. Check them again after that file, which shows any mistyped competence.",
     )
+    MW18 = (
+        "MW18",
+        "a mapped certification has been deleted from the LMS",
+        "Say what replaces it, or that it has ended (docs/reference/catalogue.md).",
+    )
 
 
 def mappings_from_config(trust: MappingSet | None) -> MappingSet:

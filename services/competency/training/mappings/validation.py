@@ -259,11 +259,13 @@ def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: d
         if not (row.to_lms or renews):
             continue
         numbers[row.certification].append(number)
-        if row.is_open_on(day) and not row.is_winding_down:
+        if row.is_open_on(day) and catalogue.needs_listing(row.certification, day):
             current[row.certification].append(number)
     for name, group in sorted(numbers.items()):
         if name not in catalogue.listed:
             code = MappingCode.ME06 if current[name] else MappingCode.MW05
+            if current[name] and any(entry.key == name and entry.is_deleted for entry in catalogue.unsettled):
+                code = MappingCode.MW18  # its own task must not hold up the answers to others
             yield MappingFinding(
                 code, f"'{name}' is not among the certifications that the LMS lists", tuple(current[name] or group)
             )

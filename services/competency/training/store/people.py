@@ -297,7 +297,8 @@ _UPSERT_PEOPLE: Final = build_bulk_insert(
 # The rows exist. An insert finds each by its key, where an update with a join could scan the whole table.
 _ADVANCE_HISTORY: Final = text(f"""
 INSERT INTO competency.people AS held (vpd, person_id, state, revision, coverage)
-SELECT vpd, person_id, '', 0, NULLIF(CAST(coverage AS jsonb), '{{}}') FROM {build_unnest("vpd", "person_id", "coverage")}
+SELECT vpd, person_id, '', 0, NULLIF(CAST(coverage AS jsonb), '{{}}')
+FROM {build_unnest("vpd", "person_id", "coverage")}
 ON CONFLICT (vpd, person_id) DO UPDATE SET history_revision = held.history_revision + 1, coverage = excluded.coverage
 RETURNING vpd, person_id, history_revision
 """)

@@ -119,7 +119,7 @@ class Catalogue:
         """Return one mapping for each certification that an achievement on ``day`` maps to."""
         matches: dict[str, MappingRow] = {}
         for row in self.rows_for(definition):
-            is_replaced_and_gone = row.settled and row.until and self.lacks(row.certification)
+            is_replaced_and_gone = self.lacks(row.certification) and self._is_replaced(row)
             if row.to_lms and row.covers(day) and not is_replaced_and_gone:
                 matches.setdefault(row.certification, row)
         return list(matches.values())
@@ -150,7 +150,16 @@ class Catalogue:
     def needs_listing(self, certification: str, day: date) -> bool:
         """Whether the mappings rely on it. One that has been replaced only sends late passes, and may be deleted."""
         rows = self.list_rows(certification)
-        return any(row.is_open_on(day) and not row.is_winding_down for row in rows)
+        rows = [row for row in rows if row.is_open_on(day) and not row.is_winding_down]
+        return bool(rows) and not (self.lacks(certification) and all(map(self._is_replaced, rows)))
+
+    def _is_replaced(self, row: MappingRow) -> bool:
+        """Whether a settled change has wound a row down, or has given its competence to another listed course."""
+        definition = self.definition_for(row)
+        others = (
+            [other for other in self.rows_for(definition) if not self.lacks(other.certification)] if definition else []
+        )
+        return row.is_winding_down or any(other.settled and not other.is_winding_down for other in others)
 
     def is_declined(self, definition: Definition) -> bool:
         """Whether the trust has said that a competence counts for nothing in the LMS."""

@@ -105,21 +105,24 @@ class _Comparison:
         readings = {entry.key: self._read_name(entry) for entry in entries}
         candidates = [self._describe_candidate(entry, readings[entry.key]) for entry in entries]
         takeovers = find_takeovers(candidates, self._mapped)
+        declined = [self._entries[key] for key in self._catalogue.mapping_set.not_for_esr if key in self._entries]
         for entry, candidate in zip(entries, candidates, strict=True):
             reading = readings[entry.key]
             taken = takeovers.taken.get(entry.key, set())
             named = [self._mapped[key] for key in candidate.named]
-            is_certain = reading.is_whole or bool(taken)
+            is_certain = reading.is_whole or (bool(taken) and entry.key not in takeovers.rivals)
             if named and not (is_certain or entry.is_hidden):
                 is_certain = stands_in(candidate.learners, named, self._employees)
             could_succeed = candidate.is_recent and not takeovers.without_successor.isdisjoint(candidate.named)
-            if not (is_certain or reading.has_full_name or could_succeed):
+            if not (is_certain or taken or reading.has_full_name or could_succeed):
+                continue
+            if not (is_certain or taken) and any(self._reader.is_namesake(entry, other) for other in declined):
                 continue
             predecessors = [self._mapped[key] for key in sorted(taken.union(candidate.named))]
             is_change = bool(taken) or self._first_seen[entry.key] is not None
             found = self._describe(entry, predecessors, reading.competences, is_change=is_change)
             if found.competence_ids:
-                yield replace(found, is_doubtful=not is_certain, has_taken_over=bool(taken))
+                yield replace(found, is_doubtful=not is_certain, has_taken_over=bool(taken) and is_certain)
 
     def _read_name(self, entry: CatalogueEntry) -> NameReading:
         return self._reader.read(entry.idnumber, entry.name or self._get_earlier(entry).name)
@@ -133,6 +136,7 @@ class _Comparison:
             learners=self._get_learners(entry),
             named=self._find_predecessors(reading) if reading.competences or reading.namesakes else [],
             is_whole=reading.is_whole,
+            is_generic=reading.is_generic,
             is_recent=first_seen is not None and self._day - first_seen <= RECENT,
             is_hidden=entry.is_hidden,
             taken_earlier=[key for key in earlier.predecessors if has_taken_over and key in self._mapped],

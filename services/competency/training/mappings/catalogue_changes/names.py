@@ -2,12 +2,14 @@
 
 import re
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from typing import Final
 
+from services.competency.training.mappings.catalogue_changes.model import CatalogueEntry
 from services.competency.training.mappings.course_names import (
     Words,
+    find_levels,
     find_subjects,
     read_subject,
     remove_periods,
@@ -21,6 +23,14 @@ _EDITION: Final = re.compile(
     r"|\b(?:new|old|archived?|retired|legacy|previous|revised|updated|duplicate|draft|edition|version)\b",
     re.IGNORECASE,
 )
+_QUALIFIER: Final = re.compile(r"\([^()]*\)\s*$|(?:\s[-–]|:)\s[^-–:]*$")
+_MAX_OTHER_WORDS: Final = 2
+_OCCASIONS: Final = split_words("day days week part bundle package programme combined")
+_OTHER_TRAINING: Final = split_words(
+    "trainer instructor assessor facilitator forum audit meeting conference network feedback evaluation survey policy"
+)
+"""Such a course is about a subject, without giving its competence."""
+_ROLES: Final = split_words("warden marshal link champion lead leads guardian owner manager coordinator officer")
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +44,11 @@ class NameReading:
     is_whole: bool = False
     """Whether those competences explain all of it."""
     has_full_name: bool = False
-    """Whether it has a subject's whole name, which *Fire Warden* has not."""
+    """Whether it has a subject's whole name and little else, which *Fire Warden* has not."""
+    is_part: bool = False
+    """Whether it suggests only a part of a competence, such as the theory."""
+    is_generic: bool = False
+    """Whether it could be any mandatory training, such as *Core Skills Day*."""
 
 
 class NameReader:
@@ -58,27 +72,47 @@ class NameReader:
         if namesakes:
             return NameReading(namesakes=tuple(namesakes), is_whole=True)
         title = _remove_edition(name or idnumber)
-        subjects = find_subjects(title, self._framework)
-        if not subjects:
-            return NameReading()
-        option = CertificationOption(idnumber, title if name else "")
-        competences = []
-        is_whole = True
-        unexplained = []
-        for subject in sorted(subjects):
-            versions = [item for item in self._current if item.skill and item.skill.subject == subject]
-            fit = self._matcher.choose_competence(option, versions, is_preferred=self._catalogue.rows_for)
-            reading = read_subject(title, self._framework.subjects[subject], self._framework)
-            if fit:
-                competences.append(fit.definition)
-                unexplained.append(fit.other_words)
-                is_whole &= reading.is_named and not fit.is_part
-        if not competences:
-            return NameReading()
-        is_whole &= not frozenset.intersection(*unexplained)
-        return NameReading(tuple(competences), (), is_whole, self._has_full_name(title, subjects))
+        reading = self._read_subjects(idnumber, title if name else "", title)
+        if reading.is_whole or not reading.competences:
+            return replace(reading, is_generic=bool(name) and split_words(title) <= self._ordinary | _OCCASIONS)
+        # "Fire Safety (Community)" is Fire Safety for some of the staff, and "Fire Safety (Wardens)" is not.
+        has_level = find_levels(title) is not None
+        other_training = _OTHER_TRAINING if has_level else _OTHER_TRAINING | _ROLES
+        if split_words(title) & other_training:
+            return replace(reading, has_full_name=False)
+        head = _QUALIFIER.sub("", title) if name else ""
+        is_variant = bool(head) and self._read_subjects(idnumber, head, head).is_whole
+        return replace(reading, is_whole=reading.has_full_name and not reading.is_part and (has_level or is_variant))
 
-    def _has_full_name(self, title: str, subjects: frozenset[str]) -> bool:
+    def _read_subjects(self, idnumber: str, name: str, title: str) -> NameReading:
+        subjects = sorted(find_subjects(title, self._framework))
+        fits = []
+        is_named = True
+        for subject in subjects:
+            versions = [item for item in self._current if item.skill and item.skill.subject == subject]
+            fit = self._matcher.choose_competence(
+                CertificationOption(idnumber, name), versions, self._catalogue.rows_for
+            )
+            if fit:
+                fits.append(fit)
+                is_named &= read_subject(title, self._framework.subjects[subject], self._framework).is_named
+        if not fits:
+            return NameReading()
+        is_part = any(fit.is_part for fit in fits)
+        unexplained = frozenset.intersection(*(fit.other_words for fit in fits))
+        return NameReading(
+            competences=tuple(fit.definition for fit in fits),
+            is_whole=is_named and not (is_part or unexplained),
+            is_part=is_part,
+            has_full_name=self._has_full_name(title, subjects) and len(unexplained) <= _MAX_OTHER_WORDS,
+        )
+
+    def is_namesake(self, first: CatalogueEntry, second: CatalogueEntry) -> bool:
+        """Whether two entries have the same name, but for a year or a version."""
+        stems = self._list_stems(first.idnumber, first.name)
+        return not stems.isdisjoint(self._list_stems(second.idnumber, second.name))
+
+    def _has_full_name(self, title: str, subjects: list[str]) -> bool:
         words = split_words(title)
         entries = [self._framework.subjects[subject] for subject in subjects]
         phrases = [split_words(name) for entry in entries for name in (*entry.names, *entry.aliases)]

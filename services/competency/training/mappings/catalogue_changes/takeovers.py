@@ -2,8 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Final, NamedTuple
+from dataclasses import dataclass, field
+from itertools import combinations
+from typing import Final
 
 from services.competency.training.mappings.catalogue_changes.learner_moves import MappedCourse
 from services.competency.training.mappings.catalogue_changes.model import Learners
@@ -21,6 +22,7 @@ class Candidate:
     """The mapped certifications to which its name points."""
     is_whole: bool
     """Whether that explains the whole name."""
+    is_generic: bool
     is_recent: bool
     is_hidden: bool
     taken_earlier: Sequence[str]
@@ -31,45 +33,64 @@ class Candidate:
         return self.is_recent or 2 * self.learners.untrained > len(self.learners.assigned)
 
 
-class Takeovers(NamedTuple):
-    """Which mapped certifications each entry has taken over, and those that have closed with none to follow them."""
+@dataclass(slots=True)
+class Takeovers:
+    """What has become of the learners whom mapped certifications have lost."""
 
-    taken: dict[str, set[str]]
-    without_successor: set[str]
+    taken: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+    """The certifications that each entry has taken over."""
+    rivals: set[str] = field(default_factory=set)
+    """Entries with silent names that have taken the same people, so that only one of them can be the successor."""
+    without_successor: set[str] = field(default_factory=set)
+    """The certifications that have closed with nothing to follow them."""
 
 
 def find_takeovers(candidates: Sequence[Candidate], mapped: Mapping[str, MappedCourse]) -> Takeovers:
     """Let the entries with the most telling names claim each course's lost learners first."""
-    taken: dict[str, set[str]] = defaultdict(set)
-    for candidate in candidates:
-        taken[candidate.key].update(candidate.taken_earlier)
-    without_successor = set()
+    found = Takeovers()
     for course in mapped.values():
-        if not course.is_losing:
-            continue
-        takers = _find_takers(course, candidates)
+        earlier = [item for item in candidates if course.key in item.taken_earlier]
+        takers = _find_takers(course, candidates, earlier, found) if course.is_losing else earlier
         for candidate in takers:
-            taken[candidate.key].add(course.key)
-        has_namesake = any(item.is_whole and item.is_recent and course.key in item.named for item in candidates)
-        if course.is_retired and not (takers or has_namesake):
-            without_successor.add(course.key)
-    return Takeovers(taken, without_successor)
+            found.taken[candidate.key].add(course.key)
+    return found
 
 
-def _find_takers(course: MappedCourse, candidates: Sequence[Candidate]) -> list[Candidate]:
+def _find_takers(
+    course: MappedCourse, candidates: Sequence[Candidate], earlier: Sequence[Candidate], found: Takeovers
+) -> list[Candidate]:
     starting = [item for item in candidates if item.is_starting and not item.is_hidden]
     named = [item for item in starting if course.key in item.named]
-    # An entry that is wholly of another subject is no successor, however many of the same people it has.
-    unnamed = [item for item in starting if course.key not in item.named and not item.is_whole]
-    takers = [item for item in candidates if course.key in item.taken_earlier]
+    takers = [item for item in earlier if course.key in item.named]
     takers += [item for item in named if item.is_whole and _count_taken(item, course.orphans)]
     takers += [item for item in named if _count_taken(item, _list_left(course, takers))]
-    for is_recent in (True, False):
-        left = _list_left(course, takers)
-        if 4 * len(left) > len(course.orphans) and (is_recent or not takers):
-            counts = [(item, _count_taken(item, left)) for item in unnamed if item.is_recent == is_recent]
-            takers += [item for item, count in counts if 4 * count >= len(left)]  # fewer may be one ward's own course
+    namesakes = [item for item in candidates if item.is_whole and item.is_recent and course.key in item.named]
+    if (namesakes and not takers) or (takers and not _has_many_left(course, takers)):
+        return takers  # a namesake without learners is about to get them
+    takers += earlier
+    # An entry that is wholly of another subject is no successor, however many of the same people it has.
+    unnamed = [item for item in starting if course.key not in item.named and not item.is_whole]
+    generic = [item for item in unnamed if item.is_generic]
+    recent = [item for item in unnamed if item.is_recent]
+    for group in (generic, recent, unnamed):
+        if _has_many_left(course, takers) and not (takers and group is unnamed):
+            left = _list_left(course, takers)
+            # Fewer than a quarter may be one ward's own course.
+            added = [item for item in group if 4 * _count_taken(item, left) >= len(left)]
+            found.rivals.update(item.key for pair in combinations(added, 2) if _are_rivals(*pair) for item in pair)
+            takers += added
+    if course.is_retired and not takers:
+        found.without_successor.add(course.key)
     return takers
+
+
+def _has_many_left(course: MappedCourse, takers: Sequence[Candidate]) -> bool:
+    return 4 * len(_list_left(course, takers)) > len(course.orphans)
+
+
+def _are_rivals(first: Candidate, second: Candidate) -> bool:
+    shared = first.learners.current & second.learners.current
+    return 2 * len(shared) > min(len(first.learners.assigned), len(second.learners.assigned))
 
 
 def _list_left(course: MappedCourse, takers: Sequence[Candidate]) -> frozenset[int]:

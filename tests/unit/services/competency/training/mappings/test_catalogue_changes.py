@@ -80,7 +80,7 @@ class Site:
     def answer(self, key, answer, *replaced, draft=None, competence=""):
         given = Settlement(EntryAnswer(answer), replaced, competence)
         settled = settle_entry(self.find(key), given, self.catalogue, draft or self.mappings, self.day)
-        findings = validate_mappings(Catalogue(DEFINITIONS, settled, self.listed), self.day)
+        findings = validate_mappings(Catalogue(DEFINITIONS, settled, self.listed, unsettled=self.unsettled), self.day)
         assert [finding.message for finding in findings if finding.is_error] == []
         return settled
 
@@ -103,6 +103,9 @@ def describe_rows(mappings, key):
         ("Copy of Medical Gases", ("GAS",), (GASES,)),
         ("Medical Gases Refresher", ("GAS",), (GASES,)),
         ("Safeguarding Adults", ("C0007",), (SAFEGUARDING,)),
+        ("Fire Safety 2027 (Community Sites)", ("FIRE",), (FIRE,)),
+        ("Fire Safety - Hospital", ("FIRE",), (FIRE,)),
+        ("Safeguarding Adults L1 for Volunteers", ("C0007",), (SAFEGUARDING,)),
         ("Safeguarding Adults Level 2", (), (SAFEGUARDING_2,)),
         ("Conflict Resolution Certification", (), (CONFLICT,)),
         ("Fire Safety and Safeguarding Adults Level 1", ("C0007", "FIRE"), (FIRE, SAFEGUARDING)),
@@ -120,6 +123,9 @@ def test_name_that_esrs_subjects_explain_is_asked_about_before_anyone_has_the_co
     "name",
     [
         "Fire Warden",
+        "Fire Safety (Wardens)",
+        "Infection Control Link Nurse Forum",
+        "Safeguarding Adults Level 1 Trainers",
         "Fire Alarm Panel Maintenance",
         "Falls Prevention",
         "Medical Devices",
@@ -137,8 +143,11 @@ def test_local_course_raises_nothing(name, people):
 
 def test_full_name_with_other_words_is_asked_about_but_makes_no_miss():
     site = Site()
-    site.add("WARDEN", "Fire Safety for Wardens", range(5))
-    assert (site.check(), site.find("WARDEN").is_doubtful) == ([["WARDEN"]], True)
+    site.add("THEATRE", "Fire Safety in Theatres", range(5))
+    assert (site.check(), site.find("THEATRE").is_doubtful) == ([["THEATRE"]], True)
+    site.mappings = site.answer("THEATRE", "not-for-esr")
+    site.add("THEATRE27", "Fire Safety in Theatres 2027", range(5))
+    assert site.check() == []
 
 
 def test_old_versions_and_hidden_copies_wait_until_someone_is_affected():
@@ -223,6 +232,30 @@ def test_unrelated_course_is_no_successor_while_a_namesake_is_or_after_the_answe
     assert site.check() == []
     site.add("FIRE28", "Fire Safety 2028")
     assert (site.check(365), site.find("FIRE28").predecessors) == ([["FIRE28"]], ("FIRE27",))
+
+
+def test_of_several_courses_that_take_the_same_people_the_more_telling_name_wins():
+    site = Site()
+    site.unassign("FIRE")
+    for key, name in (("PARK", "Car Parking"), ("SAFE", "Staying Safe")):
+        site.add(key, name, STAFF)
+    assert (site.check(), [entry.is_doubtful for entry in site.unsettled]) == ([["PARK", "SAFE"]], [True, True])
+    site.add("DAY", "Mandatory Core Skills Day", STAFF)
+    assert (site.check(), site.find("DAY").is_doubtful) == ([["DAY"]], False)
+    site.add("FIRE27", "Fire Safety 2027")
+    assert site.check() == [["FIRE27"]]
+
+
+def test_deletion_asks_nothing_once_there_is_a_successor_and_holds_up_no_other_answer():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027")
+    del site.listed["GAS"]
+    assert site.check() == [["FIRE27"], ["GAS"]]
+    draft = site.answer("FIRE27", "replaces")
+    site.mappings = site.answer("GAS", "ended", draft=draft)
+    del site.listed["FIRE"]
+    assert site.check() == []
+    assert [row.certification for row in site.catalogue.certifications_for(DEFINITIONS[FIRE], site.day)] == ["FIRE27"]
 
 
 def test_plugin_that_begins_to_list_other_courses_brings_no_changes():
