@@ -53,13 +53,14 @@ class OpenChanges:
         tasks = []
         for change, entries in self._changes.items():
             repeating = any(self._affected.get(entry.key, _NOBODY).repeating for entry in entries)
+            found_on = min(date.fromisoformat(entry.since) if entry.since else self._day for entry in entries)
             remedies = [describe_remedy(entry) for entry in entries if entry.unmappable_kind]
             task = TaskCause(
                 what=IssueKind.CATALOGUE_CHANGED,
                 subject=change,
                 person_ids=self._list_people(entries),
                 number=len(entries),
-                due=self._day + timedelta(days=1) if repeating and change else None,
+                due=found_on + timedelta(days=1) if repeating and change else None,
                 meaning=self._summarise(entries),
                 advice=" ".join((IssueKind.CATALOGUE_CHANGED.advice, *dict.fromkeys(remedies))),
             )
