@@ -47,7 +47,6 @@ final class requirements {
         $starts = self_enrolment::load_starts(array_keys($users));
         $presentids = array_keys(array_filter($users, fn($user) => !$user->deleted));
         $work = unmappable::load_work($presentids);
-        $enrolled = array_flip(unmappable::list_enrolled($presentids));
         $isseen = fn($assignment) => !$assignment['is_bridge_made'] && $courses[$assignment['id']]->visible;
         $records = [];
         foreach ($users as $user) {
@@ -64,7 +63,7 @@ final class requirements {
                     $assignments[] = $names + self::describe($active, $starts[$user->id][$courseid] ?? 0);
                 }
             }
-            $records[] = [
+            $records[$user->id] = [
                 'id' => (int) $user->id,
                 'key' => $user->personkey,
                 'name' => "$user->firstname $user->lastname",
@@ -73,11 +72,14 @@ final class requirements {
                 'ended_on' => (object) array_map(self::to_day(...), array_filter($ends, fn($end) => $end >= $since)),
                 'deleted_on' => $user->deleted ? self::to_day($user->timemodified) : null,
                 'unmappable' => $work[$user->id] ?? [],
-                'sees_training' => isset($enrolled[$user->id]) || array_filter($assignments, $isseen),
+                'sees_training' => (bool) array_filter($assignments, $isseen),
             ];
         }
+        foreach (unmappable::list_enrolled(array_filter($presentids, fn($id) => !$records[$id]['sees_training'])) as $id) {
+            $records[$id]['sees_training'] = true;
+        }
         return [
-            'records' => json_encode($records, JSON_INVALID_UTF8_SUBSTITUTE),
+            'records' => json_encode(array_values($records), JSON_INVALID_UTF8_SUBSTITUTE),
             'cursor' => (string) (array_key_last($users) ?? $cursor),
             'more' => count($users) === self::USERS_PER_PAGE,
         ];

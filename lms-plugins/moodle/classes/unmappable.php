@@ -64,13 +64,13 @@ final class unmappable {
                   FROM {course_completions} cc
                   JOIN {course} c ON c.id = cc.course
                  WHERE cc.userid $userin AND cc.timecompleted BETWEEN ? AND ? AND " . self::IS_LISTED . "
-                       AND NOT EXISTS (SELECT 1 FROM {local_esrbridge_record} r
-                                        WHERE r.userid = cc.userid AND r.courseid = c.id AND r.timecompleted = cc.timecompleted)
+                       AND (SELECT COUNT(1) FROM {local_esrbridge_record} r
+                             WHERE r.userid = cc.userid AND r.courseid = c.id AND r.timecompleted = cc.timecompleted) = 0
                  UNION
                 SELECT ue.userid, c.id, 0
                   FROM $enrolments AND ue.userid $userin AND (ue.timestart >= ? OR ue.timecreated >= ?) AND " . self::IS_LISTED . "
-                       AND NOT EXISTS (SELECT 1 FROM {course_completions} cc
-                                        WHERE cc.userid = ue.userid AND cc.course = c.id AND cc.timecompleted > 0)
+                       AND (SELECT COUNT(1) FROM {course_completions} cc
+                             WHERE cc.userid = ue.userid AND cc.course = c.id AND cc.timecompleted > 0) = 0
               ORDER BY 1, 2";
         $work = [];
         $rows = $DB->get_recordset_sql($sql, [...$userids, $since, time() + DAYSECS, ...$params, ...$userids, $since, $since]);
@@ -92,14 +92,14 @@ final class unmappable {
         global $DB;
         [$userin, $userids] = $DB->get_in_or_equal($userids, onemptyitems: 0);
         [$enrolments, $params] = self::select_enrolments();
-        $sql = "SELECT u.id
-                  FROM {user} u
-                 WHERE u.id $userin AND EXISTS (SELECT 1 FROM $enrolments AND ue.userid = u.id AND c.visible = 1)";
-        return $DB->get_fieldset_sql($sql, [...$userids, ...$params]);
+        $sql = "SELECT DISTINCT ue.userid FROM $enrolments AND ue.userid $userin AND c.visible = 1";
+        return $DB->get_fieldset_sql($sql, [...$params, ...$userids]);
     }
 
     /**
      * Returns the tables and conditions for learners' enrolments ue in courses c that are in force and not the bridge's.
+     *
+     * Subqueries count, because with EXISTS PostgreSQL reads the whole site's role assignments for each page of users.
      *
      * @return array the SQL and its parameters
      */
@@ -111,11 +111,11 @@ final class unmappable {
                   JOIN {course} c ON c.id = e.courseid
                   JOIN {context} x ON x.instanceid = c.id AND x.contextlevel = ?
                  WHERE ue.status = ? AND e.status = ? AND ue.timestart <= ? AND (ue.timeend = 0 OR ue.timeend > ?)
-                       AND EXISTS (SELECT 1 FROM {role_assignments} ra
-                                    WHERE ra.userid = ue.userid AND ra.contextid = x.id AND ra.roleid $rolein)
-                       AND NOT EXISTS (SELECT 1 FROM {local_esrbridge_enrolment} made
-                                        WHERE made.userid = ue.userid AND made.courseid = c.id AND e.enrol = 'manual'
-                                              AND made.timecreated >= ue.timemodified)";
+                       AND (SELECT COUNT(1) FROM {role_assignments} ra
+                             WHERE ra.userid = ue.userid AND ra.contextid = x.id AND ra.roleid $rolein) > 0
+                       AND (SELECT COUNT(1) FROM {local_esrbridge_enrolment} made
+                             WHERE made.userid = ue.userid AND made.courseid = c.id AND e.enrol = 'manual'
+                                   AND made.timecreated >= ue.timemodified) = 0";
         return [$sql, [CONTEXT_COURSE, ENROL_USER_ACTIVE, ENROL_INSTANCE_ENABLED, time(), time(), ...$roleids]];
     }
 }
