@@ -5,6 +5,7 @@ import pytest
 from tests.acceptance.moodle.real_site import wants_real_site
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, show
 from tests.acceptance.trust import FIRE, account
+from tests.support.acceptance.decisions import list_issues
 
 pytestmark = pytest.mark.skipif(not wants_real_site(), reason="The simulator has no courses that need other courses.")
 
@@ -34,6 +35,20 @@ def take(trust, person, *modules):
 
 def count_completion_messages(trust):
     return len(trust.lms.select("SELECT id FROM {notifications} WHERE eventtype = 'coursecompleted'"))
+
+
+def test_module_without_an_idnumber_is_no_question_of_its_own(trust):
+    add_course(trust)
+    trust.lms.add_course_with("THEORY", ["quiz"])
+    trust.lms.act("require_courses", course=COURSE, modules=["THEORY"])
+    trust.lms.rename("THEORY", "Fire Safety 2027")
+    trust.lms.change_idnumber("THEORY", "")
+    (person,) = add_trained(trust, 1)
+    trust.lms.assign(account(person), "Fire Safety 2027")
+    take(trust, person, "Fire Safety 2027")
+    trust.run_nights(2)
+
+    assert (trust.esr.days(person, FIRE), list_issues(trust)) == ([trust.lms.certified_on(account(person), COURSE)], {})
 
 
 def test_cron_does_not_complete_it_again_after_the_reset(trust):
