@@ -36,7 +36,9 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
         if gap.is_for_esr:
             fates[gap.certification, gap.day] = FateRule.UNKNOWN if site.is_valid(gap.until) else FateRule.EXPIRED
     fates.update((key, Fate.MISS) for key in missed if key in fates)
-    return Counter(fates.values())
+    # What the LMS no longer has is counted only while something is still to happen to it.
+    gone = records.coverage.deleted
+    return Counter(fate for key, fate in fates.items() if key[0] not in gone or fate in (Fate.MISS, Fate.ON_ITS_WAY))
 
 
 def _list_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[tuple[_Pass, str]]:
