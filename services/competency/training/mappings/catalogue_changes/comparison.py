@@ -78,14 +78,22 @@ class _Comparison:
         if memory.began_on is None or self._observed.is_planning or not memory.mapped or entry.key in self._mapped:
             return None
         known_as = self._find_former_key(entry)
+        if known_as not in memory.first_seen and self._has_lost_idnumber(entry):
+            known_as = memory.keys_by_id[entry.lms_id]
         if known_as in memory.first_seen:
             return memory.first_seen[known_as]
         if not entry.is_listed:
             first_pass = self._get_learners(entry).first_pass
             return None if "" < first_pass < memory.began_on.isoformat() else self._day
         # A plugin that was installed or upgraded lists for the first time what has always been there.
-        was_visible = memory.has_ids if entry.unmappable_kind else memory.has_listing
+        was_visible = bool(memory.keys_by_id) if entry.unmappable_kind else memory.has_listing
         return self._day if was_visible else None
+
+    def _has_lost_idnumber(self, entry: CatalogueEntry) -> bool:
+        """Whether it was listed until now. An old course is not new because its ID number has gone to a copy."""
+        if entry.unmappable_kind not in ("certification", "course") or entry.lms_id not in self._memory.keys_by_id:
+            return False
+        return all(item.id != entry.lms_id for item in (self._catalogue.listed or {}).values())
 
     def _find_former_key(self, entry: CatalogueEntry) -> str:
         """An entry that is given an ID number is still the same."""
@@ -211,7 +219,7 @@ class _Comparison:
             began_on=memory.began_on if memory.began_on and not self._observed.is_planning else self._day,
             checked_on=self._day,
             has_listing=bool(listed),
-            has_ids=any(item.id for item in listed.values()),
+            keys_by_id={item.id: key for key, item in listed.items() if item.id},
             first_seen=self._first_seen,
             listed=frozenset(listed),
             mapped={key: course.memory for key, course in self._mapped.items()},

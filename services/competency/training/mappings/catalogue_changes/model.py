@@ -60,7 +60,8 @@ class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     began_on: date | None = None
     checked_on: date | None = None
     has_listing: bool = False
-    has_ids: bool = False
+    keys_by_id: dict[int, str] = {}
+    """Empty if the LMS gives no IDs, and so lists nothing that cannot be mapped."""
     first_seen: dict[str, date | None] = {}
     """When each entry appeared. None if it was there from the start, or has been mapped."""
     listed: frozenset[str] = frozenset()

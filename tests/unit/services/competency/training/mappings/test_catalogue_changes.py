@@ -260,13 +260,20 @@ def test_deletion_asks_nothing_once_there_is_a_successor_and_holds_up_no_other_a
 
 def test_plugin_that_begins_to_list_other_courses_brings_no_changes():
     site = Site()
-    site.memory = replace(site.memory, has_ids=False)
+    site.memory = replace(site.memory, keys_by_id={})
     site.unmappable = [UnmappableEntry("programme", 1, "Fire Safety 2020")]
     assert site.check() == []
     site.unmappable.append(UnmappableEntry("programme", 2, "Fire Safety 2027"))
     assert site.check() == [["programme:2"]]
     with pytest.raises(DecisionError, match="A programme cannot be mapped"):
         site.answer("programme:2", "replaces")
+
+
+def test_course_that_gives_its_id_number_to_a_copy_is_an_old_version():
+    site = Site()
+    site.unmappable = [UnmappableEntry("course", site.listed["FIRE"].id, "Fire Safety 2026")]
+    site.edit("FIRE", id=99)
+    assert (site.check(), [entry.key for entry in site.unsettled]) == ([], ["course:1"])
 
 
 def test_without_a_list_only_id_numbers_and_days_tell():
