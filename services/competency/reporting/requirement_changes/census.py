@@ -58,6 +58,8 @@ class Census(msgspec.Struct, frozen=True, kw_only=True):
     """The first day that a later change in ESR is expected to affect."""
     version: int = 0
     people: int | None = None
+    settled: dict[str, str] = {}
+    """For each subject in ``counts``, a checksum of the mappings that settled changes of the catalogue have made."""
     empty_files: dict[str, str] = {}
     """The names of full files without requirements, by the name of the last one of their kind that had some."""
 
@@ -91,7 +93,17 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
         undated=compute_checksum(requirements.from_esr),
         rules=compute_checksum(requirements.settings.to_json()),
         day=day,
+        settled=_identify_settled(requirements),
     )
+
+
+def _identify_settled(requirements: Requirements) -> dict[str, str]:
+    rows: dict[str, list[str]] = {}
+    for row in requirements.lms.mappings.mappings:
+        if row.settled:
+            target = requirements.subjects.resolve_competence(row.competence_id, row.competence)
+            rows.setdefault(target.competence_id or target.subject, []).append(row.model_dump_json())
+    return {key: compute_checksum(own) for key, own in rows.items()}
 
 
 def compute_checksum(content: object) -> str:

@@ -40,6 +40,13 @@ def update_findings(
 
     ``unapproved`` is today's census under the version of ``before``, so it has only the changes that nobody approved.
     """
+    if before and before.settled != after.settled:
+        # The answer to a change of the catalogue stands for what that change did to its subjects.
+        answered = {key: after.counts.get(key, 0) for key, _ in after.settled.items() - before.settled.items()}
+        findings = [
+            replace(item, expected={**item.expected, **answered}) if item.expected else item for item in findings
+        ]
+        before = msgspec.structs.replace(before, counts=before.counts and before.counts | answered)
     candidates = _list_new_findings(before, unapproved, after, now)
     # An open finding takes the place of a new one, so the return from a jump is not a second jump.
     merged = {(finding.kind, finding.key): finding for finding in (*candidates, *findings)}

@@ -22,7 +22,9 @@ from shared.events import Event, FileCompleted
 DATA_VERSION: Final = """concat(
     (SELECT sum(g.upto) FROM competency.gates g WHERE g.vpd = w.vpd AND g.stream <> 'lms'), '/',
     (SELECT max(r.number) FROM competency.lms_assignment_reads r WHERE r.vpd = w.vpd AND r.has_arrived), '/',
-    (SELECT nullif(s.version, 0) FROM competency.requirement_state s WHERE s.vpd = w.vpd), '/')"""
+    (SELECT nullif(s.version, 0) FROM competency.requirement_state s WHERE s.vpd = w.vpd), '/',
+    (SELECT v.version || '/' FROM competency.mapping_state s JOIN competency.mapping_versions v USING (vpd, version)
+        WHERE s.vpd = w.vpd AND v.content @? '$.mappings[*].settled'))"""
 """SQL for a text that changes when the trust of the row ``w`` has applied another file, read of the LMS or version."""
 
 

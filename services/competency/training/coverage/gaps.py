@@ -51,7 +51,7 @@ def find_gaps(
         _find_repeats(findings, to_do, assignments, presumption)
     if person.state != "leaver":
         to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
-        findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, catalogue, presumption))
+        findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, assignments, catalogue, presumption))
     return findings
 
 
@@ -149,7 +149,11 @@ def _find_repeats(
 
 
 def _find_unreturned(
-    decided: Collection[Decision], to_do: Collection[str], catalogue: Catalogue, presumption: Presumption
+    decided: Collection[Decision],
+    to_do: Collection[str],
+    assignments: Assignments,
+    catalogue: Catalogue,
+    presumption: Presumption,
 ) -> Iterator[TrainingGap]:
     """A pass counts for another course of its subject by way of ESR's record. Until that comes, it does not."""
     if not to_do:
@@ -163,9 +167,14 @@ def _find_unreturned(
         if decision.verdict != "to_esr" or decision.provenance.is_uncounted or "" < decision.expires_on < today:
             continue
         definition = catalogue.definitions[decision.competence_id]
+        # Someone who keeps their own course may have a place in a parallel one only because the bridge recorded there.
+        keeps_course = assignments.is_assigned(decision.certification) and not catalogue.is_hidden(
+            decision.certification
+        )
         for row in catalogue.certifications_for(definition, date.fromisoformat(decision.achieved_on)):
             name = row.certification
-            is_lacking = name in to_do and newest.get(name, "") < decision.achieved_on
+            is_asked_to = name in to_do and (name in presumption.entries or not keeps_course)
+            is_lacking = is_asked_to and newest.get(name, "") < decision.achieved_on
             if is_lacking and row.is_open_on(presumption.day) and not (row.combined or catalogue.is_hidden(name)):
                 entry = name if name in presumption.entries else ""
                 yield TrainingGap(False, name, decision.achieved_on, decision.expires_on, entry)

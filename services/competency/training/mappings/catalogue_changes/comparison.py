@@ -18,6 +18,7 @@ from services.competency.training.mappings.catalogue_changes.learner_moves impor
 from services.competency.training.mappings.catalogue_changes.model import CatalogueEntry, CatalogueMemory, Learners
 from services.competency.training.mappings.catalogue_changes.names import NameReader, NameReading, list_subjects
 from services.competency.training.mappings.catalogue_changes.takeovers import Candidate, find_takeovers, stands_in
+from services.competency.training.mappings.course_names import Words
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.unsettled import UnsettledEntry, is_entry_key, make_entry_key
 from shared.events import UnmappableEntry
@@ -111,9 +112,9 @@ class _Comparison:
 
     def _judge(self, entries: Sequence[CatalogueEntry]) -> Iterator[UnsettledEntry]:
         readings = {entry.key: self._read_name(entry) for entry in entries}
-        candidates = [self._describe_candidate(entry, readings[entry.key]) for entry in entries]
+        local = self._find_local_editions(entries, readings)
+        candidates = [self._describe_candidate(entry, readings[entry.key], entry.key in local) for entry in entries]
         takeovers = find_takeovers(candidates, self._mapped)
-        declined = [self._entries[key] for key in self._catalogue.mapping_set.not_for_esr if key in self._entries]
         for entry, candidate in zip(entries, candidates, strict=True):
             reading = readings[entry.key]
             taken = takeovers.taken.get(entry.key, set())
@@ -124,19 +125,40 @@ class _Comparison:
             could_succeed = candidate.is_recent and not takeovers.without_successor.isdisjoint(candidate.named)
             if not (is_certain or taken or reading.has_full_name or could_succeed):
                 continue
-            if not (is_certain or taken) and any(self._reader.is_namesake(entry, other) for other in declined):
+            if entry.key in local and not reading.is_whole:
                 continue
             predecessors = [self._mapped[key] for key in sorted(taken.union(candidate.named))]
             is_change = bool(taken) or self._first_seen[entry.key] is not None
             found = self._describe(entry, predecessors, reading.competences, is_change=is_change)
             if found.competence_ids:
-                yield replace(found, is_doubtful=not is_certain, has_taken_over=bool(taken) and is_certain)
+                yield replace(found, is_doubtful=not is_certain, has_taken_over=bool(taken))
 
     def _read_name(self, entry: CatalogueEntry) -> NameReading:
         return self._reader.read(entry.idnumber, entry.name or self._get_earlier(entry).name)
 
-    def _describe_candidate(self, entry: CatalogueEntry, reading: NameReading) -> Candidate:
+    def _find_local_editions(self, entries: Sequence[CatalogueEntry], readings: Mapping[str, NameReading]) -> set[str]:
+        """Return the entries that are only a later edition of a local course, or of one that is not for ESR."""
+        originals = [self._entries[key] for key in self._catalogue.mapping_set.not_for_esr if key in self._entries]
+        for entry in entries:
+            reading = readings[entry.key]
+            is_plain = not (reading.is_whole or reading.has_full_name or self._get_earlier(entry).has_taken_over)
+            if is_plain and not self._is_starting(entry):
+                originals.append(entry)
+        stems = set[Words]().union(*(self._reader.list_stems(entry.idnumber, entry.name) for entry in originals))
+        later = {entry.key: entry for entry in entries if self._is_starting(entry)}
+        return {key for key, entry in later.items() if stems & self._reader.list_stems(entry.idnumber, entry.name)}
+
+    def _is_recent(self, entry: CatalogueEntry) -> bool:
         first_seen = self._first_seen[entry.key]
+        return first_seen is not None and self._day - first_seen <= RECENT
+
+    def _is_starting(self, entry: CatalogueEntry) -> bool:
+        """Whether it is new, or was built long ago and has only now been given to people."""
+        learners = self._get_learners(entry)
+        has_history = "" < learners.first_pass < (self._day - RECENT).isoformat()
+        return self._is_recent(entry) or (2 * learners.untrained > len(learners.assigned) and not has_history)
+
+    def _describe_candidate(self, entry: CatalogueEntry, reading: NameReading, is_local: bool) -> Candidate:
         earlier = self._get_earlier(entry)
         has_taken_over = earlier.has_taken_over and not self._observed.is_planning
         return Candidate(
@@ -145,8 +167,8 @@ class _Comparison:
             named=self._find_predecessors(reading) if reading.competences or reading.namesakes else [],
             is_whole=reading.is_whole,
             is_generic=reading.is_generic,
-            is_recent=first_seen is not None and self._day - first_seen <= RECENT,
-            is_hidden=entry.is_hidden,
+            is_recent=self._is_recent(entry),
+            may_take=self._is_starting(entry) and not entry.is_hidden and (reading.is_whole or not is_local),
             taken_earlier=[key for key in earlier.predecessors if has_taken_over and key in self._mapped],
         )
 

@@ -14,7 +14,8 @@ def list_other_idnumbers(listed: Mapping[str, ListedCertification] | None, memor
     """Return the certification for each ID number that one has, or has had, besides its first."""
     listed = listed or {}
     current = {item.renamed_to: key for key, item in listed.items() if item.renamed_to}
-    return {idnumber: key for idnumber, key in (memory.former_idnumbers | current).items() if idnumber not in listed}
+    keys = listed.keys() | {key for key, mapped in memory.mapped.items() if mapped.was_listed}
+    return {idnumber: key for idnumber, key in (memory.former_idnumbers | current).items() if idnumber not in keys}
 
 
 def use_first_idnumbers(mappings: MappingSet, others: Mapping[str, str]) -> MappingSet:

@@ -29,6 +29,8 @@ class MappedCourse:
     orphans: frozenset[int]
     is_losing: bool
     is_retired: bool
+    has_recovered: bool
+    """Whether it is still in use and has all its learners, so that nothing has taken its place after all."""
 
 
 def observe_mapped(
@@ -49,8 +51,11 @@ def observe_mapped(
             key, catalogue, memory, day, len(orphans), is_closed=key in closed, is_retired=is_retired
         )
         is_recent = remembered.lost_on is not None and day - remembered.lost_on <= RECENT
-        is_losing = is_recent and (is_retired or bool(orphans)) and catalogue.needs_listing(key, day)
-        courses[key] = MappedCourse(key, remembered, current[key], orphans, is_losing, is_retired)
+        is_in_use = catalogue.needs_listing(key, day)
+        has_lost = is_retired or bool(orphans)
+        is_losing = is_in_use and has_lost and is_recent
+        has_recovered = is_in_use and not has_lost
+        courses[key] = MappedCourse(key, remembered, current[key], orphans, is_losing, is_retired, has_recovered)
     return courses
 
 

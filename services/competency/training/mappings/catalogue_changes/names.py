@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from datetime import date
 from typing import Final
 
-from services.competency.training.mappings.catalogue_changes.model import CatalogueEntry
 from services.competency.training.mappings.course_names import (
     Words,
     find_levels,
@@ -24,6 +23,7 @@ _EDITION: Final = re.compile(
     re.IGNORECASE,
 )
 _QUALIFIER: Final = re.compile(r"\([^()]*\)\s*$|(?:\s[-–]|:)\s[^-–:]*$")
+_CONJUNCTION: Final = re.compile(r"\s(?:and|with|plus|[&+/])\s|,\s", re.IGNORECASE)
 _MAX_OTHER_WORDS: Final = 2
 _OCCASIONS: Final = split_words("day days week part bundle package programme combined")
 _OTHER_TRAINING: Final = split_words(
@@ -62,12 +62,12 @@ class NameReader:
         self._ordinary = frozenset[str]().union(*map(split_words, self._framework.document.words))
         self._mapped_by_stem: dict[Words, list[str]] = defaultdict(list)
         for idnumber, name in sorted(mapped_names.items()):
-            for stem in self._list_stems(idnumber, name):
+            for stem in self.list_stems(idnumber, name):
                 self._mapped_by_stem[stem].append(idnumber)
 
     def read(self, idnumber: str, name: str) -> NameReading:
         """Return what an entry seems to teach. Either argument may be empty."""
-        stems = self._list_stems(idnumber, name)
+        stems = self.list_stems(idnumber, name)
         namesakes = sorted({mapped for stem in stems for mapped in self._mapped_by_stem.get(stem, ())})
         if namesakes:
             return NameReading(namesakes=tuple(namesakes), is_whole=True)
@@ -86,20 +86,22 @@ class NameReader:
 
     def _read_subjects(self, idnumber: str, name: str, title: str) -> NameReading:
         subjects = sorted(find_subjects(title, self._framework))
+        parts = self._split_by_subject(title)
         fits = []
         is_named = True
         for subject in subjects:
             versions = [item for item in self._current if item.skill and item.skill.subject == subject]
-            fit = self._matcher.choose_competence(
-                CertificationOption(idnumber, name), versions, self._catalogue.rows_for
-            )
+            part = next((part for part in parts if subject in find_subjects(part, self._framework)), title)
+            option = CertificationOption(idnumber, name) if len(parts) == 1 else CertificationOption("", part)
+            fit = self._matcher.choose_competence(option, versions, self._catalogue.rows_for)
             if fit:
                 fits.append(fit)
-                is_named &= read_subject(title, self._framework.subjects[subject], self._framework).is_named
+                is_named &= read_subject(part, self._framework.subjects[subject], self._framework).is_named
         if not fits:
             return NameReading()
         is_part = any(fit.is_part for fit in fits)
-        unexplained = frozenset.intersection(*(fit.other_words for fit in fits))
+        other_words = [fit.other_words for fit in fits]
+        unexplained = frozenset.intersection(*other_words) if len(parts) == 1 else frozenset.union(*other_words)
         return NameReading(
             competences=tuple(fit.definition for fit in fits),
             is_whole=is_named and not (is_part or unexplained),
@@ -107,10 +109,15 @@ class NameReader:
             has_full_name=self._has_full_name(title, subjects) and len(unexplained) <= _MAX_OTHER_WORDS,
         )
 
-    def is_namesake(self, first: CatalogueEntry, second: CatalogueEntry) -> bool:
-        """Whether two entries have the same name, but for a year or a version."""
-        stems = self._list_stems(first.idnumber, first.name)
-        return not stems.isdisjoint(self._list_stems(second.idnumber, second.name))
+    def _split_by_subject(self, title: str) -> list[str]:
+        """Return the parts of a name such as *Fire Safety and Resuscitation Level 2*, so that each keeps its level."""
+        subjects = find_subjects(title, self._framework)
+        for match in _CONJUNCTION.finditer(title) if len(subjects) > 1 else ():
+            first, rest = title[: match.start()], title[match.end() :]
+            in_first, in_rest = find_subjects(first, self._framework), find_subjects(rest, self._framework)
+            if len(in_first) == 1 and in_rest == subjects - in_first:
+                return [first, *self._split_by_subject(rest)]
+        return [title]
 
     def _has_full_name(self, title: str, subjects: list[str]) -> bool:
         words = split_words(title)
@@ -118,8 +125,8 @@ class NameReader:
         phrases = [split_words(name) for entry in entries for name in (*entry.names, *entry.aliases)]
         return any(len(phrase) > 1 and phrase <= words for phrase in phrases)
 
-    def _list_stems(self, idnumber: str, name: str) -> set[Words]:
-        """ID numbers are often serial numbers, so one counts only if it is all there is, or names a subject."""
+    def list_stems(self, idnumber: str, name: str) -> set[Words]:
+        """Return what namesakes have in common. An ID number counts if it is all there is, or names a subject."""
         texts = [name]
         if not name or find_subjects(idnumber, self._framework):
             texts.append(idnumber)

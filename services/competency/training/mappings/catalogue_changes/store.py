@@ -87,7 +87,7 @@ async def enqueue_learners(connection: AsyncConnection, vpd: str, keys: Collecti
 async def load_other_idnumbers(connection: AsyncConnection, vpd: str) -> dict[str, str]:
     """Return the certification for each ID number that one has, or has had, besides its first."""
     row = (await connection.execute(_IDNUMBERS, {"vpd": vpd})).one()
-    memory = CatalogueMemory(former_idnumbers=row.former or {})
+    memory = msgspec.convert(row.memory or {}, CatalogueMemory)
     return list_other_idnumbers(index_by_idnumber(row.certifications or []), memory)
 
 
@@ -155,7 +155,7 @@ ORDER BY 1, 2 ON CONFLICT DO NOTHING
 
 _IDNUMBERS: Final = text("""
 SELECT (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications,
-    (SELECT memory -> 'former_idnumbers' FROM competency.catalogue_checks WHERE vpd = :vpd) AS former
+    (SELECT memory FROM competency.catalogue_checks WHERE vpd = :vpd) AS memory
 """)
 
 _MAPPED: Final = text("SELECT memory -> 'mapped' FROM competency.catalogue_checks WHERE vpd = :vpd")

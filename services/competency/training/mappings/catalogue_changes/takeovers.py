@@ -24,13 +24,9 @@ class Candidate:
     """Whether that explains the whole name."""
     is_generic: bool
     is_recent: bool
-    is_hidden: bool
+    may_take: bool
+    """Whether it is visible and only just in use, and is no edition of a local course."""
     taken_earlier: Sequence[str]
-
-    @property
-    def is_starting(self) -> bool:
-        """Whether it is new, or was built long ago and has only now been given to people."""
-        return self.is_recent or 2 * self.learners.untrained > len(self.learners.assigned)
 
 
 @dataclass(slots=True)
@@ -49,39 +45,48 @@ def find_takeovers(candidates: Sequence[Candidate], mapped: Mapping[str, MappedC
     """Let the entries with the most telling names claim each course's lost learners first."""
     found = Takeovers()
     for course in mapped.values():
-        earlier = [item for item in candidates if course.key in item.taken_earlier]
-        takers = _find_takers(course, candidates, earlier, found) if course.is_losing else earlier
+        takers = [item for item in candidates if course.key in item.taken_earlier and not course.has_recovered]
+        if course.is_losing:
+            takers = _find_takers(course, candidates, takers)
+            if course.is_retired and not (takers or _list_namesakes(course, candidates)):
+                found.without_successor.add(course.key)
+        unnamed = {item.key: item for item in takers if course.key not in item.named}
+        for pair in combinations(unnamed.values(), 2):
+            found.rivals.update(item.key for item in pair if _are_rivals(*pair))
         for candidate in takers:
             found.taken[candidate.key].add(course.key)
     return found
 
 
 def _find_takers(
-    course: MappedCourse, candidates: Sequence[Candidate], earlier: Sequence[Candidate], found: Takeovers
+    course: MappedCourse, candidates: Sequence[Candidate], earlier: Sequence[Candidate]
 ) -> list[Candidate]:
-    starting = [item for item in candidates if item.is_starting and not item.is_hidden]
-    named = [item for item in starting if course.key in item.named]
+    named = [item for item in candidates if item.may_take and course.key in item.named]
     takers = [item for item in earlier if course.key in item.named]
     takers += [item for item in named if item.is_whole and _count_taken(item, course.orphans)]
     takers += [item for item in named if _count_taken(item, _list_left(course, takers))]
-    namesakes = [item for item in candidates if item.is_whole and item.is_recent and course.key in item.named]
-    if (namesakes and not takers) or (takers and not _has_many_left(course, takers)):
-        return takers  # a namesake without learners is about to get them
-    takers += earlier
+    if _list_namesakes(course, candidates) and not takers:
+        return []  # it is about to get the learners
     # An entry that is wholly of another subject is no successor, however many of the same people it has.
-    unnamed = [item for item in starting if course.key not in item.named and not item.is_whole]
+    unnamed = [item for item in candidates if item.may_take and course.key not in item.named and not item.is_whole]
     generic = [item for item in unnamed if item.is_generic]
-    recent = [item for item in unnamed if item.is_recent]
-    for group in (generic, recent, unnamed):
-        if _has_many_left(course, takers) and not (takers and group is unnamed):
-            left = _list_left(course, takers)
-            # Fewer than a quarter may be one ward's own course.
-            added = [item for item in group if 4 * _count_taken(item, left) >= len(left)]
-            found.rivals.update(item.key for pair in combinations(added, 2) if _are_rivals(*pair) for item in pair)
-            takers += added
-    if course.is_retired and not takers:
-        found.without_successor.add(course.key)
-    return takers
+    takers += _select_takers(course, generic, takers)
+    if takers and not _has_many_left(course, takers):
+        return takers
+    recent = _select_takers(course, [item for item in unnamed if item.is_recent], takers)
+    return [*takers, *earlier, *recent] or _select_takers(course, unnamed, ())
+
+
+def _select_takers(course: MappedCourse, group: Sequence[Candidate], known: Sequence[Candidate]) -> list[Candidate]:
+    """Return those that have a quarter of the learners who are left. Fewer may be one ward's own course."""
+    left = _list_left(course, known)
+    return (
+        [item for item in group if 4 * _count_taken(item, left) >= len(left)] if _has_many_left(course, known) else []
+    )
+
+
+def _list_namesakes(course: MappedCourse, candidates: Sequence[Candidate]) -> list[Candidate]:
+    return [item for item in candidates if item.is_whole and item.is_recent and course.key in item.named]
 
 
 def _has_many_left(course: MappedCourse, takers: Sequence[Candidate]) -> bool:

@@ -3,6 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
+from msgspec.structs import replace
 
 from services.competency.reporting.requirement_changes.census import Census
 from services.competency.reporting.requirement_changes.findings import allow_for_starters, update_findings
@@ -22,3 +23,12 @@ def test_only_a_rise_that_starters_explain_is_no_jump(people, required, is_jump)
     after = census(people, required)
     before = allow_for_starters(census(200, 100), after)
     assert bool(update_findings([], before, after, after, NOW)) == is_jump
+
+
+@pytest.mark.parametrize(("settled", "is_jump"), [({"fire": "1"}, False), ({"resuscitation": "1"}, True)])
+def test_answer_to_a_change_of_the_catalogue_accepts_the_jump_of_its_own_subject(settled, is_jump):
+    usual, fallen = census(200, 200), census(200, 0)
+    findings = update_findings([], usual, fallen, fallen, NOW)
+    answered = replace(census(200, 100), settled=settled)
+    assert bool(update_findings(findings, fallen, answered, answered, NOW)) == is_jump
+    assert bool(update_findings([], fallen, answered, answered, NOW)) == is_jump

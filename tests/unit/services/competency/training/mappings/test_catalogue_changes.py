@@ -107,6 +107,7 @@ def describe_rows(mappings, key):
         ("Fire Safety - Hospital", ("FIRE",), (FIRE,)),
         ("Safeguarding Adults L1 for Volunteers", ("C0007",), (SAFEGUARDING,)),
         ("Safeguarding Adults Level 2", (), (SAFEGUARDING_2,)),
+        ("Fire Safety and Safeguarding Adults Level 2", ("FIRE",), (FIRE, SAFEGUARDING_2)),
         ("Conflict Resolution Certification", (), (CONFLICT,)),
         ("Fire Safety and Safeguarding Adults Level 1", ("C0007", "FIRE"), (FIRE, SAFEGUARDING)),
     ],
@@ -244,6 +245,28 @@ def test_of_several_courses_that_take_the_same_people_the_more_telling_name_wins
     assert (site.check(), site.find("DAY").is_doubtful) == ([["DAY"]], False)
     site.add("FIRE27", "Fire Safety 2027")
     assert site.check() == [["FIRE27"]]
+
+
+def test_next_edition_of_a_local_course_takes_nothing_over_and_a_late_successor_still_does():
+    site = Site(INSULIN="Insulin Awareness")
+    site.edit("FIRE", is_hidden=True)
+    site.add("INSULIN27", "Insulin Awareness 2027", STAFF)
+    assert site.check() == []
+    site.add("PARK", "Car Parking", STAFF)
+    assert site.check() == [["PARK"]]
+    site.add("SAFE", "Staying Safe", STAFF)
+    assert site.check() == [["PARK", "SAFE"]]
+    site.mappings = site.answer("PARK", "not-for-esr")
+    assert (site.check(), site.find("SAFE").is_doubtful) == ([["SAFE"]], False)
+    site.edit("FIRE", is_hidden=False)
+    assert site.check() == []
+
+
+def test_id_number_of_a_mapped_course_that_has_gone_still_means_that_course():
+    site = Site()
+    del site.listed["FIRE"]
+    site.edit("GAS", renamed_to="FIRE")
+    assert (site.check(), site.memory.former_idnumbers) == ([["FIRE"]], {})
 
 
 def test_deletion_asks_nothing_once_there_is_a_successor_and_holds_up_no_other_answer():
