@@ -52,7 +52,7 @@ async def load_state(connection: AsyncConnection, vpd: str, today: date) -> Chec
     """Return a trust's state. The caller must have locked its mappings."""
     row = (await connection.execute(_STATE, {"vpd": vpd, "today": today})).one()
     return CheckState(
-        memory=msgspec.convert(row.memory or {}, CatalogueMemory),
+        memory=msgspec.convert(row.memory or {}, CatalogueMemory, str_keys=True),
         unmappable=msgspec.convert(row.unmappable or [], list[UnmappableEntry]),
         inputs={"nothing": row.nothing, "days": row.days, "files": row.files},
     )
@@ -87,7 +87,7 @@ async def enqueue_learners(connection: AsyncConnection, vpd: str, keys: Collecti
 async def load_other_idnumbers(connection: AsyncConnection, vpd: str) -> dict[str, str]:
     """Return the certification for each ID number that one has, or has had, besides its first."""
     row = (await connection.execute(_IDNUMBERS, {"vpd": vpd})).one()
-    memory = msgspec.convert(row.memory or {}, CatalogueMemory)
+    memory = msgspec.convert(row.memory or {}, CatalogueMemory, str_keys=True)
     return list_other_idnumbers(index_by_idnumber(row.certifications or []), memory)
 
 
