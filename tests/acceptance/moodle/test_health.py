@@ -37,7 +37,8 @@ def test_broken_site_needs_attention_and_accounts_still_arrive(trust, fault):
 
     missing = {"certification-missing"} if fault == "idnumber-missing" else set()
     assert list_failures(trust) == {fault, *missing}
-    assert set(list_issues(trust)) == {("lms-unhealthy", fault), *((kind, "") for kind in missing)}
+    changed = {("catalogue-changed", "")} if missing else set()
+    assert set(list_issues(trust)) == {("lms-unhealthy", fault), *changed}
     assert trust.report["exit"] == (1 if fault in INCIDENTS else 0)
     assert trust.lms.account(trust.account(starter))
 
@@ -47,7 +48,7 @@ def test_status_follows_the_applied_mappings_rather_than_bridge_yaml(trust):
     trust.esr.add(trust.employ(), SAFEGUARDING, trust.ago(10))
     trust.settings["mappings"] = [{"competence_id": FIRE, "certification": "REPLACED"}]
     trust.run_nights()
-    assert list_issues(trust) == {("certification-missing", ""): 1}
+    assert list_issues(trust)["certification-missing", ""] == 1
 
     trust.lms.break_site("enrolment-off", "NO-PERIOD")
     applied = {FIRE: "FIRE", SAFEGUARDING: "NO-PERIOD"}
@@ -58,7 +59,7 @@ def test_status_follows_the_applied_mappings_rather_than_bridge_yaml(trust):
 
     trust.lms.break_site("idnumber-missing", "FIRE")
     trust.run_nights()
-    assert list_issues(trust)["certification-missing", ""] == 1
+    assert list_issues(trust)["catalogue-changed", ""] == 1
 
 
 def test_account_whose_owner_cannot_sign_in_needs_attention_until_it_has_an_address(trust):

@@ -40,7 +40,7 @@ async def list_issues(rig, *rows):
         issues = await find_issues(
             "competency", connection, [build_trust_config(vpd=VPD, mappings=rows)], rig.clock.now()
         )
-    return [issue.what for issue in issues]
+    return [issue.what for issue in issues if issue.what != "catalogue-changed"]  # the rig has an unmapped pass of SGA
 
 
 async def apply_draft(rig, *rows, **options):

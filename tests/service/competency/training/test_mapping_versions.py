@@ -111,7 +111,8 @@ async def test_draft_changes_nothing_and_its_preview_matches_applying_it(
         assert (applied.version, applied.people) == (1, 2)
         await rig.run_until_idle()
         assert await rig.decisions() == DECISIONS_WITH_SAFEGUARDING
-        assert rig.pop_event_names() == ["CertificationCompleted", "CompetenceAchieved", "TrainingHistoryChanged"]
+        histories = ["TrainingHistoryChanged"] * 2
+        assert rig.pop_event_names() == ["CertificationCompleted", "CompetenceAchieved", *histories]
 
 
 async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(
@@ -126,7 +127,7 @@ async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(
         await rig.run_until_idle()
         assert (undone.undone, undone.people) == (1, 2)
         assert await rig.decisions() == [*INITIAL_DECISIONS[:5], "3 to_esr SGA"]
-        assert rig.pop_event_names() == ["EvidenceRecorded"]
+        assert rig.pop_event_names() == ["EvidenceRecorded", "TrainingHistoryChanged"]
         with pytest.raises(DecisionError, match="there is no previous version"):
             await rig.competency.mapping_commands.undo(VPD, "kim", "once more")
         async with rig.reader.trust(VPD) as connection:

@@ -128,7 +128,9 @@ class _Comparison:
             if entry.key in local and not reading.is_whole:
                 continue
             predecessors = [self._mapped[key] for key in sorted(taken.union(candidate.named))]
-            is_change = bool(taken) or self._first_seen[entry.key] is not None
+            # A mapped course whose ID number is cleared has gone from one list and appeared in the other.
+            is_unnumbered = any(item.memory.lms_id == entry.lms_id != 0 and self._is_deleted(item) for item in named)
+            is_change = bool(taken) or is_unnumbered or self._first_seen[entry.key] is not None
             found = self._describe(entry, predecessors, reading.competences, is_change=is_change)
             if found.competence_ids:
                 yield replace(found, is_doubtful=not is_certain, has_taken_over=bool(taken))
@@ -218,12 +220,15 @@ class _Comparison:
     def _list_deleted(self) -> list[UnsettledEntry]:
         deleted = []
         for key, course in self._mapped.items():
-            is_gone = course.memory.was_listed and self._catalogue.lacks(key)
-            if is_gone and self._catalogue.needs_listing(key, self._day):
+            if self._is_deleted(course):
                 earlier = self._earlier.get(key) or UnsettledEntry(key, "", change=key, since=self._day.isoformat())
                 entry = UnsettledEntry(key, course.memory.name, is_deleted=True, is_asked=True)
                 deleted.append(replace(entry, change=earlier.change or key, since=earlier.since))
         return deleted
+
+    def _is_deleted(self, course: MappedCourse) -> bool:
+        is_gone = course.memory.was_listed and self._catalogue.lacks(course.key)
+        return is_gone and self._catalogue.needs_listing(course.key, self._day)
 
     def _get_learners(self, entry: CatalogueEntry) -> Learners:
         return self._observed.learners.get(entry.key, _NOBODY)

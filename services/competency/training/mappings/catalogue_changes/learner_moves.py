@@ -81,6 +81,7 @@ def _remember(
     has_lost = orphans - orphans_before >= (1 if is_retired else _MANY) or (is_closed and not earlier.is_closed)
     return MappedMemory(
         name=listed.name if listed else earlier.name,
+        lms_id=listed.id if listed else earlier.lms_id,
         was_listed=listed is not None or is_closed,
         is_closed=is_closed,
         orphans=orphans,

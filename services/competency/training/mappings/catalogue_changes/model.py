@@ -43,6 +43,7 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     """What is remembered of a mapped certification."""
 
     name: str = ""
+    lms_id: int = 0
     was_listed: bool = False
     is_closed: bool = False
     """Whether it is hidden or deleted."""

@@ -299,6 +299,12 @@ def test_course_that_gives_its_id_number_to_a_copy_is_an_old_version():
     assert (site.check(), [entry.key for entry in site.unsettled]) == ([], ["course:1"])
 
 
+def test_cleared_id_number_is_one_change():
+    site = Site()
+    site.unmappable = [UnmappableEntry("course", site.listed.pop("FIRE").id, "Fire Safety 2026")]
+    assert site.check() == site.check() == [["FIRE", "course:1"]]
+
+
 def test_without_a_list_only_id_numbers_and_days_tell():
     site = Site()
     site.listed, site.memory = None, CatalogueMemory()
