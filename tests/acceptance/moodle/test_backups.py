@@ -117,7 +117,10 @@ def test_restore_keeps_newer_training_and_brings_back_nothing_that_was_taken_awa
     copied, withdrawn = trust.employ(), trust.employ()
     trust.esr.add(copied, FIRE, copied_on)
     element = trust.esr.add(withdrawn, FIRE, copied_on)
-    trust.run_nights(2)
+    trust.run_nights()
+    for person in (copied, withdrawn):
+        trust.lms.assign(account(person), "SGA")  # or they would have nothing but the bridge's enrolments
+    trust.run_nights()
     backup = act(trust, "back_up")
     copy = act(trust, "restore", backup=backup, how=how) if how == "copy" else None
 
@@ -130,7 +133,8 @@ def test_restore_keeps_newer_training_and_brings_back_nothing_that_was_taken_awa
     trust.run_nights(2)
     sent = trust.received_by_esr()
     days = [second, None, trust.ago(-50), None, copied_on, None]
-    assert (show(trust, *own, copied, withdrawn), list_issues(trust)) == (days, {})
+    questions = {("catalogue-changed", ""): 1} if how == "copy" else {}
+    assert (show(trust, *own, copied, withdrawn), list_issues(trust)) == (days, questions)
 
     if how == "copy":
         act(trust, "hand_over", copy=copy)
