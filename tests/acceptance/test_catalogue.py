@@ -121,6 +121,7 @@ def test_copy_without_an_id_number_is_seen_and_everyone_can_be_made_to_retrain(t
     settle(trust, "FIRE27 replaces-retrain")
     trust.run_nights(2)
     assert trust.lms.certified_on(trust.account(nurse), "FIRE27") is None
+    assert trust.lms.certified_on(trust.account(colleague), "FIRE") is None
     assert trust.esr.days(colleague, FIRE) == [passed_on]
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
 
@@ -201,6 +202,10 @@ def test_what_was_there_from_the_start_is_one_list_of_what_affects_someone(trust
     assert count_fates(trust, TO_LMS) == {"too-old": 1, "miss": 2}
 
     answers = ["OLD2025 new", "CONF not-for-esr", f"competence:{no_renewal} counts"]
+    trust.run("mappings settle", "CONF", "not-for-esr", *WHY)
+    (declined,) = trust.run("mappings preview")["declined"]
+    assert "(CONF) is not for ESR. 1 person has a pass that ESR lacks" in declined
+    assert "The draft has an answer" in trust.run_for_text("mappings show", "--trust", trust.vpd)
     settle(trust, *answers, f"competence:{SAFEGUARDING_2} does-not-count")
     trust.run_nights(2)
     assert [trust.lms.certified_on(trust.account(person), "RESUS") for person in (olive, rohan)] == [

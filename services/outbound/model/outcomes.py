@@ -11,7 +11,7 @@ import msgspec
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import PersonRecords
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.outcomes import MissReason, Outcome
+from shared.contracts.attention.outcomes import ON_ITS_WAY, MissReason, Outcome
 
 RECENT_DAYS: Final = 30
 """For how long a start, a departure or a completion is counted although nothing is wrong."""
@@ -47,7 +47,7 @@ class Miss(msgspec.Struct, frozen=True, gc=False):
     @property
     def is_from_feed(self) -> bool:
         """Whether only the LMS's feed tells of it, so that reading the person's training again would not end it."""
-        return self.cause in (IssueKind.RENEWAL_UNCOUNTED, IssueKind.CATALOGUE_CHANGED)
+        return self.cause in (IssueKind.RENEWAL_UNCOUNTED, IssueKind.CATALOGUE_CHANGED, ON_ITS_WAY)
 
 
 class Verdict(msgspec.Struct, frozen=True, gc=False):

@@ -44,6 +44,7 @@ class MissReason(StrEnum):
     NOTHING_ASSIGNED = "nothing-assigned"
     STILL_OPEN = "still-open"
     NOT_IN_LMS = "not-in-lms"
+    NOT_CARRIED_OVER = "not-carried-over"
     WRONG_VALIDITY = "wrong-validity"
     STILL_VALID = "still-valid"
     NOT_SENT = "not-sent"
@@ -56,6 +57,9 @@ class MissReason(StrEnum):
         return _PHRASES[self]
 
 
+ON_ITS_WAY: Final = "on-its-way"
+"""The cause of a miss that ends by itself within days, and so is no issue."""
+
 _PHRASES: Final = {
     MissReason.NO_ACCOUNT: "has no account",
     MissReason.SUSPENDED: "has a suspended account",
@@ -63,6 +67,7 @@ _PHRASES: Final = {
     MissReason.NOTHING_ASSIGNED: "has no training assigned",
     MissReason.STILL_OPEN: "still has an open account",
     MissReason.NOT_IN_LMS: "has training in ESR that the LMS does not show",
+    MissReason.NOT_CARRIED_OVER: "passed an earlier course, which does not count for this one yet",
     MissReason.WRONG_VALIDITY: "is valid in the LMS for longer or less long than in ESR",
     MissReason.STILL_VALID: "is valid in the LMS by training that ESR has removed",
     MissReason.NOT_SENT: "has training that was not sent to ESR",
@@ -169,7 +174,7 @@ class OutcomeMiss(ResponseModel):
     subject: str = Field(description="The certification, for training.")
     reason: MissReason
     text: str
-    cause: str = Field(description="The kind of issue that explains it, if one is known.")
+    cause: str = Field(description="The kind of issue that explains it, if one is known, or on-its-way.")
     since: Timestamp = Field(description="When it was first seen.")
     due: date = Field(description="The first day, the day on which the account should close, or that of the training.")
     is_upcoming: bool = Field(description="Whether the person has yet to start. The figures leave them out.")

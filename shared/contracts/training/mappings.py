@@ -329,6 +329,10 @@ class Preview(ResponseModel):
     people_looked_at: int
     people: dict[str, PreviewTotals]
     changes: list[PreviewChange]
+    declined: Annotated[
+        Sequence[str],
+        Field(description="What the draft newly declines to map, and whom that affects.", exclude_if=not_),
+    ] = ()
     checksum: StateChecksum = ""
 
 
@@ -541,6 +545,8 @@ COMMANDS: Final = (
         text=(
             "Version {version} is active.[ Version {later.version} follows on {later.from}.]",
             Each(_MAPPING_TEXT, of="in_force.mappings", empty="Nothing is mapped."),
+            "[Not for ESR: {in_force.not_for_esr}]",
+            "[Competences that do not count: {in_force.not_for_lms}]",
             "[The draft is version {draft.version}, changed by {draft.who} on {draft.at}: {draft.why}]",
             Each(_MAPPING_TEXT, of="draft.content.mappings"),
             "[Checksum: {checksum}]",
@@ -585,6 +591,7 @@ COMMANDS: Final = (
                 of="changes",
                 empty="Nobody's training would change.",
             ),
+            "[Declined: {declined}]",
             Each("In all, {key}: {value.gain:,} gain and {value.lose:,} lose training.", of="people"),
             "[next: esrbridge mappings apply {target} --checksum {checksum} --why REASON]",
         ),

@@ -37,7 +37,7 @@ IMPERSONAL_TABLES: Final = {
         "open_months", "month_entries", "source_marks", "lms_checks",
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
-        "competence_states",
+        "competence_states", "catalogue_checks",
         "requirement_versions", "requirement_state", "requirement_actions", "lms_assignment_reads",
         "org_unit_names", "full_files", "requirement_watch", "requirement_findings",
     },

@@ -9,6 +9,7 @@ from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue, version_family
 from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
 from shared.events.fates import FateRule, TrainingGap
 
@@ -47,7 +48,7 @@ def find_gaps(
     if keys:
         catalogue = presumption.presume(keys)
         findings.presumed = decide(catalogue)
-        _find_lost_passes(findings, presumption)
+        _find_lost_passes(findings, catalogue, presumption)
         _find_repeats(findings, to_do, assignments, presumption)
     if person.state != "leaver":
         to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
@@ -102,8 +103,18 @@ def _list_versions(decided: Iterable[Decision], presumption: Presumption) -> set
     }
 
 
-def _find_lost_passes(findings: Findings, presumption: Presumption) -> None:
-    definitions = presumption.catalogue.definitions
+def explain_unsent(decision: Decision, catalogue: Catalogue) -> FateRule:
+    """Return why a pass in a certification that has mappings is not sent."""
+    if decision.verdict == "unmapped":
+        return FateRule.MAPPING_DATES
+    if decision.why == "other_record":
+        return FateRule.OTHER_RECORD
+    would_be_sent = catalogue.competences_for(decision.certification, date.fromisoformat(decision.provenance.day))
+    return FateRule.RECALLED if decision.why == RECALLED or would_be_sent else FateRule.ONE_WAY
+
+
+def _find_lost_passes(findings: Findings, catalogue: Catalogue, presumption: Presumption) -> None:
+    definitions = catalogue.definitions
     newest_sent: dict[tuple[str, ...], str] = {}
     for decision in findings.presumed:
         if decision.verdict == "to_esr" and (decision.certification, decision.achieved_on) not in findings.pass_rules:
@@ -116,7 +127,7 @@ def _find_lost_passes(findings: Findings, presumption: Presumption) -> None:
         if decision.verdict == "held_by_esr":
             findings.pass_rules[key] = FateRule.NEWER if decision.why == "told" else FateRule.IN_ESR
         elif decision.verdict != "to_esr":
-            findings.pass_rules[key] = FateRule.ONE_WAY if decision.provenance.is_mapped else FateRule.MAPPING_DATES
+            findings.pass_rules[key] = explain_unsent(decision, catalogue)
         elif decision.provenance.is_kept_back:
             findings.pass_rules[key] = FateRule.KEPT_BACK
         elif decision.achieved_on <= newest_sent.get(version_family(definitions[decision.competence_id]), ""):
@@ -164,7 +175,8 @@ def _find_unreturned(
         day = decision.achieved_on or decision.provenance.day
         newest[decision.certification] = max(newest.get(decision.certification, ""), day)
     for decision in decided:
-        if decision.verdict != "to_esr" or decision.provenance.is_uncounted or "" < decision.expires_on < today:
+        is_sent = decision.verdict == "to_esr" and decision.certification not in presumption.entries
+        if not is_sent or decision.provenance.is_uncounted or "" < decision.expires_on < today:
             continue
         definition = catalogue.definitions[decision.competence_id]
         # Someone who keeps their own course may have a place in a parallel one only because the bridge recorded there.
@@ -175,6 +187,6 @@ def _find_unreturned(
             name = row.certification
             is_asked_to = name in to_do and (name in presumption.entries or not keeps_course)
             is_lacking = is_asked_to and newest.get(name, "") < decision.achieved_on
-            if is_lacking and row.is_open_on(presumption.day) and not (row.combined or catalogue.is_hidden(name)):
+            if is_lacking and not (row.is_winding_down or row.combined or catalogue.is_hidden(name)):
                 entry = name if name in presumption.entries else ""
                 yield TrainingGap(False, name, decision.achieved_on, decision.expires_on, entry)

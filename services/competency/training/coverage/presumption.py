@@ -89,7 +89,7 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
         definition = catalogue.definitions.get(competence_id)
         if definition and version_family(definition) not in by_subject:
             by_subject[version_family(definition)] = {}
-            rows.append(MappingRow(competence_id=competence_id, certification=entry.key))
+            rows.append(catalogue.build_row(definition, entry.key))
     is_merger = len(by_subject) > 1 and len(entry.predecessors) != 1
     changes = {"certification": entry.key, "settled": True, "confirmed": False}
     return [row.model_copy(update=changes | {"combined": is_merger or row.combined}) for row in rows]

@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final
 
-from services.competency.training.coverage.gaps import Findings, find_gaps
+from services.competency.training.coverage.gaps import Findings, explain_unsent, find_gaps
 from services.competency.training.coverage.learning import describe_as_facts, read_assignments
 from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.translation.acceptance import PersonState
@@ -20,7 +20,6 @@ Decide = Callable[[Sequence[Fact], Catalogue], Mapping[tuple[str, str], Decision
 
 _RULES_BY_WHY: Final = {
     RECALLED: FateRule.RECALLED,
-    "other_record": FateRule.OTHER_RECORD,
     "not_accepted": FateRule.NOT_ACCEPTED,
     "not_assigned": FateRule.NOT_ASSIGNED,
     "run_out": FateRule.TOO_OLD,
@@ -94,7 +93,7 @@ def _describe_passes(
 
 def _choose_pass_rule(certification: str, decision: Decision | None, catalogue: Catalogue) -> FateRule:
     if decision and decision.verdict == "not_for_esr":
-        return _RULES_BY_WHY.get(decision.why, FateRule.ONE_WAY)
+        return explain_unsent(decision, catalogue)
     if certification in catalogue.mapping_set.not_for_esr:
         return FateRule.DECLARED
     if catalogue.list_rows(certification):
@@ -149,7 +148,7 @@ def _choose_unmapped_rule(decision: Decision, presumed: Sequence[Decision], cata
             return rule
     if catalogue.is_declined(definition):
         return FateRule.DECLARED
-    rows = catalogue.rows_for(definition)
+    rows = [row for row in catalogue.rows_for(definition) if not catalogue.lacks(row.certification)]
     if any(row.combined and row.to_lms and row.covers(date.fromisoformat(decision.achieved_on)) for row in rows):
         return FateRule.NOT_TAUGHT
     if rows:

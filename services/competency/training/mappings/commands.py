@@ -86,7 +86,9 @@ class MappingCommands(VersionCommands[MappingSet]):
             async with self._work.unit() as uow:
                 active = await self._load_active_catalogue(uow, vpd)
                 changes = await load_open_changes(uow.connection, vpd, active, self._work.clock.today())
-            shown.changes = changes.describe()
+            shown.changes = changes.describe(
+                mappings_from_json(shown.draft.content if shown.draft else {}, stored=True)
+            )
         return shown
 
     async def settle(self, vpd: str, request: SettleRequest) -> SavedDraft:
@@ -100,7 +102,8 @@ class MappingCommands(VersionCommands[MappingSet]):
             active = await self._load_active_catalogue(uow, vpd)
             draft, _ = await self._draft_or_active(uow, vpd)
             others = await catalogue_store.load_other_idnumbers(uow.connection, vpd)
-            entry = answers.find_entry(others.get(request.entry, request.entry), active, today)
+            reported = await load_completed_idnumbers(uow.connection, vpd)
+            entry = answers.find_entry(others.get(request.entry, request.entry), active, today, reported)
             mapped = [others.get(name, name) for name in request.mapped]
             given = answers.Settlement(request.answer, mapped, request.competence)
             settled = answers.settle_entry(entry, given, active, draft, today)
@@ -171,6 +174,7 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def preview(self, vpd: str, limit: int) -> Preview:
         """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
+        from services.competency.training.mappings.catalogue_changes import views  # noqa: PLC0415
         from services.competency.training.mappings.preview import MappingPreviewer  # noqa: PLC0415
         from shared.contracts.training.mappings import Preview  # noqa: PLC0415
 
@@ -179,6 +183,8 @@ class MappingCommands(VersionCommands[MappingSet]):
             status = await self.versions.get_active(uow.connection, vpd)
             now = await self._deriver.load_mappings(uow, vpd, status.version)
             draft = await self._require_draft(uow, vpd)
+            active = await self._deriver.load_catalogue(uow, vpd, now)
+            open_changes = await views.load_open_changes(uow.connection, vpd, active, self._work.clock.today())
         previewer = MappingPreviewer(self._work, self._facts, self.get_framework(vpd))
         looked_at, totals, changes = await previewer.compare(vpd, now, mappings_from_json(draft.content), limit)
         return Preview(
@@ -187,6 +193,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             people_looked_at=looked_at,
             people=totals,
             changes=changes,
+            declined=open_changes.describe_declined(mappings_from_json(draft.content)),
             checksum=checksum,
         )
 

@@ -206,6 +206,9 @@ def build_achievement(
     else:
         expiry = catalogue.esr_expiry(definition, day)
     rows = catalogue.certifications_for(definition, day)
+    # A course that has been replaced keeps the training that it has, and gets no more.
+    known = {item.certification for item in previous.values()}
+    rows = [row for row in rows if row.certification in known or not row.is_winding_down]
     if is_copy and context.was_remapped(definition, day):
         # Correcting a wrong mapping must not certify its people through ESR's echo. What was written needs a recall.
         written = {item.certification for item in previous.values() if item.verdict == "certification"}

@@ -124,6 +124,13 @@ class Catalogue:
                 matches.setdefault(row.certification, row)
         return list(matches.values())
 
+    def build_row(self, definition: Definition, certification: str) -> MappingRow:
+        """Return a new mapping that names a competence as its others do. One by ID would hide those by name."""
+        rows = self.rows_for(definition)
+        if rows and not rows[0].competence_id:
+            return MappingRow(competence=rows[0].competence, certification=certification)
+        return MappingRow(competence_id=definition.competence_id, certification=certification)
+
     def list_rows(self, certification: str) -> Sequence[MappingRow]:
         """Return a certification's mappings in order."""
         return self._by_certification.get(certification, ())

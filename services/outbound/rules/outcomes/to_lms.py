@@ -10,7 +10,7 @@ from services.outbound.model.drift import ExpectedTraining, PersonRecords
 from services.outbound.model.outcomes import Miss, PersonFacts, SiteFacts, Verdict
 from services.outbound.rules.outcomes.fates import count_achievements
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.outcomes import MissReason, Outcome
+from shared.contracts.attention.outcomes import ON_ITS_WAY, MissReason, Outcome
 from shared.events import ConflictCode, LmsCompletion
 from shared.events.fates import FateRule, TrainingGap
 from shared.lms.writer_port import ObservedTraining
@@ -49,14 +49,23 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
         misses.setdefault(fault.certification, miss)
     fates = count_achievements(facts, site, misses) if site.counts_fates else {}
-    for gap in records.coverage.gaps:
-        if not gap.is_for_esr and gap.day <= site.iso_day and site.is_valid(gap.until):
-            misses.setdefault(gap.certification, _describe_gap(gap, facts, site))
+    misses = _find_repeats(facts, site) | misses
     is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
     is_judged = bool(valid or misses) or not is_verified
     if not (is_judged or fates):
         return None
     return Verdict(Outcome.ESR_TRAINING_COUNTS, None, list(misses.values()), is_verified, is_judged, fates)
+
+
+def judge_unread_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
+    """Judge an employee whose training cannot be read. The LMS's reports may still show that they would repeat some."""
+    misses = list(_find_repeats(facts, site).values()) if facts.row.person.state == "employee" else []
+    return Verdict(Outcome.ESR_TRAINING_COUNTS, misses=misses) if misses else None
+
+
+def _find_repeats(facts: PersonFacts, site: SiteFacts) -> dict[str, Miss]:
+    gaps = [gap for gap in facts.records.coverage.gaps if not gap.is_for_esr and gap.day <= site.iso_day]
+    return {gap.certification: _describe_gap(gap, facts, site) for gap in gaps if site.is_valid(gap.until)}
 
 
 def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss:
@@ -67,7 +76,8 @@ def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss
     if gap.entry:
         return replace(miss, cause=IssueKind.CATALOGUE_CHANGED, is_ordinary=True)
     since = min((earlier.since for earlier in facts.earlier_misses if earlier.key == miss.key), default=site.now)
-    return replace(miss, cause=IssueKind.CHANGES_OVERDUE if site.now - since < _RETURN_TIME else "", is_ordinary=True)
+    cause = ON_ITS_WAY if site.now - since < _RETURN_TIME else ""
+    return replace(miss, reason=MissReason.NOT_CARRIED_OVER, cause=cause, is_ordinary=True)
 
 
 def find_newest_shown(records: PersonRecords) -> dict[str, ObservedTraining]:

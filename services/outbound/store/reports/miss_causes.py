@@ -20,6 +20,7 @@ _ADVICE: Final = {
     MissReason.NOTHING_ASSIGNED: "Check their job in the LMS, and that an audience or cohort covers it.",
     MissReason.SUSPENDED: "Reactivate the account in the LMS, or set this aside if it was suspended on purpose.",
     MissReason.CANNOT_SIGN_IN: "In the LMS, give the account an address of their own, a login method and a password.",
+    MissReason.NOT_CARRIED_OVER: "ESR has not shown the pass. Record it in the new course by hand, with its own date.",
     MissReason.STILL_OPEN: "Suspend the account in the LMS, or have the leaving date corrected in ESR.",
 }
 

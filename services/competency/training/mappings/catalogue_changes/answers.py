@@ -1,6 +1,6 @@
 """Turns the answer about an entry of the catalogue into mappings. No I/O."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 
@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from services.competency.training.coverage.presumption import Presumption, build_successor_rows
 from services.competency.training.mappings.catalogue_changes.names import list_subjects
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
-from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
+from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry, is_entry_key
 from shared.config.mappings import MappingRow, MappingSet
 from shared.contracts.training.catalogue import EntryAnswer
 from shared.errors import DecisionError
@@ -36,17 +36,31 @@ def list_unsettled(catalogue: Catalogue, day: date) -> list[UnsettledEntry]:
     return entries
 
 
-def find_entry(key: str, catalogue: Catalogue, day: date) -> UnsettledEntry:
-    """Return what a key names. That may be a course that the bridge took for local. Raises DecisionError."""
-    for entry in list_unsettled(catalogue, day):
-        if entry.key == key:
-            return entry
-    listed = (catalogue.listed or {}).get(key)
-    if listed is None:
-        raise DecisionError(f"'{key}' is in no open change. 'esrbridge mappings show' lists their keys")
-    if any(row.is_open_on(day) for row in catalogue.list_rows(key)):
-        raise DecisionError(f"'{key}' is mapped already. Edit its mappings instead")
-    return UnsettledEntry(key, listed.name, is_hidden=listed.is_hidden)
+def find_entry(typed: str, catalogue: Catalogue, day: date, reported: Collection[str] = ()) -> UnsettledEntry:
+    """Return what a key names. Raises DecisionError.
+
+    It may also be something that was declined, or that the bridge took for local. ``reported`` has the ID numbers in
+    the LMS's records.
+    """
+    known = {key: UnsettledEntry(key, "") for key in (*reported, *catalogue.mapping_set.not_for_esr)}
+    for key in filter(is_entry_key, known):
+        known[key] = UnsettledEntry(key, "", unmappable_kind=key.partition(":")[0])
+    for key, listed in (catalogue.listed or {}).items():
+        known[key] = UnsettledEntry(key, listed.name, is_hidden=listed.is_hidden)
+    unsettled = {entry.key: entry for entry in list_unsettled(_without_declined_competences(catalogue), day)}
+    known |= unsettled
+    matches = [typed] if typed in known else [key for key in known if key.casefold() == typed.casefold()]
+    if len(matches) != 1:
+        raise DecisionError(f"the LMS has not reported '{typed}'. 'esrbridge mappings show' lists the open changes")
+    key = matches[0]
+    if key not in unsettled and any(row.is_open_on(day) for row in catalogue.list_rows(key)):
+        raise DecisionError(f"'{key}' is mapped already. Edit or remove its mappings instead")
+    return known[key]
+
+
+def _without_declined_competences(catalogue: Catalogue) -> Catalogue:
+    mappings = catalogue.mapping_set.model_copy(update={"not_for_lms": ()})
+    return Catalogue(catalogue.definitions, mappings, catalogue.listed, catalogue.framework, catalogue.unsettled)
 
 
 def list_answers(entry: UnsettledEntry) -> list[EntryAnswer]:
@@ -88,6 +102,10 @@ def settle_entry(
 
 
 def _require_fitting(entry: UnsettledEntry, given: Settlement) -> None:
+    if given.competence and given.answer is not EntryAnswer.NEW:
+        raise DecisionError("a competence can be given only with the answer 'new'")
+    if given.replaced and given.answer not in (EntryAnswer.REPLACES, EntryAnswer.REPLACES_RETRAIN, EntryAnswer.COUNTS):
+        raise DecisionError(f"the answer '{given.answer}' takes no mapped certification")
     answers = list_answers(entry)
     if given.answer in answers:
         return
@@ -102,10 +120,10 @@ def describe_remedy(entry: UnsettledEntry) -> str:
     if entry.unmappable_kind == "certification":
         return "To map it, first give it an ID number in the LMS."
     if entry.unmappable_kind == "programme":
-        return "A programme cannot be mapped. Put its courses in a certification that has an ID number."
+        return "A programme cannot be mapped. Put its courses in a certification, and enter its passes there by hand."
     return (
         "To map it in Moodle, first give it an ID number and turn on completion tracking. In Totara, put it in a "
-        "certification that has an ID number."
+        "certification, and enter its passes there by hand."
     )
 
 
@@ -143,7 +161,7 @@ def _refuse_earlier_training(row: MappingRow, day: date) -> list[MappingRow]:
 
 
 def _wind_down(rows: Iterable[MappingRow], retired: Sequence[str], active: Catalogue, day: date) -> list[MappingRow]:
-    """Stop writing later training to old certifications. Their passes still go to ESR, and nothing is left behind."""
+    """Stop writing training to old certifications. Their passes still go to ESR, and nothing is left behind."""
     results = []
     for row in rows:
         if row.certification not in retired or not row.is_open_on(day) or row.is_winding_down:
@@ -169,19 +187,15 @@ def _add_course(
     taught = {version_family(definition) for definition in current if definition}
     is_only_course = not (entry.is_hidden or entry.is_deleted) and taught.isdisjoint(map(version_family, definitions))
     ended_on = max((row.until or day for row in active.list_rows(entry.key)), default=None)
-    rows = [
-        MappingRow(
-            competence_id=definition.competence_id,
-            certification=entry.key,
-            direction="both" if is_only_course else "to-esr",
-            combined=is_only_course and len(definitions) > 1,
-            settled=True,
-        ).model_copy(update={"starts": ended_on and ended_on + timedelta(days=1)})
-        for definition in definitions
-    ]
-    local = [
-        row.competence_id for row, found in zip(rows, definitions, strict=True) if not active.is_sent_to_esr(row, found)
-    ]
+    values = {
+        "direction": "both" if is_only_course else "to-esr",
+        "starts": ended_on and ended_on + timedelta(days=1),
+        "combined": is_only_course and len(definitions) > 1,
+        "settled": True,
+    }
+    draft = Catalogue(active.definitions, mappings, active.listed, active.framework)
+    rows = [draft.build_row(definition, entry.key).model_copy(update=values) for definition in definitions]
+    local = [row.competence_reference for row in rows if not draft.is_sent_to_esr(row, draft.definition_for(row))]
     for_esr = tuple(dict.fromkeys((*mappings.for_esr, *local)))
     return _with_rows(mappings, [*mappings.mappings, *rows]).model_copy(update={"for_esr": for_esr})
 
@@ -202,7 +216,8 @@ def _settle_competence(
     if given.answer is EntryAnswer.DOES_NOT_COUNT:
         declined.append(competence_id)
     else:
-        offered = {row.certification: row for row in Presumption(active, day).versions[competence_id]}
+        versions = Presumption(_without_declined_competences(active), day).versions
+        offered = {row.certification: row for row in versions[competence_id]}
         for key in given.replaced or offered:
             if key not in offered:
                 raise DecisionError(f"competence {competence_id} can count for: {', '.join(offered)}")

@@ -4,6 +4,7 @@ import re
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import date
+from string import digits
 from typing import Final
 
 from services.competency.training.mappings.course_names import (
@@ -73,6 +74,9 @@ class NameReader:
             return NameReading(namesakes=tuple(namesakes), is_whole=True)
         title = _remove_edition(name or idnumber)
         reading = self._read_subjects(idnumber, title if name else "", title)
+        if not (name or reading.competences):  # in FIRE2, the number may be a version and not a level
+            reading = self._read_subjects("", title.rstrip(digits), title.rstrip(digits))
+            return replace(reading, is_whole=False, has_full_name=reading.is_whole)
         if reading.is_whole or not reading.competences:
             return replace(reading, is_generic=bool(name) and split_words(title) <= self._ordinary | _OCCASIONS)
         # "Fire Safety (Community)" is Fire Safety for some of the staff, and "Fire Safety (Wardens)" is not.

@@ -15,6 +15,7 @@ from services.competency.training.mappings.catalogue_changes.store import Affect
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
 from shared.common.counts import format_count
+from shared.config.mappings import MappingSet
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.tasks import TaskCause
 from shared.contracts.training.catalogue import CatalogueChange, ChangedEntry, EntryAnswer
@@ -41,12 +42,26 @@ class OpenChanges:
             if entry.is_asked or entry.key in affected:
                 self._changes[entry.change].append(entry)
 
-    def describe(self) -> list[CatalogueChange]:
+    def describe(self, draft: MappingSet) -> list[CatalogueChange]:
         """Return the changes, with the list of what was there from the start last."""
         return [
-            CatalogueChange(text=self._summarise(entries), entries=list(map(self._describe_entry, entries)))
+            CatalogueChange(
+                text=self._summarise(entries), entries=[self._describe_entry(item, draft) for item in entries]
+            )
             for _, entries in sorted(self._changes.items(), key=lambda item: (not item[0], item[0]))
         ]
+
+    def describe_declined(self, draft: MappingSet) -> list[str]:
+        """Return a sentence for each entry that a draft would newly leave unmapped for good."""
+        names = {entry.key: entry.name for entries in self._changes.values() for entry in entries}
+        sentences = []
+        for key in sorted(_list_declined(draft) - _list_declined(self._catalogue.mapping_set)):
+            verdict = "counts for nothing in the LMS" if key.startswith(COMPETENCE_PREFIX) else "is not for ESR"
+            effects = _describe_effects(self._affected.get(key, _NOBODY))
+            if effects:
+                effects.append("That will stay so, and be no miss.")
+            sentences.append(" ".join((f"{_quote(key, names.get(key, ''))} {verdict}.", *effects)))
+        return sentences
 
     def list_tasks(self) -> list[TaskCause]:
         """Return one task for each change."""
@@ -101,19 +116,19 @@ class OpenChanges:
         definitions = filter(None, map(self._catalogue.definitions.get, entry.competence_ids))
         return {item.competence_id: format_competence_name(item.competence_name) for item in definitions}
 
-    def _describe_entry(self, entry: UnsettledEntry) -> ChangedEntry:
+    def _describe_entry(self, entry: UnsettledEntry, draft: MappingSet) -> ChangedEntry:
         affected = self._affected.get(entry.key, _NOBODY)
         answers = list_answers(entry)
         if not entry.predecessors:
             answers = [
                 answer for answer in answers if answer not in (EntryAnswer.REPLACES, EntryAnswer.REPLACES_RETRAIN)
             ]
-        effects = []
-        if affected.passed:
-            effects.append(f"{format_count(len(affected.passed), 'person has', 'people have')} a pass that ESR lacks.")
-        if affected.repeating:
-            effects.append(f"{format_count(len(affected.repeating), 'person', 'people')} would repeat training.")
-        if entry.unmappable_kind:
+        effects = _describe_effects(affected)
+        drafted = set(draft.mappings) - set(self._catalogue.mapping_set.mappings)
+        answered = {key for row in drafted for key in (row.certification, COMPETENCE_PREFIX + row.competence_id)}
+        if entry.key in answered | _list_declined(draft):
+            effects.append("The draft has an answer, and waits to be applied.")
+        elif entry.unmappable_kind:
             effects.append(describe_remedy(entry))
         return ChangedEntry(
             key=entry.key,
@@ -132,6 +147,19 @@ async def load_open_changes(connection: Connection, vpd: str, catalogue: Catalog
     affected = await store.load_affected(connection, vpd, day)
     names = await store.load_mapped_names(connection, vpd) if catalogue.unsettled else {}
     return OpenChanges(catalogue, affected, names, day)
+
+
+def _describe_effects(affected: AffectedPeople) -> list[str]:
+    effects = []
+    if affected.passed:
+        effects.append(f"{format_count(len(affected.passed), 'person has', 'people have')} a pass that ESR lacks.")
+    if affected.repeating:
+        effects.append(f"{format_count(len(affected.repeating), 'person', 'people')} would repeat training.")
+    return effects
+
+
+def _list_declined(mappings: MappingSet) -> set[str]:
+    return {*mappings.not_for_esr, *(COMPETENCE_PREFIX + key for key in mappings.not_for_lms)}
 
 
 def _quote(key: str, name: str) -> str:

@@ -309,9 +309,17 @@ def test_without_a_list_only_id_numbers_and_days_tell():
     site = Site()
     site.listed, site.memory = None, CatalogueMemory()
     site.check()
-    for key, day in {"FIRE-2027": "2026-09-05", "FIRE-2019": "2019-05-01", "C0008": "2026-09-05"}.items():
+    for key, day in {
+        "FIRE-2027": "2026-09-05",
+        "FIRE-2019": "2019-05-01",
+        "C0008": "2026-09-05",
+        "FIRE2": "2019-05-01",
+    }.items():
         site.learners[key] = Learners(first_pass=day)
-    assert (site.check(), [entry.key for entry in site.unsettled]) == ([["FIRE-2027"]], ["FIRE-2019", "FIRE-2027"])
+    assert (site.check(), [entry.key for entry in site.unsettled]) == (
+        [["FIRE-2027"]],
+        ["FIRE-2019", "FIRE-2027", "FIRE2"],
+    )
 
 
 def test_answers_leave_a_course_in_use_alone_and_can_be_changed():
@@ -330,6 +338,24 @@ def test_answers_leave_a_course_in_use_alone_and_can_be_changed():
     assert site.answer("FIRE27", "replaces", draft=declined).not_for_esr == ()
 
 
+def test_new_course_names_its_competence_as_the_other_mappings_do():
+    site = Site()
+    site.mappings = MappingSet(
+        mappings=(MappingRow(competence=DEFINITIONS[FIRE].competence_name, certification="FIRE"),)
+    )
+    site.add("FIRE27", "Fire Safety 2027")
+    site.check()
+    site.mappings = site.answer("fire27", "new")
+    assert [row.certification for row in site.catalogue.rows_for(DEFINITIONS[FIRE])] == ["FIRE", "FIRE27"]
+
+
+def test_what_was_declined_or_is_known_only_from_passes_can_be_settled():
+    site = Site()
+    site.mappings = site.answer(f"competence:{SAFEGUARDING_2}", "does-not-count")
+    assert site.answer(f"competence:{SAFEGUARDING_2}", "counts").not_for_lms == ()
+    assert find_entry("GDPR", site.catalogue, site.day, reported=["GDPR"]).key == "GDPR"
+
+
 def test_course_that_was_taken_for_local_can_be_settled_and_mistakes_are_refused():
     site = Site(BLOOD="Transfusion")
     settled = site.answer("BLOOD", "new", competence="3190002")
@@ -339,9 +365,10 @@ def test_course_that_was_taken_for_local_can_be_settled_and_mistakes_are_refused
         (("BLOOD", "new"), {"competence": "7"}, "ESR has no competence '7'"),
         (("BLOOD", "replaces"), {}, "say which mapped certification"),
         (("BLOOD", "replaces", "FIER"), {}, "Choose from: C0007, FIRE, GAS"),
+        (("BLOOD", "not-for-esr", "FIRE"), {}, "takes no mapped certification"),
         (("BLOOD", "ended"), {}, "must be replaces or"),
         (("FIRE", "not-for-esr"), {}, "mapped already"),
-        (("BLOD", "new"), {}, "in no open change"),
+        (("BLOD", "new"), {}, "has not reported"),
         ((f"competence:{SAFEGUARDING_2}", "counts", "FIRE"), {}, "can count for: C0007"),
     ):
         with pytest.raises(DecisionError, match=message):
