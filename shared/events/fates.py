@@ -59,6 +59,7 @@ class TrainingGap(msgspec.Struct, frozen=True, order=True, omit_defaults=True, g
     """True: ESR lacks a pass. False: the person would repeat training in the LMS."""
     certification: str
     day: str
+    """That of the training or, if other training still certifies the person, the day after that ends."""
     until: str = ""
     """The training's last valid day, if it expires."""
     entry: str = ""

@@ -183,7 +183,9 @@ def test_what_was_there_from_the_start_is_one_list_of_what_affects_someone(trust
     name = "NHS|CSTF|Resuscitation - Level 2 - Adult Basic Life Support - No Specified Renewal|"
     trust.esr.add_version(RESUSCITATION, no_renewal, name, trust.ago(4000))
     trust.esr.edit_competence(no_renewal, renewal_period_frequency="", renewal_period_units="")
-    people = veteran, recent, olive, rohan, senior = [trust.employ() for _ in range(5)]
+    people = veteran, recent, olive, rohan, senior, certified = [trust.employ() for _ in range(6)]
+    trust.esr.add(certified, SAFEGUARDING, trust.ago(300))
+    trust.esr.add(certified, SAFEGUARDING_2, trust.ago(60))
     trust.esr.add_without_expiry(olive, no_renewal, trust.ago(3000))
     trust.esr.add_without_expiry(rohan, no_renewal, trust.ago(60))
     trust.esr.add(senior, SAFEGUARDING_2, trust.ago(60))
@@ -199,7 +201,7 @@ def test_what_was_there_from_the_start_is_one_list_of_what_affects_someone(trust
     keys = {"OLD2025", "CONF", f"competence:{no_renewal}", f"competence:{SAFEGUARDING_2}"}
     assert {entry["key"] for entry in change["entries"]} == keys
     assert count_fates(trust, TO_ESR) == {"expired": 1, "local": 1, "miss": 2}
-    assert count_fates(trust, TO_LMS) == {"too-old": 1, "miss": 2}
+    assert count_fates(trust, TO_LMS) == {"too-old": 1, "miss": 2, "counts": 2}
 
     answers = ["OLD2025 new", "CONF not-for-esr", f"competence:{no_renewal} counts"]
     trust.run("mappings settle", "CONF", "not-for-esr", *WHY)

@@ -3,7 +3,7 @@
 from typing import Final
 
 from services.competency.reporting.month_closing.waits import ATTENTION_AFTER
-from services.competency.training.mappings.catalogue_changes.store import OPEN_CHANGES
+from services.competency.training.mappings.catalogue_changes.store import IN_TRANSITION
 from shared.contracts.attention.issues import IssueKind
 
 MONTH_NOT_CLOSED: Final = f"""
@@ -31,7 +31,7 @@ REQUIREMENT_FINDINGS: Final = f"""
 SELECT f.vpd, f.kind AS what, count(*) AS number, max(f.found_at) AS since, max(f.found_at) AS latest
 FROM competency.requirement_findings f WHERE f.vpd = ANY(CAST(:vpds AS text[]))
     AND NOT (f.kind = '{IssueKind.REQUIREMENTS_JUMP}'
-        AND f.vpd IN (SELECT vpd FROM ({OPEN_CHANGES}) changes WHERE change <> '' AND has_mapped_course))
+        AND f.vpd IN ({IN_TRANSITION}))
 GROUP BY f.vpd, f.kind
 """
 """A course that loses its learners makes the requirements jump. A jump that outlasts the answer is shown then."""

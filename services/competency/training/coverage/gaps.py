@@ -2,10 +2,11 @@
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import date
+from datetime import date, timedelta
 
 from services.competency.training.coverage.learning import Assignments
 from services.competency.training.coverage.presumption import Presumption
+from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue, version_family
 from services.competency.training.translation.decision import Decision
@@ -24,8 +25,8 @@ class Findings:
     gaps: set[TrainingGap] = field(default_factory=set)
     pass_rules: dict[tuple[str, str], FateRule] = field(default_factory=dict)
     """What has become of each pass in an unsettled entry."""
-    repeated: set[str] = field(default_factory=set)
-    """The IDs of the achievements that the person would have to earn again."""
+    repeated: dict[str, str] = field(default_factory=dict)
+    """The certification that each achievement would give, and that the person is or will be asked to take. By ID."""
     presumed: Collection[Decision] = ()
 
 
@@ -49,7 +50,7 @@ def find_gaps(
         catalogue = presumption.presume(keys)
         findings.presumed = decide(catalogue)
         _find_lost_passes(findings, catalogue, presumption)
-        _find_repeats(findings, to_do, assignments, presumption)
+        _find_repeats(findings, decided, to_do, assignments, presumption)
     if person.state != "leaver":
         to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
         findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, assignments, catalogue, presumption))
@@ -139,24 +140,37 @@ def _find_lost_passes(findings: Findings, catalogue: Catalogue, presumption: Pre
 
 
 def _find_repeats(
-    findings: Findings, to_do: Collection[str], assignments: Assignments, presumption: Presumption
+    findings: Findings,
+    decided: Collection[Decision],
+    to_do: Collection[str],
+    assignments: Assignments,
+    presumption: Presumption,
 ) -> None:
     for decision in findings.presumed:
         if decision.verdict != "certification":
             continue
         name = decision.certification
-        if name in to_do:
-            entry = name
-        elif (
-            name in presumption.entries
-            or decision.competence_id not in presumption.versions
-            or assignments.is_spared(name)
-        ):
+        is_version = name not in presumption.entries and decision.competence_id in presumption.versions
+        if not (name in to_do or is_version) or assignments.is_spared(name):
             continue
-        else:
-            entry = COMPETENCE_PREFIX + decision.competence_id
-        findings.repeated.add(decision.key.partition("|")[0])
-        findings.gaps.add(TrainingGap(False, name, decision.achieved_on, decision.valid_until, entry))
+        entry = COMPETENCE_PREFIX + decision.competence_id if is_version else name
+        last_day = _find_last_certified_day(name, decided, assignments)
+        if last_day < (parse_optional_day(decision.valid_until) or date.max):
+            first_day = max(decision.achieved_on, (last_day + timedelta(days=1)).isoformat())
+            findings.gaps.add(TrainingGap(False, name, first_day, decision.valid_until, entry))
+        findings.repeated[decision.key.partition("|")[0]] = name
+
+
+def _find_last_certified_day(certification: str, decided: Iterable[Decision], assignments: Assignments) -> date:
+    """Return the day until which the LMS will not ask for a course, because the person has other training for it."""
+    if assignments.statuses.get(certification, "certified") != "certified":
+        return date.min
+    counting = [
+        decision
+        for decision in decided
+        if decision.certification == certification and decision.verdict in ("certification", "mirror", "to_esr")
+    ]
+    return max((parse_optional_day(decision.valid_until) or date.max for decision in counting), default=date.min)
 
 
 def _find_unreturned(

@@ -126,7 +126,7 @@ def _describe_achievement(
     if definition.skill is None and not catalogue.rows_for(definition):
         return None
     if element_id in findings.repeated:
-        rule = FateRule.MISS
+        rule = FateRule.FOLLOWS_LMS
     elif not kept:
         rule = FateRule.UNKNOWN if first.certification in presumption.deleted else FateRule.NOT_TAUGHT
     elif first.verdict == "certification":
@@ -137,7 +137,7 @@ def _describe_achievement(
         rule = FateRule.FOLLOWS_LMS if first.certification else FateRule.FROM_LMS
     else:
         rule = _RULES_BY_WHY.get(first.why, FateRule.UNKNOWN)
-    certification = first.certification if rule is FateRule.FOLLOWS_LMS else ""
+    certification = findings.repeated.get(element_id, first.certification) if rule is FateRule.FOLLOWS_LMS else ""
     return UncopiedAchievement(element_id, first.achieved_on, first.valid_until, rule.value, certification)
 
 

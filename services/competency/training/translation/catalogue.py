@@ -160,13 +160,16 @@ class Catalogue:
         rows = [row for row in rows if row.is_open_on(day) and not row.is_winding_down]
         return bool(rows) and not (self.lacks(certification) and all(map(self._is_replaced, rows)))
 
+    def has_successor(self, certification: str) -> bool:
+        """Whether settled changes have given all of its competences to other courses."""
+        return all(map(self._is_replaced, self.list_rows(certification)))
+
     def _is_replaced(self, row: MappingRow) -> bool:
         """Whether a settled change has wound a row down, or has given its competence to another listed course."""
         definition = self.definition_for(row)
-        others = (
-            [other for other in self.rows_for(definition) if not self.lacks(other.certification)] if definition else []
-        )
-        return row.is_winding_down or any(other.settled and not other.is_winding_down for other in others)
+        rows = self.rows_for(definition) if definition else []
+        successors = {other.certification for other in rows if other.settled and not other.is_winding_down}
+        return row.is_winding_down or not all(map(self.lacks, successors - {row.certification}))
 
     def is_declined(self, definition: Definition) -> bool:
         """Whether the trust has said that a competence counts for nothing in the LMS."""

@@ -48,8 +48,8 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
         due = date.fromisoformat(fault.completed_on or site.iso_day)
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
         misses.setdefault(fault.certification, miss)
-    fates = count_achievements(facts, site, misses) if site.counts_fates else {}
     misses = _find_repeats(facts, site) | misses
+    fates = count_achievements(facts, site, misses) if site.counts_fates else {}
     is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
     is_judged = bool(valid or misses) or not is_verified
     if not (is_judged or fates):

@@ -79,7 +79,10 @@ def _remember(
     earlier = memory.mapped.get(key) or MappedMemory(is_closed=is_closed, orphans=orphans, orphans_before=orphans)
     orphans_before = earlier.orphans_before if memory.checked_on == day else earlier.orphans
     has_lost = orphans - orphans_before >= (1 if is_retired else _MANY) or (is_closed and not earlier.is_closed)
+    is_copied = listed is not None and earlier.lms_id not in (0, listed.id)
+    is_handed_over = is_copied or (has_lost and catalogue.has_successor(key))
     return MappedMemory(
+        handed_over_on=day if is_handed_over else earlier.handed_over_on,
         name=listed.name if listed else earlier.name,
         lms_id=listed.id if listed else earlier.lms_id,
         was_listed=listed is not None or is_closed,

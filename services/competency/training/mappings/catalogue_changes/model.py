@@ -53,6 +53,8 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     """Their number on the last earlier day."""
     lost_on: date | None = None
     """When it was last closed, or lost many learners."""
+    handed_over_on: date | None = None
+    """When a copy took its ID number, or it lost its learners while it had a settled successor."""
 
 
 class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):

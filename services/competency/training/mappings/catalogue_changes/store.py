@@ -181,3 +181,9 @@ FULL JOIN (SELECT DISTINCT vpd, entry, true AS has_gaps FROM ({_GAPS}) gaps) aff
 WHERE vpd = ANY(CAST(:with_fates AS text[]))
     AND (e -> 'is_asked' IS NOT NULL OR has_gaps AND (e IS NOT NULL OR starts_with(entry, 'competence:')))"""
 """SQL for each entry that is asked about. ``views.list_changes`` finds the same."""
+
+IN_TRANSITION: Final = f"""
+SELECT vpd FROM ({OPEN_CHANGES}) changes WHERE change <> '' AND has_mapped_course
+UNION SELECT c.vpd FROM competency.catalogue_checks c, jsonb_each(c.memory -> 'mapped') m
+WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND CAST(m.value ->> 'handed_over_on' AS date) > CAST(:day AS date) - 2"""
+"""SQL for the trusts in which learners are between a mapped course and its successor. The LMS may need two nights."""
