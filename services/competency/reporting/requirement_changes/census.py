@@ -2,7 +2,7 @@
 
 import hashlib
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from itertools import chain
 
@@ -16,6 +16,7 @@ from services.competency.reporting.requirements.rule_warnings import find_unreso
 from services.competency.reporting.requirements.staff import Individual, make_trait
 from services.competency.reporting.statistics.scope import ComplianceScope, select_members
 from shared.config.compliance import AUDIENCE_FIELDS
+from shared.config.mappings import MappingRow
 from shared.formats.framework.meanings import load_built_in
 
 
@@ -60,6 +61,8 @@ class Census(msgspec.Struct, frozen=True, kw_only=True):
     people: int | None = None
     settled: dict[str, str] = {}
     """For each subject in ``counts``, a checksum of the mappings that settled changes of the catalogue have made."""
+    handed_over: dict[str, date] = {}
+    """The last day on which each subject's course was replaced, or its learners began to move to the successor."""
     empty_files: dict[str, str] = {}
     """The names of full files without requirements, by the name of the last one of their kind that had some."""
 
@@ -97,12 +100,30 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
     )
 
 
+def note_handovers(
+    census: Census, before: Census | None, requirements: Requirements, courses: Mapping[str, date]
+) -> Census:
+    """Return the census with its subjects' handovers. ``courses`` has those of the mapped certifications."""
+    days = dict(before.handed_over) if before else {}
+    for row in requirements.lms.mappings.mappings:
+        if row.certification in courses:
+            key = _find_subject(row, requirements)
+            days[key] = max(days.get(key, date.min), courses[row.certification])
+    if before:
+        days |= {key: census.day for key, _ in census.settled.items() - before.settled.items()}
+    return msgspec.structs.replace(census, handed_over=days)
+
+
+def _find_subject(row: MappingRow, requirements: Requirements) -> str:
+    target = requirements.subjects.resolve_competence(row.competence_id, row.competence)
+    return target.competence_id or target.subject
+
+
 def _identify_settled(requirements: Requirements) -> dict[str, str]:
     rows: dict[str, list[str]] = {}
     for row in requirements.lms.mappings.mappings:
         if row.settled:
-            target = requirements.subjects.resolve_competence(row.competence_id, row.competence)
-            rows.setdefault(target.competence_id or target.subject, []).append(row.model_dump_json())
+            rows.setdefault(_find_subject(row, requirements), []).append(row.model_dump_json())
     return {key: compute_checksum(own) for key, own in rows.items()}
 
 

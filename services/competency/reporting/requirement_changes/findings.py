@@ -5,7 +5,7 @@ A finding arises from a change, so one that has been accepted does not return wh
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from typing import Final
 
 import msgspec
@@ -17,6 +17,9 @@ MIN_JUMP_PEOPLE: Final = 20
 """Fewer people than this come and go on an ordinary day, however small the trust."""
 MIN_TOTAL_SHARE: Final = 0.1
 MIN_SUBJECT_SHARE: Final = 0.25
+
+HANDOVER: Final = timedelta(days=14)
+"""For this long after a course is replaced, its learners come and go, and its subject makes no jump."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,13 +43,10 @@ def update_findings(
 
     ``unapproved`` is today's census under the version of ``before``, so it has only the changes that nobody approved.
     """
-    if before and before.settled != after.settled:
-        # The answer to a change of the catalogue stands for what that change did to its subjects.
-        answered = {key: after.counts.get(key, 0) for key, _ in after.settled.items() - before.settled.items()}
-        findings = [
-            replace(item, expected={**item.expected, **answered}) if item.expected else item for item in findings
-        ]
-        before = msgspec.structs.replace(before, counts=before.counts and before.counts | answered)
+    moving = {key: after.counts.get(key, 0) for key, day in after.handed_over.items() if now.date() - day <= HANDOVER}
+    if before and moving:
+        findings = [replace(item, expected={**item.expected, **moving}) if item.expected else item for item in findings]
+        before = msgspec.structs.replace(before, counts=before.counts and before.counts | moving)
     candidates = _list_new_findings(before, unapproved, after, now)
     # An open finding takes the place of a new one, so the return from a jump is not a second jump.
     merged = {(finding.kind, finding.key): finding for finding in (*candidates, *findings)}

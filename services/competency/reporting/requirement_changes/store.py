@@ -37,6 +37,8 @@ class WatchState(NamedTuple):
     feed_day: date
     is_loading: bool
     has_findings: bool
+    handed_over: dict[str, date]
+    """When each mapped certification last gave way to a successor."""
 
 
 async def list_doubts(connection: AsyncConnection, vpd: str, day: date) -> list[str]:
@@ -72,7 +74,8 @@ async def load_state(connection: AsyncConnection, vpd: str) -> WatchState | None
     if row is None:
         return None
     census = msgspec.convert(row.census, Census | None)
-    return WatchState(census, row.inputs, row.data_version, row.feed_day, row.is_loading, row.has_findings)
+    handed_over = msgspec.convert(row.handed_over or {}, dict[str, date])
+    return WatchState(census, row.inputs, row.data_version, row.feed_day, row.is_loading, row.has_findings, handed_over)
 
 
 async def save_census(connection: AsyncConnection, vpd: str, state: WatchState, inputs: str, census: Census) -> bool:
@@ -140,7 +143,10 @@ _RECORD_DAYS: Final = build_bulk_insert(
 
 _STATE: Final = text(f"""
 SELECT w.*, {DATA_VERSION} AS data_version, ({IS_LOADING}) AS is_loading,
-    {has_trust_rows(REQUIREMENT_FINDINGS.fullname)} AS has_findings
+    {has_trust_rows(REQUIREMENT_FINDINGS.fullname)} AS has_findings,
+    (SELECT jsonb_object_agg(m.key, m.value -> 'handed_over_on') FROM competency.catalogue_checks c,
+        jsonb_each(c.memory -> 'mapped') m
+        WHERE c.vpd = w.vpd AND m.value -> 'handed_over_on' IS NOT NULL) AS handed_over
 FROM competency.requirement_watch w WHERE w.vpd = :vpd
 """)
 

@@ -7,7 +7,12 @@ import msgspec
 
 from services.competency.reporting.compliance.requirement_versions import load_version
 from services.competency.reporting.requirement_changes import store
-from services.competency.reporting.requirement_changes.census import Census, compute_checksum, take_census
+from services.competency.reporting.requirement_changes.census import (
+    Census,
+    compute_checksum,
+    note_handovers,
+    take_census,
+)
 from services.competency.reporting.requirement_changes.empty_files import find_empty_files
 from services.competency.reporting.requirement_changes.findings import allow_for_starters, update_findings
 from services.competency.versioning.store import REQUIREMENTS
@@ -78,6 +83,7 @@ class RequirementWatcher:
         requirements = await loading.build_requirements(connection, trust.vpd, settings, today)
         individuals = await loading.load_started(connection, trust.vpd, today, details=False)
         census = await asyncio.to_thread(take_census, requirements, individuals, today)
+        census = note_handovers(census, state.census, requirements, state.handed_over)
         earlier_titles = state.census.titles if state.census else {}  # for a subject that nobody needs any more
         return msgspec.structs.replace(
             census,

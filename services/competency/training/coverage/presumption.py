@@ -83,8 +83,12 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
                 by_subject[version_family(definition)][name].append(row)
     rows = []
     for by_predecessor in by_subject.values():
-        in_use = [own for own in by_predecessor.values() if any(row.is_open_on(day) for row in own)]
-        rows += (in_use or list(by_predecessor.values()))[0]
+        in_use = [
+            own
+            for own in by_predecessor.values()
+            if any(row.is_open_on(day) and not row.is_winding_down for row in own)
+        ]
+        rows += map(_reopen, (in_use or list(by_predecessor.values()))[0])
     for competence_id in entry.competence_ids:
         definition = catalogue.definitions.get(competence_id)
         if definition and version_family(definition) not in by_subject:
@@ -93,6 +97,11 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
     is_merger = len(by_subject) > 1 and len(entry.predecessors) != 1
     changes = {"certification": entry.key, "settled": True, "confirmed": False}
     return [row.model_copy(update=changes | {"combined": is_merger or row.combined}) for row in rows]
+
+
+def _reopen(row: MappingRow) -> MappingRow:
+    """The end that an answer gave a course is its own, and not its successor's."""
+    return row.model_copy(update={"until": None}) if row.settled and row.direction == "to-lms" else row
 
 
 def _move_to_competence(row: MappingRow, definition: Definition, catalogue: Catalogue) -> MappingRow:

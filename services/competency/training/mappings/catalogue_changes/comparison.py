@@ -183,10 +183,14 @@ class _Comparison:
         for key in reading.namesakes:
             subjects |= list_subjects(key, self._catalogue).keys()
         in_use = [key for key in self._mapped if self._catalogue.needs_listing(key, self._day)]
+        related = [key for key in in_use if set() < list_subjects(key, self._catalogue).keys() <= subjects]
         # A course that has replaced the namesake is the one that is replaced now.
-        current = {key for key in in_use if key in keys}
-        current = current or {key for key in in_use if set() < list_subjects(key, self._catalogue).keys() <= subjects}
-        return sorted(current or keys)
+        courses = [self._mapped[key] for key in related]
+        former = {item.key for item in courses if item.is_retired and self._catalogue.has_successor(item.key)}
+        current = [course for course in courses if course.key not in former] or courses
+        closing = {course.key for course in current if course.is_losing or self._is_deleted(course)}
+        namesakes = {course.key for course in current if course.key in keys}
+        return sorted(closing | namesakes or {course.key for course in current} or keys)
 
     def _describe(
         self,

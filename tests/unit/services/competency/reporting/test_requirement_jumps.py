@@ -1,6 +1,6 @@
 """More staff need more training, and nobody has to confirm that."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from msgspec.structs import replace
@@ -25,10 +25,10 @@ def test_only_a_rise_that_starters_explain_is_no_jump(people, required, is_jump)
     assert bool(update_findings([], before, after, after, NOW)) == is_jump
 
 
-@pytest.mark.parametrize(("settled", "is_jump"), [({"fire": "1"}, False), ({"resuscitation": "1"}, True)])
-def test_answer_to_a_change_of_the_catalogue_accepts_the_jump_of_its_own_subject(settled, is_jump):
+@pytest.mark.parametrize(("subject", "days", "is_jump"), [("fire", 14, False), ("fire", 15, True), ("resus", 0, True)])
+def test_replaced_course_makes_no_jump_in_its_own_subject_for_a_fortnight(subject, days, is_jump):
     usual, fallen = census(200, 200), census(200, 0)
     findings = update_findings([], usual, fallen, fallen, NOW)
-    answered = replace(census(200, 100), settled=settled)
-    assert bool(update_findings(findings, fallen, answered, answered, NOW)) == is_jump
-    assert bool(update_findings([], fallen, answered, answered, NOW)) == is_jump
+    moving = replace(census(200, 100), handed_over={subject: NOW.date() - timedelta(days=days)})
+    assert bool(update_findings(findings, fallen, moving, moving, NOW)) == is_jump
+    assert bool(update_findings([], fallen, moving, moving, NOW)) == is_jump

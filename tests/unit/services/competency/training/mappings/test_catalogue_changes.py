@@ -262,6 +262,20 @@ def test_next_edition_of_a_local_course_takes_nothing_over_and_a_late_successor_
     assert site.check() == []
 
 
+def test_successor_follows_the_course_in_use_and_outlasts_one_that_has_ended():
+    site = Site()
+    site.add("SAFE", "Staying Safe")
+    site.mappings = site.answer("SAFE", "replaces", "FIRE")
+    site.add("SAFE", "Staying Safe", STAFF)
+    site.unassign("FIRE")
+    site.check()
+    del site.listed["SAFE"]
+    site.add("FIRE29", "Fire Safety 2029")
+    assert site.check(400) == [["FIRE29", "SAFE"]]
+    site.mappings = site.answer("SAFE", "ended")
+    assert (FIRE, "to-lms", None, None) in describe_rows(site.answer("FIRE29", "replaces", "SAFE"), "FIRE29")
+
+
 def test_id_number_of_a_mapped_course_that_has_gone_still_means_that_course():
     site = Site()
     del site.listed["FIRE"]
