@@ -1,5 +1,6 @@
-"""The region's bridge: one folder, set up by ``init``. After go-live, its only command is ``once``."""
+"""The region's bridge: one folder, set up by ``init``. After go-live it gets only ``once``, and the team's answers."""
 
+from contextlib import suppress
 from pathlib import Path
 
 import yaml
@@ -39,6 +40,21 @@ class Bridge:
 
     def run_night(self) -> dict:
         return self._run("once")
+
+    def list_changes(self, vpd: str) -> list[dict]:
+        return self._run("mappings show", "--trust", vpd).get("changes", [])
+
+    def settle(self, vpd: str, answers: list[tuple[str, ...]]) -> str:
+        """Put answers into the draft and apply it. Return the refusal, if there is one."""
+        try:
+            for answer in answers:
+                self._run("mappings settle", *answer, "--trust", vpd, *WHY)
+            self._run("mappings apply", "--trust", vpd, *WHY)
+        except AssertionError as error:
+            with suppress(AssertionError):  # there may be no draft
+                self._run("mappings discard", "--trust", vpd, *WHY)
+            return str(error)
+        return ""
 
     def _run_init(self, hospital: Hospital) -> dict:
         folder = self._folder.with_name(f"init-{hospital.vpd}")

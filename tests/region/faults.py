@@ -13,9 +13,9 @@ from tests.region.diary import DAY, Dice
 from tests.region.hospital import Hospital
 from tests.region.people import NEVER, Member, Training
 from tests.region.rates import COURSES, GO_LIVE
+from tests.region.rates import UNCHANGED_COURSE as COURSE
 
 ACCIDENT_DAYS = 3
-COURSE = "MH-L1-3Y"
 
 
 @dataclass(frozen=True)

@@ -31,6 +31,9 @@ class Findings:
         self.issue_mornings = Counter()
         self.decisions = Counter()
         self.staged_decisions = Counter()
+        self.changes = Counter()
+        self.catalogue_questions = Counter()
+        self.histories: list[str] = []
         self.outcomes: dict[str, Tally] = defaultdict(Tally)
         self.faults: dict[str, str] = {}
         self._disagreements: dict[str, dict[str, list[date]]] = defaultdict(dict)
@@ -49,6 +52,8 @@ class Findings:
             "People": self.untidiness,
             "Outcomes": self.outcomes,
             "Staged faults": self.faults,
+            "Changes of the catalogue": self.changes,
+            "Questions about them": self.catalogue_questions,
             "Decisions asked for": self.decisions,
             "Decisions asked for about staged faults": self.staged_decisions,
             "Mornings with an issue, outside staged faults": self.issue_mornings,
@@ -57,6 +62,7 @@ class Findings:
         for title, table in tables.items():
             lines += ["", title]
             lines += [f"  {name:<48} {value}" for name, value in sorted(table.items())]
+        lines += ["", "Their steps", *(f"  {history}" for history in self.histories)]
         for kind in self._disagreements:
             lines += ["", f"Disagreement: {kind}"]
             lines += [f"  {line}" for line in self.list_disagreements(kind)]

@@ -1,14 +1,15 @@
 """One trust of the region: its people, its ESR and its LMS, and what the two held this morning."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from datetime import date, timedelta
 from pathlib import Path
 
 from sandbox.esr.format import parse_day, parse_name
 from tests.acceptance.esr import ScriptedEsr
 from tests.region import rates
+from tests.region.catalogue import Change, Entry
 from tests.region.diary import is_working_day
-from tests.region.people import NEVER, Member, Training
+from tests.region.people import NEVER, LoggedPass, Member, Training
 from tests.region.sites import Account, Lms
 
 COURSE_BY_COMPETENCE = {course.competence_id: name for name, course in rates.COURSES.items()}
@@ -25,6 +26,8 @@ class Hospital:
         self.accounts: dict[Member | None, list[Account]] = defaultdict(list)
         self.in_esr: dict[Member, dict[Training, date]] = defaultdict(dict)
         """Each achievement's expiry, as of ESR's last file."""
+        self.repeats_in_esr: Counter[Member] = Counter()
+        self.pass_log: list[LoggedPass] = []
         self.sends_files = True
         self.loads_files = True
         self.can_learn = True
@@ -36,6 +39,8 @@ class Hospital:
         self.mass_leaving_days: set[date] = set()
         self.mass_training: set[Training] = set()
         """The course and day of each staged accident. Real training of the same day is part of its batch."""
+        self.changes: list[Change] = []
+        """The changes of the catalogue that are under way."""
         self._has_daily_files = has_daily_files
         self._folder = folder
         self._owners: dict[int, Member | None] = {}
@@ -64,6 +69,11 @@ class Hospital:
         member.entered[training] = NEVER
         competence_id = rates.COURSES[training.course].competence_id
         return self.esr.add(member.person_id, competence_id, training.day, training.expires_on)
+
+    def log_pass(self, member: Member, entry: Entry, day: date, *, is_mistake: bool = False) -> None:
+        self.pass_log.append(LoggedPass(member, entry, day, is_mistake))
+        if not is_mistake:
+            entry.passed[member] = day
 
     def read_esr_training(self, member: Member) -> set[Training]:
         return {_to_training(row) for row in self.esr.inspect().achievements(member.person_id)}
@@ -115,15 +125,13 @@ class Hospital:
                 return account
         return None
 
-    def find_esr_expiry(self, member: Member, course: str) -> date:
-        expiries = [expiry for training, expiry in self.in_esr[member].items() if training.course == course]
-        return max(expiries, default=date.min)
-
     def _observe_esr(self, today: date) -> None:
         self.in_esr.clear()
+        self.repeats_in_esr.clear()
         for row in self.esr.inspect().records_on("CMA", today):
             if "person_id" in row:
                 member = self.by_person_id[row["person_id"]]
+                self.repeats_in_esr[member] += _to_training(row) in self.in_esr[member]
                 self.in_esr[member][_to_training(row)] = parse_day(row["date_to"])
 
 

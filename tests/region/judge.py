@@ -1,18 +1,22 @@
 """Compares what the bridge says about one trust each morning with the ground truth."""
 
-from tests.region import truth
+from tests.region import fates, truth
 from tests.region.faults import Fault
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
 from tests.region.people import NEVER, Member
+from tests.region.questions import CATALOGUE_CHANGED, Questions
 from tests.region.reader import Reader
+from tests.region.team import Team
 
 
 class Judge:
-    def __init__(self, hospital: Hospital, reader: Reader, findings: Findings) -> None:
+    def __init__(self, hospital: Hospital, reader: Reader, team: Team, findings: Findings) -> None:
         self._hospital = hospital
         self._reader = reader
+        self._team = team
         self._findings = findings
+        self._questions = Questions(hospital, findings)
         self._fault: Fault | None = None
         self._began_on = NEVER
         self._repaired_on = NEVER
@@ -20,6 +24,7 @@ class Judge:
         self._tasks: list[dict] = []
         self._let_through: set[str] = set()
         self._differences: set[tuple[str, Member]] = set()
+        self._wrong_counts: dict[str, str] = {}
 
     def expect(self, fault: Fault) -> None:
         self._fault = fault
@@ -39,14 +44,20 @@ class Judge:
             self._check_fault(self._fault, issues)
         else:
             self._check_ordinary(issues)
-        if issues != self._issues:
+        has_question = any(issue["what"] == CATALOGUE_CHANGED for issue in issues)
+        if issues != self._issues or has_question:  # one question may have taken the place of another
             self._read_tasks()
+        if has_question:
+            self._team.notice_question()
+        self._questions.allow_for_rivals(self._tasks)
+        self._questions.close_finished(self._tasks)
         self._issues = issues
         self._check_falsehoods()
         cases = list(truth.list_cases(hospital))
         self._tally(cases)
         if not self._fault:
             self._compare_misses(status["outcomes"], cases)
+            self._compare_fates(status["outcomes"])
 
     def _check_ordinary(self, issues: list[dict]) -> None:
         for issue in issues:
@@ -105,9 +116,12 @@ class Judge:
         self._tasks = self._reader.list_tasks(self._hospital.vpd)
         staged_kinds = (self._fault.hold, "requirements-jump") if self._fault else ()
         for task in self._tasks:
-            if task["needs_decision"] and task["key"] not in known:
-                counter = self._findings.staged_decisions if task["what"] in staged_kinds else self._findings.decisions
-                counter[f"{task['what']} {task['code']}"] += 1
+            if not task["needs_decision"] or task["key"] in known:
+                continue
+            if task["what"] in staged_kinds:
+                self._findings.staged_decisions[f"{task['what']} {task['code']}"] += 1
+            elif not self._questions.explains(task):
+                self._findings.decisions[f"{task['what']} {task['code']}"] += 1
 
     def _compare_misses(self, figures: list[dict], cases: list[truth.Case]) -> None:
         """The bridge looks before the LMS's cron runs, and the truth after it, so they may differ for one morning."""
@@ -115,15 +129,25 @@ class Judge:
         true = {(case.outcome, case.member): case.miss for case in cases if case.miss and case.is_known}
         reported = self._read_misses(figures)
         differences = {key for key in true.keys() ^ reported.keys() if not truth.is_unknowable(hospital, *key)}
+        differences -= {(case.outcome, case.member) for case in cases if case.is_unclear} - true.keys()
         counts = self._findings.counts
         counts["misses on a morning: agreed"] += len(true.keys() & reported.keys())
         counts["misses on a morning: differ for the first time"] += len(differences - self._differences)
         for key in differences:
             outcome, member = key
             text = f"unreported: {true[key]}" if key in true else f"untrue: {reported[key]}"
-            kind = "misses differ" if key in self._differences else "misses differ for one morning"
-            self._findings.disagree(kind, hospital, f"{member} {outcome} {text}")
+            if key in self._differences:
+                self._findings.disagree("misses differ", hospital, f"{member} {outcome} {text}")
+            elif key not in true:
+                self._findings.disagree("false miss for one morning", hospital, f"{member} {outcome} {text}")
         self._differences = differences
+
+    def _compare_fates(self, figures: list[dict]) -> None:
+        """They too may differ for one morning."""
+        wrong_counts = dict(fates.list_wrong_counts(self._hospital, figures))
+        for name in wrong_counts.keys() & self._wrong_counts.keys():
+            self._findings.disagree("fates differ", self._hospital, f"{name} {wrong_counts[name]}")
+        self._wrong_counts = wrong_counts
 
     def _read_misses(self, figures: list[dict]) -> dict[tuple[str, Member], str]:
         hospital = self._hospital
@@ -138,8 +162,14 @@ class Judge:
         for miss in misses:
             if not self._is_in_a_task(miss):
                 self._findings.disagree("miss in no task", hospital, f"{miss['person_id']} {miss['reason']}")
-        return {(miss["outcome"], hospital.by_person_id[miss["person_id"]]): miss["reason"] for miss in misses}
+        return {(miss["outcome"], hospital.by_person_id[miss["person_id"]]): _describe(miss) for miss in misses}
 
     def _is_in_a_task(self, miss: dict) -> bool:
+        if (miss["reason"], miss["cause"]) == ("not-in-lms", "changes-overdue"):
+            return True  # a pass in another course is on its way back from ESR, and becomes a task after five days
         kind = miss["cause"] or "outcome-missed"
         return any(task["what"] == kind and task["person_id"] in ("", miss["person_id"]) for task in self._tasks)
+
+
+def _describe(miss: dict) -> str:
+    return " ".join(filter(None, (miss["reason"], miss["cause"], miss.get("subject"))))

@@ -3,7 +3,8 @@
 from datetime import date
 
 from sandbox.esr.format import add_months
-from tests.region import rates
+from tests.region import rates, truth
+from tests.region.catalogue import Entry
 from tests.region.diary import DAY, Diary, Dice, is_working_day
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
@@ -34,13 +35,26 @@ class Learning:
         hospital = self._hospital
         hospital.lms.run_cron(hospital.today)
         hospital.observe_lms()
+        local = [entry for entry in hospital.lms.catalogue if not entry.teaches]
         for member in hospital.list_settled(hospital.today, "doctor", "bank", "staff"):
             (account,) = hospital.accounts[member]
             for training in draw_history(self._dice, hospital.today):
                 hospital.enter_in_esr(member, training)
                 if not self._dice.happens(rates.CLASSES_ENTERED_IN_ESR):
-                    hospital.lms.add_history(account, training)
+                    self._add_history(member, account, self._choose_version(training), training.day)
+            for entry in self._dice.sample(local, rates.LOCAL_PASSES_BEFORE_GO_LIVE):
+                self._add_history(member, account, entry, hospital.today - self._dice.draw_days(range(1, 300)))
         hospital.lms.run_cron(hospital.today)
+
+    def _choose_version(self, training: Training) -> Entry:
+        """Training of an earlier year may be in that year's version, which is hidden now."""
+        versions = [entry for entry in self._hospital.lms.catalogue if training.course in entry.teaches]
+        of_its_year = [entry for entry in versions if entry.name.endswith(str(training.day.year))]
+        return (of_its_year * self._dice.happens(rates.PASSED_IN_AN_OLD_VERSION) or versions)[0]
+
+    def _add_history(self, member: Member, account: Account, entry: Entry, day: date) -> None:
+        self._hospital.lms.add_history(account, entry, day)
+        self._hospital.log_pass(member, entry, day)
 
     def live(self, today: date) -> None:
         hospital = self._hospital
@@ -53,30 +67,52 @@ class Learning:
             member.employment.has_had_account = True
             if not account.is_used:
                 hospital.lms.sign_in(account, today)
-            for course in sorted(account.due):
-                is_fresh = today - member.last_trained.get(course, date.min) < MEMORY
-                if not is_fresh and self._dice.happens(_get_effort(member, today)):
-                    self._train(member, account, Training(course, today))
+            for entry in sorted(account.due, key=lambda entry: entry.name):
+                if self._takes(member, account, entry):
+                    self._train(member, account, entry)
 
-    def _train(self, member: Member, account: Account, training: Training) -> None:
+    def _takes(self, member: Member, account: Account, entry: Entry) -> bool:
+        today = self._hospital.today
+        effort = _get_effort(member, today)
+        if not entry.teaches:
+            return entry.is_visible and self._dice.happens(effort * rates.LOCAL_EFFORT)
+        is_fresh = all(today - member.last_trained.get(course, date.min) < MEMORY for course in entry.teaches)
+        return entry.is_open_to(account.id) and not is_fresh and self._dice.happens(effort)
+
+    def _train(self, member: Member, account: Account, entry: Entry) -> None:
         hospital = self._hospital
-        member.last_trained[training.course] = training.day
-        days_left = (hospital.find_esr_expiry(member, training.course) - training.day).days
-        is_mistyped = not hospital.has_sent(member.mistyped_until.get(training.course, date.min))
-        if days_left > rates.RENEWAL_WINDOW_DAYS and not is_mistyped:
-            self._findings.disagree("training repeated", hospital, f"{member} {training.course}")
-        if self._dice.happens(rates.ENTERED_FOR_ANOTHER):
-            self._enter_for_another(training)
-        if self._dice.happens(rates.CLASSES_ENTERED_IN_ESR):
-            entered_on = training.day + self._dice.draw_days(rates.CLASS_ENTRY_DAYS)
-            self._diary.plan(entered_on, self._enter_class, member, training)
+        today = hospital.today
+        trainings = [Training(course, today) for course in entry.teaches]
+        member.last_trained |= dict.fromkeys(entry.teaches, today)
+        if trainings and truth.would_repeat(hospital, member, entry):
+            self._note_repeat(member, entry)
+        is_plain = len(trainings) == 1 and entry.is_settled_before(today) and entry.change not in hospital.changes
+        if is_plain and self._dice.happens(rates.ENTERED_FOR_ANOTHER):
+            self._enter_for_another(member, entry, *trainings)
+        if len(trainings) == 1 and self._dice.happens(rates.CLASSES_ENTERED_IN_ESR):
+            self._diary.plan(
+                today + self._dice.draw_days(rates.CLASS_ENTRY_DAYS), self._enter_class, member, *trainings
+            )
             return
-        self._findings.counts["courses passed in an LMS"] += 1
-        hospital.lms.complete(account, training)
-        member.entered[training] = NEVER
-        member.passes[training.course] = Pass(training, member.employment)
-        if self._dice.happens(rates.TYPING_ERRORS):
-            self._mistype_in_lms(member, account, training)
+        self._findings.counts["courses passed in an LMS" if trainings else "local courses passed"] += 1
+        hospital.lms.complete(account, entry, today)
+        hospital.log_pass(member, entry, today)
+        for training in trainings:
+            member.entered[training] = NEVER
+            member.passes[training.course] = Pass(training, member.employment, entry)
+        if trainings and not entry.is_settled_before(today):
+            self._findings.counts["passes that waited for an answer"] += 1
+        if is_plain and self._dice.happens(rates.TYPING_ERRORS):
+            self._mistype_in_lms(member, account, entry, *trainings)
+
+    def _note_repeat(self, member: Member, entry: Entry) -> None:
+        """Until the team has answered, the bridge can only list the person as a miss, which the judge checks."""
+        if entry.is_settled_before(self._hospital.today):
+            self._findings.disagree("training repeated", self._hospital, f"{member} {entry}")
+        elif entry.looks_local:
+            self._findings.counts["courses repeated while they looked local"] += 1
+        else:
+            self._findings.counts["courses repeated before an answer"] += 1
 
     def _enter_class(self, member: Member, training: Training) -> None:
         hospital = self._hospital
@@ -92,20 +128,23 @@ class Learning:
             corrected_on, lambda: hospital.esr.edit(element, date_from=training.day, date_to=training.expires_on)
         )
 
-    def _enter_for_another(self, training: Training) -> None:
+    def _enter_for_another(self, learner: Member, entry: Entry, training: Training) -> None:
         """An administrator picks a colleague's name in either system, and later deletes that record.
 
         An LMS lists only those who are due to take the course.
         """
         hospital = self._hospital
-        staff = [member for member in hospital.list_settled(hospital.today, "staff") if training not in member.entered]
+        colleagues = [member for member in hospital.list_settled(hospital.today, "staff") if member is not learner]
+        staff = [member for member in colleagues if training not in member.entered]
         accounts = {member: account for member in staff for account in hospital.list_open_accounts(member)}
-        due = [member for member, account in accounts.items() if training.course in account.due]
+        due = [member for member, account in accounts.items() if entry in account.due]
         if due and self._dice.happens(0.5):
             member = self._dice.choice(due)
-            hospital.lms.enter_by_hand(accounts[member], training)
+            hospital.lms.enter_by_hand(accounts[member], entry, training.day)
+            hospital.log_pass(member, entry, training.day, is_mistake=True)
             corrected_on = self._note_error(member, training, "another's training in the LMS")
-            self._diary.plan(corrected_on, hospital.lms.site.remove, accounts[member].id, training.course, training.day)
+            entry.corrected_on = max(entry.corrected_on, corrected_on)
+            self._diary.plan(corrected_on, hospital.lms.site.remove, accounts[member].id, entry.label, training.day)
         else:
             member = self._dice.choice(staff)
             element = hospital.enter_in_esr(member, training)
@@ -114,19 +153,19 @@ class Learning:
         member.entered[training] = corrected_on
         member.last_trained[training.course] = corrected_on - MEMORY
 
-    def _mistype_in_lms(self, member: Member, account: Account, training: Training) -> None:
+    def _mistype_in_lms(self, member: Member, account: Account, entry: Entry, training: Training) -> None:
         lms = self._hospital.lms
-        course = training.course
+        shown_day = training.day
         if isinstance(lms, Totara) and self._dice.happens(0.5):
             corrected_on = self._note_error(member, training, "expiry mistyped in the LMS")
-            lms.site.edit_expiry(account.id, course, add_months(training.expires_on, 120))
-            self._diary.plan(corrected_on, lms.redate, account, training, training.day)
-            return
-        wrong = Training(course, add_months(training.day, -1))
-        corrected_on = self._note_error(member, training, "date mistyped in the LMS")
-        member.entered[wrong] = corrected_on
-        lms.redate(account, training, wrong.day)
-        self._diary.plan(corrected_on, lms.redate, account, wrong, training.day)
+            lms.site.edit_expiry(account.id, entry.label, add_months(training.expires_on, 120))
+        else:
+            shown_day = add_months(training.day, -1)
+            corrected_on = self._note_error(member, training, "date mistyped in the LMS")
+            member.entered[Training(training.course, shown_day)] = corrected_on
+            lms.redate(account, entry, training.day, shown_day)
+        entry.corrected_on = max(entry.corrected_on, corrected_on)
+        self._diary.plan(corrected_on, lms.redate, account, entry, shown_day, training.day)
 
     def _note_error(self, member: Member, training: Training, trait: str) -> date:
         corrected_on = self._hospital.today + self._dice.draw_days(rates.TYPING_CORRECTION_DAYS)

@@ -6,6 +6,7 @@ from datetime import date
 from sandbox.esr.format import add_months
 from sandbox.fake_people import Identity
 from tests.region import rates
+from tests.region.catalogue import Entry
 
 NEVER = date.max
 
@@ -26,6 +27,17 @@ class Pass:
 
     training: Training
     employment: "Employment"
+    entry: Entry
+
+
+@dataclass(frozen=True)
+class LoggedPass:
+    """A pass that anyone but the bridge put into the LMS, in any course. A mistake may have been taken back."""
+
+    member: "Member"
+    entry: Entry
+    day: date
+    is_mistake: bool = False
 
 
 @dataclass

@@ -3,6 +3,7 @@
 A float is a share, and a range is a number of days.
 """
 
+from dataclasses import dataclass
 from datetime import date
 
 from sandbox.catalogue import NATIONAL
@@ -63,3 +64,34 @@ CLASS_ENTRY_DAYS = range(8)
 TYPING_ERRORS = 0.01
 ENTERED_FOR_ANOTHER = 0.005
 TYPING_CORRECTION_DAYS = range(2, 15)
+
+# Of the catalogue
+UNCHANGED_COURSE = "MH-L1-3Y"
+"""The staged accidents use it."""
+WITHOUT_ID_NUMBER = 0.3
+ID_NUMBER_MOVED = 0.25
+NAME_KEPT = 0.6
+NAME_SAYS_NOTHING = 0.3
+RETRAINING = 0.2
+RETIREMENTS = (("hide",), ("unassign",), ("hide", "unassign"), ("hide", "delete"), ("delete",))
+GAP_BETWEEN_STEPS = 0.5
+PASSED_IN_AN_OLD_VERSION = 0.5
+LOCAL_KINDS = {"certification": 0.3, "course": 0.6, "programme": 0.1}
+LOCAL_AUDIENCES = (0.1, 0.1, 0.2, 1.0)
+LOCAL_PASSES_BEFORE_GO_LIVE = 2
+LOCAL_EFFORT = 0.5
+
+
+@dataclass(frozen=True)
+class Pace:
+    """How large each catalogue is, and how fast it changes."""
+
+    entries: int = 300
+    old_years: int = 5
+    change_days: range = range(5, 20)
+    step_days: range = range(1, 8)
+    answer_days: range = range(1, 9)
+    daily_local_changes: float = 0.5
+
+
+SHORT_PACE = Pace(18, old_years=1, change_days=range(30, 31), step_days=range(1, 2), answer_days=range(2, 3))

@@ -10,6 +10,7 @@ from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.moodle.simulated_site import open_simulated_site as open_moodle
 from tests.acceptance.simulated_totara import open_simulated_site as open_totara
 from tests.region import rates
+from tests.region.administrators import Administrators
 from tests.region.bridge import Bridge
 from tests.region.diary import DAY, Diary, Dice
 from tests.region.faults import FAULTS, Fault
@@ -19,6 +20,7 @@ from tests.region.judge import Judge
 from tests.region.learning import Learning
 from tests.region.reader import Reader
 from tests.region.sites import Moodle, Totara, TotaraWithJobFeed
+from tests.region.team import Team
 from tests.region.workforce import Workforce
 from tests.support.embedded import keep_database_running
 
@@ -28,7 +30,9 @@ NIGHT, MORNING, EVENING = time(6), time(7), time(18)
 
 
 class Region:
-    def __init__(self, hospitals: list[Hospital], folder: Path, clock: FixedClock, size: int, seed: int) -> None:
+    def __init__(
+        self, hospitals: list[Hospital], folder: Path, clock: FixedClock, size: int, seed: int, pace: rates.Pace
+    ) -> None:
         self.findings = Findings()
         self._hospitals = hospitals
         self._bridge = Bridge(folder, clock)
@@ -41,13 +45,20 @@ class Region:
         self._learning = [
             Learning(hospital, self._diary, Dice(f"{seed} {hospital.vpd}"), self.findings) for hospital in hospitals
         ]
-        self._judges = {hospital: Judge(hospital, self._reader, self.findings) for hospital in hospitals}
+        # The catalogue's own diary comes first, so that no pass is deleted on the day that it is made.
+        self._catalogue_diary = Diary()
+        self._administrators = []
+        self._judges = {}
+        for hospital in hospitals:
+            shared = (self._catalogue_diary, Dice(f"{seed} {hospital.vpd} catalogue"), self.findings, pace)
+            self._administrators.append(Administrators(hospital, *shared))
+            self._judges[hospital] = Judge(hospital, self._reader, Team(hospital, self._bridge, *shared), self.findings)
 
     def go_live(self, *, is_planned: bool) -> None:
         """Without a plan, which takes as long as ten nights, the trusts start in live mode."""
         self._workforce.establish()
-        for learning in self._learning:
-            learning.establish()
+        for staff in (*self._administrators, *self._learning):
+            staff.establish()
         self._workforce.plan_first_weeks()
         self._diary.run_until(self._clock.today())
         self._set_time(rates.GO_LIVE, NIGHT)
@@ -68,6 +79,9 @@ class Region:
     def run_day_and_night(self) -> None:
         today = self._clock.today()
         self._set_time(today, EVENING)
+        self._catalogue_diary.run_until(today)
+        for administrators in self._administrators:
+            administrators.live()
         for learning in self._learning:
             learning.live(today)
         self._workforce.live(today)
@@ -89,6 +103,7 @@ class Region:
         for hospital in self._hospitals:
             for member in hospital.members:
                 self.findings.untidiness.update(member.traits)
+            self.findings.histories += [f"{hospital.vpd} unfinished: {change}" for change in hospital.changes]
 
     def close(self) -> None:
         self._reader.close()
@@ -123,7 +138,7 @@ class Region:
 
 
 @contextmanager
-def open_region(folder: Path, size: int, seed: int) -> Iterator[Region]:
+def open_region(folder: Path, size: int, seed: int, pace: rates.Pace) -> Iterator[Region]:
     clock = FixedClock(datetime.combine(rates.GO_LIVE - DAY, EVENING, LONDON))
     bridge_folder = folder / "bridge"
     hospitals = []
@@ -135,5 +150,5 @@ def open_region(folder: Path, size: int, seed: int) -> Iterator[Region]:
             open_site = open_moodle if product is Moodle else open_totara
             lms = product(sites.enter_context(open_site(folder / vpd, clock)), esr.inspect())
             hospitals.append(Hospital(esr, lms, bridge_folder / vpd, clock, has_daily_files=vpd != WEEKDAY_TRUST))
-        with closing(Region(hospitals, bridge_folder, clock, size, seed)) as region:
+        with closing(Region(hospitals, bridge_folder, clock, size, seed, pace)) as region:
             yield region

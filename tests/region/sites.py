@@ -8,8 +8,8 @@ from sandbox import database
 from sandbox.established import run_own_import
 from sandbox.own_feeds import ORGANISATION_FRAMEWORK, POSITION_FRAMEWORK
 from tests.acceptance.site_interface import to_day, to_timestamp
-from tests.region import rates
-from tests.region.people import Training
+from tests.region import course_names, rates
+from tests.region.catalogue import EVERYONE, NOBODY, Entry
 
 
 @dataclass
@@ -21,39 +21,81 @@ class Account:
     last_name: str
     is_open: bool
     is_used: bool
-    assigned: set[str] = field(default_factory=set)
-    due: set[str] = field(default_factory=set)
-    """The courses that the learner is asked to take."""
-    valid_until: dict[str, date] = field(default_factory=lambda: defaultdict(lambda: date.min))
-    training: set[Training] = field(default_factory=set)
+    assigned: set[Entry] = field(default_factory=set)
+    """What the learner sees."""
+    due: set[Entry] = field(default_factory=set)
+    """What the learner is asked to take."""
+    valid_until: dict[Entry, date] = field(default_factory=lambda: defaultdict(lambda: date.min))
+    records: set[tuple[Entry, date]] = field(default_factory=set)
 
 
 class Lms:
+    """A site, with its catalogue. The queries give an entry as its table and its ID there."""
+
     ASSIGNMENTS: str
     COMPLETIONS: str
 
     def __init__(self, site, state) -> None:
         self.site = site
         self.assigns = True
+        self.catalogue: list[Entry] = []
         self._state = state
-        for name, course in rates.COURSES.items():
-            site.add_certification(name, course.months // 12)
+        self._entries: dict[tuple[str, int], Entry] = {}
         self._built_in_users = len(site.accounts())
+        for course in rates.COURSES:
+            entry = self.add(Entry(course_names.TITLES[course][0], course, (course,), settled_on=date.min))
+            self.set_audience(entry, EVERYONE)
+
+    def add(self, entry: Entry) -> Entry:
+        table = self._create(entry)
+        ((entry.id,),) = self._execute(f"select max(id) from {table}")
+        entry.key = entry.idnumber
+        self._entries[table, entry.id] = entry
+        self.catalogue.append(entry)
+        if entry.is_hidden:
+            self.hide(entry)
+        return entry
+
+    def rename(self, entry: Entry, name: str) -> None:
+        self.site.rename(entry.label, name)
+        entry.former_names.add(entry.name)
+        entry.name = name
+
+    def change_idnumber(self, entry: Entry, idnumber: str) -> None:
+        self.site.change_idnumber(entry.label, idnumber)
+        entry.idnumber = idnumber
+
+    def hide(self, entry: Entry, *, is_hidden: bool = True) -> None:
+        self.site.hide(entry.label, is_hidden=is_hidden)
+        entry.is_hidden = is_hidden
+
+    def delete(self, entry: Entry) -> None:
+        self.site.delete(entry.label)
+        entry.is_deleted = True
+        entry.audience = NOBODY
+
+    def find_entry(self, name: str) -> Entry | None:
+        return next((entry for entry in self.catalogue if name in (entry.name, *entry.former_names)), None)
+
+    def list_offered(self, course: str) -> list[Entry]:
+        return [entry for entry in self.catalogue if course in entry.teaches and entry.is_offered]
 
     def read_accounts(self) -> list[Account]:
         query = (
             "select id, idnumber, username, firstname, lastname, not suspended, lastaccess > 0 from user where id > ?"
         )
         accounts = {row["id"]: Account(*row) for row in self._execute(query, self._built_in_users)}
-        for user, course, is_due in self._execute(self.ASSIGNMENTS):
-            accounts[user].assigned.add(course)
-            if is_due:
-                accounts[user].due.add(course)
-        for user, course, completed, expires, is_shown in self._execute(self.COMPLETIONS):
-            account = accounts[user]
-            account.training.add(Training(course, to_day(completed)))
+        for user, table, key, is_due in self._execute(self.ASSIGNMENTS):
+            entry = self._entries[table, key]
+            if entry.is_visible:
+                accounts[user].assigned.add(entry)
+            if entry.is_visible and is_due:
+                accounts[user].due.add(entry)
+        for user, table, key, completed, expires, is_shown in self._execute(self.COMPLETIONS):
+            account, entry = accounts[user], self._entries[table, key]
+            account.records.add((entry, to_day(completed)))
             if is_shown:
-                account.valid_until[course] = max(account.valid_until[course], to_day(expires) or date.max)
+                account.valid_until[entry] = max(account.valid_until[entry], to_day(expires) or date.max)
         return list(accounts.values())
 
     def list_password_addresses(self) -> set[str]:
@@ -72,46 +114,75 @@ class Lms:
 class Totara(Lms):
     """An audience of all open accounts assigns the training."""
 
-    ASSIGNMENTS = (
-        "select userid, idnumber, state <> 'certified' from certif_completion join certif c on c.id = certifid"
-    )
+    ASSIGNMENTS = """
+        select userid, 'certif', certifid, state <> 'certified' from certif_completion
+        union all select userid, 'learning', learningid, not completed from learning_work
+    """
     COMPLETIONS = """
-        select userid, idnumber, completed, expires, 1 from certif_completion join certif c on c.id = certifid
-        where completed union all
-        select userid, idnumber, completed, expires,
+        select userid, 'certif', certifid, completed, expires, 1 from certif_completion where completed
+        union all select userid, 'certif', certifid, completed, expires,
             not exists (select 1 from certif_completion n where (n.userid, n.certifid) = (h.userid, h.certifid))
-        from certif_history h join certif c on c.id = certifid where completed
+        from certif_history h where completed
+        union all select userid, 'learning', learningid, completed, 0, 1 from learning_work where completed
+    """
+    _FILL_HALVES = """
+        insert into audience_member select 'half ' || (id % 2), id from user where id > ? and not suspended
     """
 
     def __init__(self, site, esr) -> None:
-        super().__init__(site, site.totara.path)
         self._esr = esr
+        super().__init__(site, site.totara.path)
         client = site.lms_settings["graphql"]
         self.init_options = ["--lms", "totara", "--client-id", client["client_id"]]
         self.init_options += ["--lms-secret-file", client["client_secret_file"]]
-        for course in rates.COURSES:
-            self._assign(course)
 
     def run_cron(self, today: date) -> None:
         if not self.site.totara.settings.cron_stopped:
+            self._execute("delete from audience_member")
+            self._execute(self._FILL_HALVES, self._built_in_users)
             self.site.run_cron()
 
-    def complete(self, account: Account, training: Training) -> None:
-        self.site.totara.learner_studies(account.username, training.course, to_timestamp(training.day), "activity")
+    def set_audience(self, entry: Entry, audience: frozenset[int]) -> None:
+        entry.audience = audience
+        self.site.unassign_groups(entry.label)
+        if audience == EVERYONE:
+            self._assign_everyone(entry)
+        elif audience:
+            self.site.assign_group(entry.label, "audience", f"half {min(audience)}")
 
-    def redate(self, account: Account, training: Training, day: date) -> None:
+    def assign_person(self, account: Account, entry: Entry) -> None:
+        assign = self.site.assign if entry.kind == "certification" else self.site.enrol
+        assign(account.id, entry.label)
+
+    def complete(self, account: Account, entry: Entry, day: date) -> None:
+        if entry.kind == "certification":
+            self.site.totara.learner_studies(account.username, entry.label, to_timestamp(day), "activity")
+        else:
+            self.site.pass_learning(account.id, entry.label, day)
+
+    def redate(self, account: Account, entry: Entry, old_day: date, day: date) -> None:
         """Save a day in the completion editor, with the expiry that follows from it."""
-        self.site.redate(account.id, training.course, training.day, day)
+        self.site.redate(account.id, entry.label, old_day, day)
 
-    def enter_by_hand(self, account: Account, training: Training) -> None:
+    def enter_by_hand(self, account: Account, entry: Entry, day: date) -> None:
         """Certify without completing the course, from which cron would certify again after a removal."""
-        self.site.complete(account.id, training.course, training.day)
+        self.site.complete(account.id, entry.label, day)
 
-    def add_history(self, account: Account, training: Training) -> None:
-        self.site.totara.learner_completes(account.username, training.course, to_timestamp(training.day))
+    def add_history(self, account: Account, entry: Entry, day: date) -> None:
+        if entry.kind == "certification":
+            self.site.totara.learner_completes(account.username, entry.label, to_timestamp(day))
+        else:
+            self.complete(account, entry, day)
 
-    def _assign(self, course: str) -> None:
-        self.site.assign_group(course)
+    def _create(self, entry: Entry) -> str:
+        if entry.kind != "certification":
+            self.site.add_learning(entry.kind, entry.name, entry.idnumber)
+            return "learning"
+        self.site.add_certification(entry.idnumber, entry.months // 12, name=entry.name)
+        return "certif"
+
+    def _assign_everyone(self, entry: Entry) -> None:
+        self.site.assign_group(entry.label)
 
 
 class TotaraWithJobFeed(Totara):
@@ -127,25 +198,28 @@ class TotaraWithJobFeed(Totara):
             run_own_import(self.site.totara, self._esr, today, users=False)
         super().run_cron(today)
 
-    def _assign(self, course: str) -> None:
+    def _assign_everyone(self, entry: Entry) -> None:
         positions = [row["position_id"] for row in self._esr.records_on("POA", rates.GO_LIVE)]
-        self.site.assign_group(course, "post-holders", ",".join(positions))
+        self.site.assign_group(entry.label, "post-holders", ",".join(positions))
 
 
 class Moodle(Lms):
     """A cohort of all open accounts is enrolled, and the plugin resets a course a month before it expires."""
 
     ASSIGNMENTS = """
-        select user, idnumber, completed is null from enrolment join course c on c.id = course
+        select user, 'course', course, completed is null from enrolment
         left join completion using (course, user) where method = 'cohort'
     """
     COMPLETIONS = """
-        select user, idnumber, completed, expires, 1 from plugin_record join course c on c.id = course
+        select user, 'course', course, completed, expires, 1 from plugin_record
         where state in ('current', 'history', 'reset')
+        union all select user, 'course', course, completed, 0, 1 from completion
+        where completed and not exists (
+            select 1 from plugin_record r where (r.user, r.course) = (completion.user, completion.course))
     """
     _ENROL = """
-        insert or ignore into enrolment select c.id, u.id, 'cohort', ? from course c, user u
-        where u.id > ? and not suspended
+        insert or ignore into enrolment select ?, id, 'cohort', ? from user
+        where id > ? and not suspended and id % 2 = ?
     """
 
     def __init__(self, site, esr) -> None:
@@ -154,19 +228,36 @@ class Moodle(Lms):
         site.moodle.plugin.set_up(framework=site.framework, renewal_days=rates.RENEWAL_WINDOW_DAYS - 1)
 
     def run_cron(self, today: date) -> None:
-        if self.assigns:
-            self._execute(self._ENROL, int(self.site.moodle.clock()), self._built_in_users)
+        for entry in self.catalogue if self.assigns else ():
+            for half in entry.audience:
+                self._execute(self._ENROL, entry.id, int(self.site.moodle.clock()), self._built_in_users, half)
         self.site.moodle.courses.run_cron()
         self.site.moodle.plugin.check_completions()
         self.site.run_cron()
 
-    def complete(self, account: Account, training: Training) -> None:
-        course = self.site._find_course(training.course)
-        self.site.moodle.courses.complete_activity(course, account.id, at=to_timestamp(training.day))
+    def set_audience(self, entry: Entry, audience: frozenset[int]) -> None:
+        """Removing a cohort unenrols its members."""
+        entry.audience = audience
+        for (user,) in self._execute("select user from enrolment where course = ? and method = 'cohort'", entry.id):
+            if user % 2 not in audience:
+                self.site.moodle.courses.unenrol(entry.id, user)
 
-    def redate(self, account: Account, training: Training, day: date) -> None:
+    def assign_person(self, account: Account, entry: Entry) -> None:
+        self.site.moodle.courses.enrol(entry.id, account.id, "cohort")
+
+    def complete(self, account: Account, entry: Entry, day: date) -> None:
+        self.site.moodle.courses.complete_activity(entry.id, account.id, at=to_timestamp(day))
+
+    def redate(self, account: Account, entry: Entry, old_day: date, day: date) -> None:
         """Correct the day on the learner's training record."""
-        course = self.site._find_course(training.course)
-        self.site.moodle.plugin.correct(course, account.id, str(training.day), to_timestamp(day))
+        self.site.moodle.plugin.correct(entry.id, account.id, str(old_day), to_timestamp(day))
 
-    add_history = enter_by_hand = complete
+    def add_history(self, account: Account, entry: Entry, day: date) -> None:
+        self.assign_person(account, entry)
+        self.complete(account, entry, day)
+
+    enter_by_hand = complete
+
+    def _create(self, entry: Entry) -> str:
+        self.site.add_certification(entry.idnumber, entry.months // 12 if entry.teaches else 0, name=entry.name)
+        return "course"

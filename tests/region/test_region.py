@@ -5,6 +5,7 @@ import os
 import pytest
 
 from esrbridge.embedded import Bridge
+from tests.region.rates import SHORT_PACE, Pace
 from tests.region.region import PRODUCTS, open_region
 from tests.region.truth import OUTCOMES
 from tests.support.e2e.lms_sites import end_moodle_listings_early
@@ -15,6 +16,7 @@ NIGHTS = int(os.environ.get("ESRBRIDGE_TEST_REGION_NIGHTS", "11"))
 SEED = int(os.environ.get("ESRBRIDGE_TEST_REGION_SEED", "25"))
 """Its few doctors include both kinds of return, a late hire, a late transfer, a former student and a ward address."""
 IS_LONG = NIGHTS > 30
+PACE = Pace() if IS_LONG else SHORT_PACE
 
 MIN_SHARE = 0.99
 STAFF_WEEKS_PER_DECISION = 1000
@@ -24,7 +26,8 @@ SHORT_RUN_DECISIONS = 2
 
 @pytest.fixture(scope="module")
 def findings(tmp_path_factory):
-    with pytest.MonkeyPatch.context() as patch, open_region(tmp_path_factory.mktemp("region"), STAFF, SEED) as region:
+    folder = tmp_path_factory.mktemp("region")
+    with pytest.MonkeyPatch.context() as patch, open_region(folder, STAFF, SEED, PACE) as region:
         patch.setattr(Bridge, "until_idle", run_until_idle)  # other tests also run the tasks that a night skips
         if not IS_LONG:
             end_moodle_listings_early(patch)
@@ -66,8 +69,27 @@ def test_reported_misses_are_the_true_ones(findings):
     assert findings.list_disagreements("misses differ") == []
 
 
+def test_fates_add_up_to_the_true_counts(findings):
+    assert findings.list_disagreements("fates differ") == []
+
+
 def test_every_miss_is_in_somebodys_task(findings):
     assert findings.list_disagreements("miss in no task") == []
+
+
+def test_each_change_of_the_catalogue_asks_at_most_one_question(findings):
+    assert findings.catalogue_questions
+    assert findings.list_disagreements("too many questions") == []
+
+
+def test_unrelated_courses_raise_nothing(findings):
+    assert findings.list_disagreements("question about unrelated courses") == []
+    assert findings.list_disagreements("question about nothing") == []
+
+
+def test_true_answers_are_accepted(findings):
+    assert findings.counts["answers: replaces"]
+    assert findings.list_disagreements("answer refused") == []
 
 
 def test_few_decisions_are_asked_for(findings):

@@ -5,10 +5,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date
 
+from sandbox.esr.format import add_months
 from tests.region import rates
+from tests.region.catalogue import EVERYONE, Entry
 from tests.region.diary import DAY
 from tests.region.hospital import Hospital
-from tests.region.people import Member, Pass, Training
+from tests.region.people import NEVER, Member, Pass, Training
 
 STARTERS = "starters-ready"
 LEAVERS = "leavers-closed"
@@ -28,6 +30,8 @@ class Case:
     """Whether ESR has sent the facts that make it a case."""
     is_allowed: bool
     """Whether the person's data allows the outcome."""
+    is_unclear: bool = False
+    """Whether the bridge may list the person or not, because both can be defended."""
 
 
 def list_cases(hospital: Hospital) -> Iterator[Case]:
@@ -49,12 +53,12 @@ def _judge_starter(hospital: Hospital, member: Member) -> Case:
         miss = "cannot sign in"
     elif not account.assigned:
         miss = "has no training assigned"
-    is_known = _is_known_employee(hospital, member)
+    is_known = is_known_employee(hospital, member)
     is_allowed = is_known and hospital.has_sent(member.address_entered_on) and not member.is_ambiguous
     return Case(STARTERS, member, miss, is_known, is_allowed)
 
 
-def _is_known_employee(hospital: Hospital, member: Member) -> bool:
+def is_known_employee(hospital: Hospital, member: Member) -> bool:
     return hospital.has_sent(member.employment.hire_entered_on) and hospital.has_sent(member.misrecorded_until)
 
 
@@ -69,49 +73,113 @@ def _judge_leaver(hospital: Hospital, member: Member) -> Case:
 
 
 def _judge_esr_training(hospital: Hospital, member: Member) -> Iterator[Case]:
+    """A person is judged in the courses that they see. If there is none for a subject, in those that they will get."""
     accounts = hospital.list_open_accounts(member)
-    is_known = _is_known_employee(hospital, member)
-    for course in rates.COURSES:
-        expiry = hospital.find_esr_expiry(member, course)
-        if expiry <= hospital.today:
-            continue
-        shown = max((account.valid_until[course] for account in accounts), default=date.min)
+    entries = {entry for account in accounts for entry in account.assigned if entry.teaches}
+    for course in rates.COURSES.keys() - {course for entry in entries for course in entry.teaches}:
+        offered = [entry for entry in hospital.lms.list_offered(course) if entry.is_settled_before(hospital.today)]
+        entries.update(entry for entry in offered if entry.audience == EVERYONE or not accounts)
+        if not (offered or accounts):
+            yield Case(ESR_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
+    for entry in entries:
+        if case := _judge_entry(hospital, member, entry):
+            yield case
+
+
+def _judge_entry(hospital: Hospital, member: Member, entry: Entry) -> Case | None:
+    today = hospital.today
+    accounts = hospital.list_open_accounts(member)
+    in_esr = _find_esr_validity(hospital, member, entry)
+    is_settled = entry.is_settled_before(today)
+    is_due = any(entry in account.due for account in accounts)
+    is_renewable = (in_esr - today).days <= rates.RENEWAL_WINDOW_DAYS
+    is_arguable = entry.looks_local or (is_due and is_renewable and in_esr >= today)
+    if _is_in_doubt(hospital, member, entry) or (is_arguable and not is_settled):
+        return Case(ESR_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
+    if in_esr <= today:
+        return None
+    shown = max((account.valid_until[entry] for account in accounts), default=date.min)
+    right = max(in_esr, add_months(entry.passed[member], entry.months)) if member in entry.passed else in_esr
+    miss = ""
+    if is_settled and shown != right and not _is_leap_anniversary(member, shown, right):
+        miss = f"{entry} is valid until {shown}, not {right}"
+    elif is_due and (right - today).days > rates.RENEWAL_WINDOW_DAYS:
+        miss = f"{entry} is due, though valid until {right}"
+    is_known = is_known_employee(hospital, member)
+    is_mistyped = any(_is_mistyped(hospital, member, course) for course in entry.teaches)
+    is_in_batch = any(
+        training in hospital.mass_training for training in member.entered if training.course in entry.teaches
+    )
+    is_allowed = is_known and is_settled and not (member.is_ambiguous or is_mistyped or is_in_batch)
+    return Case(ESR_TRAINING, member, miss, is_known, is_allowed)
+
+
+def _find_esr_validity(hospital: Hospital, member: Member, entry: Entry) -> date:
+    """Return the last day on which ESR's training stands for all that an entry teaches."""
+    expiries = dict.fromkeys(entry.teaches, date.min)
+    for training, expiry in hospital.in_esr[member].items():
+        is_counted = training.day >= entry.counts_from or entry.passed.get(member) == training.day
+        if training.course in expiries and is_counted:
+            expiries[training.course] = max(expiry, expiries[training.course])
+    return min(expiries.values())
+
+
+def _is_in_doubt(hospital: Hospital, member: Member, entry: Entry) -> bool:
+    """Whether the latest training is in another course and has yet to come back from ESR, or may not count at all."""
+    for course in entry.teaches:
+        newest = find_newest_in_esr(hospital, member, course)
         passed = member.passes.get(course)
-        right = max(expiry, passed.training.expires_on) if passed else expiry
-        is_due = any(course in account.due for account in accounts)
-        miss = ""
-        if shown != right and not _is_leap_anniversary(member, course, shown, right):
-            miss = f"{course} is valid until {shown}, not {right}"
-        elif is_due and (right - hospital.today).days > rates.RENEWAL_WINDOW_DAYS:
-            miss = f"{course} is due, though valid until {right}"
-        is_mistyped = _is_mistyped(hospital, member, course)
-        is_in_batch = any(
-            training in hospital.mass_training for training in member.entered if training.course == course
-        )
-        is_allowed = is_known and not (member.is_ambiguous or is_mistyped or is_in_batch)
-        yield Case(ESR_TRAINING, member, miss, is_known, is_allowed)
+        if passed and passed.entry is not entry and passed.training.day > newest:
+            return True
+        if date.min < newest < entry.unclear_before:
+            return True
+    return False
 
 
-def _is_leap_anniversary(member: Member, course: str, shown: date, right: date) -> bool:
+def find_newest_in_esr(hospital: Hospital, member: Member, course: str) -> date:
+    return max((training.day for training in hospital.in_esr[member] if training.course == course), default=date.min)
+
+
+def would_repeat(hospital: Hospital, member: Member, entry: Entry) -> bool:
+    """Whether ESR has sent training that makes a course needless today."""
+    days_left = (_find_esr_validity(hospital, member, entry) - hospital.today).days
+    is_right = all(hospital.has_sent(member.mistyped_until.get(course, date.min)) for course in entry.teaches)
+    return days_left > rates.RENEWAL_WINDOW_DAYS and is_right and not _is_in_doubt(hospital, member, entry)
+
+
+def _is_leap_anniversary(member: Member, shown: date, right: date) -> bool:
     """Years after 29 February, Totara's own calculation gives 1 March, and ESR's 28 February."""
-    days = [training.day for training in member.entered if (training.course, training.expires_on) == (course, right)]
+    days = [training.day for training in member.entered if training.expires_on == right]
     return shown == right + DAY and any((day.month, day.day) == (2, 29) for day in days)
 
 
 def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
     for course, passed in member.passes.items():
-        if not _has_had_time(hospital, passed.training.day):
+        settled_on = passed.entry.settled_on
+        is_in_esr = find_newest_in_esr(hospital, member, course) >= passed.training.day
+        miss = "" if is_in_esr else f"{course} of {passed.training.day} in {passed.entry} is not in ESR"
+        if miss and _may_be_on_its_way(hospital, passed):
+            if settled_on >= passed.training.day:
+                yield Case(LMS_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
             continue
-        days = [training.day for training in hospital.in_esr[member] if training.course == course]
-        is_in_esr = max(days, default=date.min) >= passed.training.day
-        miss = "" if is_in_esr else f"{course} of {passed.training.day} is not in ESR"
         is_mistyped = _is_mistyped(hospital, member, course)
-        last_sent_on = max(passed.training.day, member.mistyped_until.get(course, date.min))
+        last_sent_on = max(
+            passed.training.day, member.mistyped_until.get(course, date.min), min(settled_on, hospital.today)
+        )
         is_refused = _had_left_when_loaded(hospital, passed, last_sent_on)
         is_recorded_rightly = _has_had_time(hospital, member.misrecorded_until)
         is_in_batch = passed.training in hospital.mass_training
-        is_allowed = is_recorded_rightly and not (is_refused or is_mistyped or is_in_batch)
+        is_allowed = is_recorded_rightly and _has_had_time(hospital, settled_on)
+        is_allowed &= not (is_refused or is_mistyped or is_in_batch)
         yield Case(LMS_TRAINING, member, miss, is_known=True, is_allowed=is_allowed)
+
+
+def _may_be_on_its_way(hospital: Hospital, passed: Pass) -> bool:
+    """An unexplained pass is not, so it is a miss at once, unless nobody could tell it from a local one."""
+    entry = passed.entry
+    if entry.settled_on == NEVER:
+        return entry.looks_local or (entry.has_moved_idnumber and not _has_had_time(hospital, passed.training.day))
+    return not _has_had_time(hospital, max(passed.training.day, entry.settled_on))
 
 
 def _had_left_when_loaded(hospital: Hospital, passed: Pass, day: date) -> bool:
@@ -160,14 +228,27 @@ def _check_accounts(hospital: Hospital, member: Member) -> Iterator[str]:
 
 def _check_training(hospital: Hospital, member: Member) -> Iterator[str]:
     for account in hospital.accounts[member]:
-        for training in account.training:
-            if not _has_source(hospital, member, training, "the LMS"):
-                yield f"has {training.course} of {training.day} in the LMS"
+        for entry, day in account.records:
+            if not _is_true_record(hospital, member, entry, day):
+                yield f"has {entry} of {day} in the LMS"
+    for passed in member.passes.values():
+        if _is_unexplained(passed.entry) and passed.training in hospital.in_esr[member]:
+            yield f"has {passed.entry} of {passed.training.day} in ESR, by its name alone"
     for training, expiry in hospital.in_esr[member].items():
         if not _has_source(hospital, member, training, "ESR"):
             yield f"has {training.course} of {training.day} in ESR"
         elif expiry != training.expires_on:
             yield f"has {training.course} of {training.day} until {expiry} in ESR"
+
+
+def _is_true_record(hospital: Hospital, member: Member, entry: Entry, day: date) -> bool:
+    if not entry.teaches or _is_unexplained(entry):
+        return day <= entry.passed.get(member, date.min)
+    return any(_has_source(hospital, member, Training(course, day), "the LMS") for course in entry.teaches)
+
+
+def _is_unexplained(entry: Entry) -> bool:
+    return entry.settled_on == NEVER and not entry.has_moved_idnumber
 
 
 def _has_source(hospital: Hospital, member: Member, training: Training, system: str) -> bool:
