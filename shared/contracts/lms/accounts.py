@@ -313,7 +313,7 @@ DECIDE_MATCH: Final = Operation(
     MatchResult,
     Audit("matches: {decision}", people=("person_id",)),
     right=Right.MATCH,
-    since="0.3.0",
+    since="0.6.0",
 )
 DECIDE_MATCHES: Final = Operation(
     "outbound",

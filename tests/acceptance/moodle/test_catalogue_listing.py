@@ -9,9 +9,7 @@ from shared.events import UnmappableWork
 from shared.lms.products.moodle.plugin.reader import StatusReader
 from shared.lms.requirement_feed import fetch_page
 from shared.lms.writer_port import Certification
-from tests.acceptance.moodle.test_drivers import KEY, rig
-
-__all__ = ["rig"]
+from tests.acceptance.moodle.driver_rig import KEY
 
 
 class Store:

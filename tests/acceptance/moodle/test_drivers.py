@@ -3,47 +3,12 @@
 from dataclasses import replace
 from datetime import timedelta
 
-import pytest
-
-from shared.config.lms import LmsSettings
 from shared.lms.linking_port import AccountLink
-from shared.lms.products.moodle.plugin.client import PluginClient
-from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
-from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.requirement_feed import fetch_page
 from shared.lms.reset_port import DueReset
-from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Certification, Evidence
+from tests.acceptance.moodle.driver_rig import KEY
 from tests.unit.shared.lms.conformance.rigs import LEARNER
-from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
-
-KEY = LEARNER.idnumber
-
-
-class MoodleRig:
-    def __init__(self, site, clock):
-        self.site, self.clock, self._today = site, clock, clock.today()
-        moodle = {"known_user": KEY, "framework": site.framework, "evidence_competency": "OTHER"}
-        settings = LmsSettings.model_validate(site.lms_settings | {"driver": "moodle-rest", "moodle": moodle})
-        token = settings.token_file.read_text("ascii")
-        client = PluginClient(MoodleClient(settings.url, lambda: token, timeout=30, variables=1000))
-        self.client = client
-        self.plugin = MoodlePluginWriter(client, (), settings.time_zone)
-        self.rest = MoodleRest(settings, (), lambda: token, records=FakeBridgeRecords(LEARNER))
-
-    def day(self, days_ahead):
-        return self._today + timedelta(days=days_ahead)
-
-
-@pytest.fixture
-async def rig(site_opener, tmp_path):
-    with site_opener(tmp_path) as (site, clock):
-        site.add_certification("FIRE")
-        site.add_account(KEY)
-        rig = MoodleRig(site, clock)
-        yield rig
-        await rig.plugin.close()
-        await rig.rest.close()
 
 
 async def test_deleted_account_is_told_from_a_lost_one(rig):

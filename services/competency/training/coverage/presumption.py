@@ -81,7 +81,7 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
             definition = catalogue.definition_for(row)
             if definition:
                 by_subject[version_family(definition)][name].append(row)
-    rows = []
+    rows: list[MappingRow] = []
     for by_predecessor in by_subject.values():
         in_use = [
             own
