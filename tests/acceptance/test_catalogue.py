@@ -240,9 +240,9 @@ def test_earlier_defaults_ask_nothing_and_raising_them_gives_one_list(trust):
 
 def test_mappings_may_follow_an_edited_id_number(trust):
     brought, passed = trust.employ(), trust.employ()
-    trust.esr.add(brought, FIRE, trust.ago(100))
     trust.run_nights()
     assign(trust, (brought, passed), "FIRE")
+    trust.esr.add(brought, FIRE, trust.ago(100))
     trust.lms.complete(trust.account(passed), "FIRE", trust.ago(10))
     trust.run_nights(2)
     before = trust.lms.checksum(), trust.received_by_esr()

@@ -320,7 +320,8 @@ switch ($argv[2]) {
         break;
     case 'copy_course':
         require_once("$CFG->dirroot/course/externallib.php");
-        $copy = core_course_external::duplicate_course($course->id, $input['name'], $input['name'], 1);
+        $options = [['name' => 'users', 'value' => '0']];
+        $copy = core_course_external::duplicate_course($course->id, $input['name'], $input['name'], 1, 1, $options);
         update_course((object) ['id' => $copy['id'], 'idnumber' => $input['idnumber']]);
         break;
     case 'edit_course':
