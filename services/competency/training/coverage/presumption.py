@@ -12,6 +12,7 @@ from functools import cached_property
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry
 from shared.config.mappings import PERIOD, MappingRow
+from shared.events import ListedCertification
 from shared.formats.cstf import CoreSkill
 from shared.formats.framework.meanings import UNKNOWN_LEVEL, Framework
 
@@ -62,7 +63,17 @@ class Presumption:
             else:
                 rows += self.versions[key.removeprefix(COMPETENCE_PREFIX)]
         mappings = catalogue.mapping_set.model_copy(update={"mappings": tuple(rows)})
-        return Catalogue(catalogue.definitions, mappings, catalogue.listed, catalogue.framework)
+        return Catalogue(catalogue.definitions, mappings, self._list_certifications(keys), catalogue.framework)
+
+    def _list_certifications(self, keys: Iterable[str]) -> dict[str, ListedCertification] | None:
+        """An entry that cannot be mapped is presumed to be listed too. Otherwise it would count as deleted."""
+        if self.catalogue.listed is None:
+            return None
+        listed = dict(self.catalogue.listed)
+        for entry in filter(None, map(self.entries.get, keys)):
+            if entry.unmappable_kind:
+                listed[entry.key] = ListedCertification(entry.key, entry.name, "", "", "", is_hidden=entry.is_hidden)
+        return listed
 
 
 def is_open(entry: UnsettledEntry, catalogue: Catalogue, day: date) -> bool:
@@ -79,7 +90,7 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
     for name in entry.predecessors:
         for row in catalogue.list_rows(name):
             definition = catalogue.definition_for(row)
-            if definition:
+            if definition and version_family(definition) not in catalogue.list_split_off(name):
                 by_subject[version_family(definition)][name].append(row)
     rows: list[MappingRow] = []
     for by_predecessor in by_subject.values():
@@ -94,9 +105,12 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
         if definition and version_family(definition) not in by_subject:
             by_subject[version_family(definition)] = {}
             rows.append(catalogue.build_row(definition, entry.key))
-    is_merger = len(by_subject) > 1 and len(entry.predecessors) != 1
     changes = {"certification": entry.key, "settled": True, "confirmed": False}
-    return [row.model_copy(update=changes | {"combined": is_merger or row.combined}) for row in rows]
+    if len(by_subject) == 1:
+        changes["combined"] = False
+    elif len(entry.predecessors) != 1:  # a merger
+        changes["combined"] = True
+    return [row.model_copy(update=changes) for row in rows]
 
 
 def _reopen(row: MappingRow) -> MappingRow:

@@ -164,6 +164,24 @@ class Catalogue:
         """Whether settled changes have given all of its competences to other courses."""
         return all(map(self._is_replaced, self.list_rows(certification)))
 
+    def list_split_off(self, certification: str) -> set[tuple[str, ...]]:
+        """Return the subjects that a closed, combined course has given to other courses, unless that is all of them."""
+        subjects = self.combined_subjects.get(certification)
+        if not (subjects and self.is_hidden(certification)):
+            return set()
+        taken = set()
+        for row in self.mapping_set.mappings:
+            definition = self.definition_for(row)
+            if (
+                definition
+                and row.settled
+                and row.to_lms
+                and row.until is None
+                and not self.is_hidden(row.certification)
+            ):
+                taken.add(version_family(definition))
+        return subjects & taken if subjects - taken else set()
+
     def _is_replaced(self, row: MappingRow) -> bool:
         """Whether a settled change has wound a row down, or has given its competence to another listed course."""
         definition = self.definition_for(row)

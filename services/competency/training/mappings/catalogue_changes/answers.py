@@ -178,12 +178,13 @@ def _wind_down(rows: Iterable[MappingRow], retired: Sequence[str], active: Catal
 def _add_course(
     entry: UnsettledEntry, given: Settlement, active: Catalogue, mappings: MappingSet, day: date
 ) -> MappingSet:
-    """Map a course that replaces nothing. ESR's training goes to it only if no other course takes that."""
+    """Map a course that replaces nothing. ESR's training goes to it only if no other visible course takes that."""
     definitions = [_find_competence(name, active) for name in filter(None, [given.competence])]
     definitions = definitions or [_find_competence(key, active) for key in entry.competence_ids]
     if not definitions:
         raise DecisionError(f"say which competence '{entry.key}' teaches")
-    current = [active.definition_for(row) for row in mappings.mappings if row.to_lms and row.until is None]
+    visible = [row for row in mappings.mappings if not active.is_hidden(row.certification)]
+    current = [active.definition_for(row) for row in visible if row.to_lms and row.until is None]
     taught = {version_family(definition) for definition in current if definition}
     is_only_course = not (entry.is_hidden or entry.is_deleted) and taught.isdisjoint(map(version_family, definitions))
     ended_on = max((row.until or day for row in active.list_rows(entry.key)), default=None)

@@ -98,7 +98,7 @@ class _Comparison:
 
     def _find_former_key(self, entry: CatalogueEntry) -> str:
         """An entry that is given an ID number is still the same."""
-        if entry.key not in self._memory.first_seen and not entry.unmappable_kind:
+        if entry.key not in self._memory.listed and not entry.unmappable_kind:
             for kind in ("certification", "course"):
                 key = make_entry_key(kind, entry.lms_id)
                 if key in self._memory.first_seen and key not in self._entries:
@@ -202,7 +202,8 @@ class _Comparison:
     ) -> UnsettledEntry:
         subjects = {version_family(definition): definition for definition in competences}
         for course in predecessors:
-            subjects |= list_subjects(course.key, self._catalogue)
+            own = list_subjects(course.key, self._catalogue)
+            subjects |= {subject: own[subject] for subject in own.keys() - self._catalogue.list_split_off(course.key)}
         earlier = self._get_earlier(entry)
         change = "" if self._observed.is_planning or not is_change else earlier.change or entry.key
         is_deleted = not entry.is_listed and (earlier.is_deleted or entry.key in self._memory.listed)

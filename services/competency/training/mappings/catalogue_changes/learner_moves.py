@@ -44,8 +44,10 @@ def observe_mapped(
     courses = {}
     for key in keys:
         own = learners.get(key, _NOBODY)
-        alternatives = [current[other] for other in keys if other == key or subjects[other] & subjects[key]]
-        orphans = own.current.union(own.dropped).difference(*alternatives)
+        former = own.current.union(own.dropped) - current[key]
+        orphans = frozenset[int]()
+        for subject in subjects[key]:
+            orphans |= former.difference(*(current[other] for other in keys if subject in subjects[other]))
         is_retired = key in closed or bool(own.dropped and not own.assigned)
         remembered = _remember(
             key, catalogue, memory, day, len(orphans), is_closed=key in closed, is_retired=is_retired

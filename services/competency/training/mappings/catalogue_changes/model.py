@@ -48,7 +48,7 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     is_closed: bool = False
     """Whether it is hidden or deleted."""
     orphans: int = 0
-    """Its former learners who have nothing else for its subjects."""
+    """Its former learners who have nothing else for one of its subjects."""
     orphans_before: int = 0
     """Their number on the last earlier day."""
     lost_on: date | None = None

@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from sandbox.catalogue import COMPETENCES
+from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.mappings.catalogue_changes.answers import Settlement, find_entry, settle_entry
 from services.competency.training.mappings.catalogue_changes.comparison import Observation, compare_catalogue
 from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
@@ -397,3 +398,50 @@ def test_mapping_may_name_any_id_number_that_a_certification_has_had():
     for idnumber in ("FIRE", "FS", "FS-1"):
         typed = MappingSet(mappings=(MappingRow(competence_id=FIRE, certification=idnumber),))
         assert use_first_idnumbers(typed, site.memory.former_idnumbers).mappings[0].certification == "FIRE"
+
+
+def test_course_keeps_its_predecessor_if_its_new_id_number_is_reported_before_it_is_listed():
+    site = Site()
+    site.unmappable = [UnmappableEntry("course", 4, "Know Your Part")]
+    site.learners["course:4"] = Learners(list(STAFF), untrained=len(STAFF))
+    site.edit("FIRE", is_hidden=True)
+    assert site.check() == [["course:4"]]
+    site.learners["KYP"] = Learners(first_pass="2020-01-01")
+    site.check(days=0)
+    site.unmappable = []
+    site.add("KYP", "Know Your Part")
+    assert (site.check(), site.find("KYP").predecessors) == ([["KYP"]], ("FIRE",))
+
+
+@pytest.mark.parametrize("is_assigned_at_once", [True, False])
+def test_each_part_of_a_combined_course_takes_over_its_own_subject(is_assigned_at_once):
+    site = Site()
+    site.add("DAY", "Induction Day", STAFF)
+    for key in ("FIRE", "C0007"):
+        site.unassign(key)
+    site.check()
+    site.mappings = site.answer("DAY", "replaces")
+    site.check(days=100)
+
+    site.edit("DAY", is_hidden=True)
+    site.add("FIRE28", "Fire Safety 2028", STAFF)
+    site.add("BASICS", "Back to Basics", STAFF if is_assigned_at_once else ())
+    site.check()
+    site.mappings = site.answer("FIRE28", "new")
+    assert describe_rows(site.mappings, "FIRE28") == [(FIRE, "both", None, None)]
+    site.check()
+    site.learners["BASICS"] = Learners(list(STAFF), untrained=len(STAFF))
+    assert (site.check(days=5), site.find("BASICS").competence_ids) == ([["BASICS"]], (SAFEGUARDING,))
+    assert describe_rows(site.answer("BASICS", "replaces"), "BASICS") == [(SAFEGUARDING, "both", None, None)]
+
+
+def test_second_successor_is_presumed_to_take_training_although_it_has_no_id_number():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027", STAFF)
+    site.check()
+    site.mappings = site.answer("FIRE27", "replaces")
+    site.unmappable = [UnmappableEntry("course", 9, "Fire Safety 2028")]
+    assert site.check() == [["course:9"]]
+    presumed = Presumption(site.catalogue, site.day).presume(["course:9"])
+    assert "course:9" in [row.certification for row in presumed.certifications_for(DEFINITIONS[FIRE], site.day)]
+    assert not presumed.is_hidden("course:9")
