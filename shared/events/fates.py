@@ -34,7 +34,7 @@ class FateRule(StrEnum):
     REMOVED = "removed"
 
 
-class UnsentPass(msgspec.Struct, frozen=True, order=True, array_like=True, gc=False):
+class UnsentPass(msgspec.Struct, frozen=True, order=True, gc=False):
     """A pass in the LMS that is not published for ESR."""
 
     certification: str
@@ -42,7 +42,7 @@ class UnsentPass(msgspec.Struct, frozen=True, order=True, array_like=True, gc=Fa
     rule: str
 
 
-class UncopiedAchievement(msgspec.Struct, frozen=True, order=True, array_like=True, gc=False):
+class UncopiedAchievement(msgspec.Struct, frozen=True, order=True, gc=False):
     """An achievement in ESR that is not simply published for the LMS. ``until`` is empty if it never expires."""
 
     element_id: str
@@ -64,8 +64,8 @@ class TrainingGap(msgspec.Struct, frozen=True, order=True, omit_defaults=True, g
     """The training's last valid day, if it expires."""
     entry: str = ""
     """The unsettled entry of the catalogue that causes it. Empty if the training has yet to come back from ESR."""
-    is_certain: bool = True
-    """Whether it is a miss. Otherwise it is not verified."""
+    is_doubtful: bool = False
+    """Whether it is only not verified, and no miss."""
 
 
 class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):

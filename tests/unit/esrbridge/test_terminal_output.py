@@ -53,6 +53,7 @@ ARGUMENTS = {
     "accounts decide": ["decisions.csv"],
     "accounts merger import": ["numbers.csv"],
     "mappings import": ["empty.yaml"],
+    "mappings settle": ["FIRE", "new"],
     "requirements import": ["rules.yaml"],
     **{f"reports months {name}": ["2026-09"] for name in ("restate", "leave-out", "keep")},
     "dead edit": ["1", "--set", "a=b"],

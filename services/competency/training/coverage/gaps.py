@@ -136,7 +136,7 @@ def _find_lost_passes(findings: Findings, catalogue: Catalogue, presumption: Pre
         else:
             entry = presumption.entries[decision.certification]
             findings.pass_rules[key] = FateRule.MISS
-            findings.gaps.add(TrainingGap(True, *key, decision.expires_on, entry.key, not entry.is_doubtful))
+            findings.gaps.add(TrainingGap(True, *key, decision.expires_on, entry.key, entry.is_doubtful))
 
 
 def _find_repeats(

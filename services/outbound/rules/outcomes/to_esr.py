@@ -37,7 +37,7 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     misses += [_build_unsent(facts, site, own.certification, date.fromisoformat(own.completed_on)) for own in parked]
     misses += _find_unread(facts, site)
     gaps = [gap for gap in facts.records.coverage.gaps if gap.is_for_esr and site.is_valid(gap.until)]
-    unmapped = [_describe_gap(gap, facts, site) for gap in gaps if gap.is_certain and _is_staff(facts.row.person)]
+    unmapped = [_describe_gap(gap, facts, site) for gap in gaps if not gap.is_doubtful and _is_staff(facts.row.person)]
     fates: Mapping[str, int] = {}
     if site.counts_fates:
         fates = count_passes(facts, site, {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped)})
