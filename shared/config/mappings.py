@@ -163,6 +163,8 @@ class MappingRow(_Section):
     """The certification teaches several subjects, and ESR's training counts for it only if a person has them all."""
     settled: bool = False
     """It answers a change of the catalogue. The training that waited for it passes the limits on surges."""
+    replaces: tuple[str, ...] = ()
+    """The certifications whose place this one has taken. Closing or deleting them raises no task."""
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
@@ -200,7 +202,8 @@ class MappingRow(_Section):
             earlier.competence_reference,
             earlier.certification,
         )
-        kept = {"accept": earlier.accept, "combined": earlier.combined, "settled": earlier.settled and is_same}
+        kept: dict[str, object] = {"accept": earlier.accept, "combined": earlier.combined}
+        kept |= {"settled": earlier.settled and is_same, "replaces": earlier.replaces if is_same else ()}
         return self.model_copy(update=kept)
 
     def is_confirmed_by(self, earlier: Self) -> bool:

@@ -105,7 +105,8 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
         if definition and version_family(definition) not in by_subject:
             by_subject[version_family(definition)] = {}
             rows.append(catalogue.build_row(definition, entry.key))
-    changes = {"certification": entry.key, "settled": True, "confirmed": False}
+    replaced = tuple(name for name in catalogue.list_lineage(entry.predecessors) if name != entry.key)
+    changes = {"certification": entry.key, "settled": True, "confirmed": False, "replaces": replaced}
     if len(by_subject) == 1:
         changes["combined"] = False
     elif len(entry.predecessors) != 1:  # a merger

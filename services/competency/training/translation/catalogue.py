@@ -160,6 +160,12 @@ class Catalogue:
         rows = [row for row in rows if row.is_open_on(day) and not row.is_winding_down]
         return bool(rows) and not (self.lacks(certification) and all(map(self._is_replaced, rows)))
 
+    def list_lineage(self, certifications: Iterable[str]) -> tuple[str, ...]:
+        """Return these certifications and all that they have replaced."""
+        names = set(certifications)
+        earlier = {name for key in names for row in self.list_rows(key) for name in row.replaces}
+        return tuple(sorted(names | earlier))
+
     def has_successor(self, certification: str) -> bool:
         """Whether settled changes have given all of its competences to other courses."""
         return all(map(self._is_replaced, self.list_rows(certification)))
@@ -186,8 +192,8 @@ class Catalogue:
         """Whether a settled change has wound a row down, or has given its competence to another listed course."""
         definition = self.definition_for(row)
         rows = self.rows_for(definition) if definition else []
-        successors = {other.certification for other in rows if other.settled and not other.is_winding_down}
-        return row.is_winding_down or not all(map(self.lacks, successors - {row.certification}))
+        successors = [other for other in rows if row.certification in other.replaces and not other.is_winding_down]
+        return row.is_winding_down or not all(self.lacks(other.certification) for other in successors)
 
     def is_declined(self, definition: Definition) -> bool:
         """Whether the trust has said that a competence counts for nothing in the LMS."""

@@ -175,6 +175,17 @@ def _wind_down(rows: Iterable[MappingRow], retired: Sequence[str], active: Catal
     return results
 
 
+def _list_courses_that_take(definitions: Iterable[Definition], active: Catalogue, mappings: MappingSet) -> set[str]:
+    """Return the certifications to which ESR's training in these subjects goes."""
+    subjects = set(map(version_family, definitions))
+    names = set()
+    for row in mappings.mappings:
+        definition = active.definition_for(row)
+        if definition and row.to_lms and row.until is None and version_family(definition) in subjects:
+            names.add(row.certification)
+    return names
+
+
 def _add_course(
     entry: UnsettledEntry, given: Settlement, active: Catalogue, mappings: MappingSet, day: date
 ) -> MappingSet:
@@ -183,16 +194,15 @@ def _add_course(
     definitions = definitions or [_find_competence(key, active) for key in entry.competence_ids]
     if not definitions:
         raise DecisionError(f"say which competence '{entry.key}' teaches")
-    visible = [row for row in mappings.mappings if not active.is_hidden(row.certification)]
-    current = [active.definition_for(row) for row in visible if row.to_lms and row.until is None]
-    taught = {version_family(definition) for definition in current if definition}
-    is_only_course = not (entry.is_hidden or entry.is_deleted) and taught.isdisjoint(map(version_family, definitions))
+    others = _list_courses_that_take(definitions, active, mappings) - {entry.key}
+    is_only_course = not (entry.is_hidden or entry.is_deleted) and all(map(active.is_hidden, others))
     ended_on = max((row.until or day for row in active.list_rows(entry.key)), default=None)
     values = {
         "direction": "both" if is_only_course else "to-esr",
         "starts": ended_on and ended_on + timedelta(days=1),
         "combined": is_only_course and len(definitions) > 1,
         "settled": True,
+        "replaces": active.list_lineage(others) if is_only_course else (),
     }
     draft = Catalogue(active.definitions, mappings, active.listed, active.framework)
     rows = [draft.build_row(definition, entry.key).model_copy(update=values) for definition in definitions]

@@ -46,6 +46,8 @@ def observe_mapped(
         own = learners.get(key, _NOBODY)
         former = own.current.union(own.dropped) - current[key]
         orphans = frozenset[int]()
+        if key in closed and not catalogue.has_successor(key):
+            orphans = former  # they may have a parallel course only because the bridge recorded training there
         for subject in subjects[key]:
             orphans |= former.difference(*(current[other] for other in keys if subject in subjects[other]))
         is_retired = key in closed or bool(own.dropped and not own.assigned)

@@ -445,3 +445,38 @@ def test_second_successor_is_presumed_to_take_training_although_it_has_no_id_num
     presumed = Presumption(site.catalogue, site.day).presume(["course:9"])
     assert "course:9" in [row.certification for row in presumed.certifications_for(DEFINITIONS[FIRE], site.day)]
     assert not presumed.is_hidden("course:9")
+
+
+def split_fire_by_staff(site):
+    """The bridge then records everyone's training in both parts."""
+    site.add("ACUTE", "Fire in Acute Wards", range(25))
+    site.add("HOME", "Staying Safe in Homes", range(25, 40))
+    site.unassign("FIRE")
+    site.check()
+    site.mappings = site.answer("HOME", "replaces", draft=site.answer("ACUTE", "replaces"))
+    site.learners["ACUTE"] = site.learners["HOME"] = Learners(list(STAFF))
+    assert site.check(days=100) == []
+
+
+@pytest.mark.parametrize("part", ["ACUTE", "HOME"])
+def test_one_part_of_a_split_is_not_the_successor_of_the_other(part):
+    site = Site()
+    split_fire_by_staff(site)
+    site.edit(part, is_hidden=True)
+    site.add("KYP", "Know Your Part", range(25, 40))
+    assert (site.check(), site.find("KYP").predecessors) == ([["KYP"]], (part,))
+
+    deleted = Site()
+    split_fire_by_staff(deleted)
+    del deleted.listed[part]
+    assert deleted.check() == [[part]]
+
+
+def test_courses_that_were_replaced_in_turn_while_in_use_can_all_be_deleted():
+    site = Site()
+    for key, name, replaced in (("FIRE27", "Fire Safety 2027", "FIRE"), ("FIRE28", "Fire Safety 2028", "FIRE27")):
+        site.add(key, name, STAFF)
+        site.check()
+        site.mappings = site.answer(key, "replaces", replaced)
+    del site.listed["FIRE"], site.listed["FIRE27"]
+    assert site.check() == []
