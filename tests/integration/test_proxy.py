@@ -18,6 +18,8 @@ from shared.network.service_client import ServiceClient
 from tests.integration.network.transport.servers import make_authority
 from tests.support.tls_site import TOKEN, serve_tls_site
 from tests.support.trust_settings import build_trust_config
+from tests.unit.shared.lms.conformance.rigs import LEARNER
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
 
 @pytest.fixture(autouse=True)
@@ -72,7 +74,8 @@ async def test_throttled_lms_calls_follow_the_proxy_variables(tmp_path, monkeypa
         url = local_url.replace("127.0.0.1", "lms.example")
         settings = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token"}
         trust = build_trust_config({"vpd": "999", "lms": settings})
-        site = await create_drivers(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), None)
+        clock = FixedClock(datetime(2026, 3, 3, tzinfo=UTC))
+        site = await create_drivers(trust, tmp_path, clock, FakeBridgeRecords(LEARNER))
         with suppress(BridgeError):  # the site is not a Moodle; only the route to it matters
             await site.accounts.check()
         await site.close()

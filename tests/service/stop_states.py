@@ -69,6 +69,7 @@ STOP_STATES = {
     "training: of a national competence that the framework does not know": "competence-name-unknown",
     "training: mapped by an edit of the settings that fails the checks": "mappings-invalid",
     "training: copied under a mapping that has since changed": "mapping-replaced",
+    "training: in a course or a version of a competence that is not settled": "catalogue-changed",
     "training: mapped in a draft only": "mapping-draft",
     "training: required in a draft only": "requirements-draft",
     "training: required of far more or fewer people": "requirements-jump",

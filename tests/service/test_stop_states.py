@@ -307,6 +307,7 @@ TESTED_WITH_SERVICES = {
     "account: among many announced leavers": "tests/service/outbound/accounts/test_announced_leavers.py",
     "account: to be suspended on a coming day that would be held": "tests/service/outbound/accounts/test_upcoming.py",
     "training: mapped to a certification that the LMS lacks": "tests/acceptance/moodle/test_health.py",
+    "training: in a course or a version of a competence that is not settled": "tests/acceptance/test_catalogue.py",
     "account: its owner was sent no password": "tests/acceptance/moodle/test_health.py",
     "LMS: its plugin reports a problem, or resets wait for approval": "tests/acceptance/moodle/test_health.py",
     "completion: its file not written in time": "tests/service/test_metrics.py",

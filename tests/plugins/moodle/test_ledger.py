@@ -29,7 +29,8 @@ def ledger(case):
             framework=0,
             renewal_days=case["renewal_days"],
         )
-        ledger = Ledger(context, 1, Course(1, "FIRE", "Fire safety", True, True, case["months"]))
+        course = Course(1, "FIRE", "Fire safety", True, True, is_hidden=False, months=case["months"])
+        ledger = Ledger(context, 1, course)
         ledger.shown = parse_time(case["shown"])
         db.execute("create table criterion (course, user, done)")
         for values in case["records"]:
