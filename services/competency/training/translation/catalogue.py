@@ -176,15 +176,9 @@ class Catalogue:
         if not (subjects and self.is_hidden(certification)):
             return set()
         taken = set()
-        for row in self.mapping_set.mappings:
+        for row in self.list_rows(certification):
             definition = self.definition_for(row)
-            if (
-                definition
-                and row.settled
-                and row.to_lms
-                and row.until is None
-                and not self.is_hidden(row.certification)
-            ):
+            if definition and row.to_lms and self._is_replaced(row):
                 taken.add(version_family(definition))
         return subjects & taken if subjects - taken else set()
 

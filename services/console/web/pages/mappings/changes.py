@@ -15,7 +15,7 @@ from shared.network.service_client import RefusedError
 
 _LABELS: Final = {
     EntryAnswer.REPLACES: "It replaces {mapped}, and earlier training counts for it",
-    EntryAnswer.REPLACES_RETRAIN: "It replaces {mapped}, and everyone must take it anew",
+    EntryAnswer.REPLACES_RETRAIN: "It replaces {mapped}, and everyone must take it again",
     EntryAnswer.NEW: "It replaces nothing. Send its passes to ESR as {competences}",
     EntryAnswer.NOT_FOR_ESR: "It is not for ESR",
     EntryAnswer.ENDED: "It has ended. Keep its training in ESR",

@@ -432,7 +432,8 @@ def test_each_part_of_a_combined_course_takes_over_its_own_subject(is_assigned_a
     site.check()
     site.learners["BASICS"] = Learners(list(STAFF), untrained=len(STAFF))
     assert (site.check(days=5), site.find("BASICS").competence_ids) == ([["BASICS"]], (SAFEGUARDING,))
-    assert describe_rows(site.answer("BASICS", "replaces"), "BASICS") == [(SAFEGUARDING, "both", None, None)]
+    for answer in ("replaces", "new"):
+        assert describe_rows(site.answer("BASICS", answer), "BASICS") == [(SAFEGUARDING, "both", None, None)]
 
 
 def test_second_successor_is_presumed_to_take_training_although_it_has_no_id_number():
