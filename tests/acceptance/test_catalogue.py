@@ -1,9 +1,11 @@
 """When the LMS's catalogue changes, nobody misses out unseen, and one answer puts it right."""
 
 from collections import Counter
+from datetime import timedelta
 
 import pytest
 
+from shared.common.clock import find_day_end, find_month_end
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
 from tests.support.acceptance.holds import WHY
 
@@ -149,6 +151,56 @@ def test_merged_course_is_found_by_its_learners_and_needs_every_subject(trust):
     trust.lms.complete(trust.account(one), "DAY1", passed_on)
     trust.run_nights(2)
     assert trust.esr.days(one, FIRE)[-1] == trust.esr.days(one, SAFEGUARDING)[-1] == passed_on
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+
+
+@pytest.mark.own_bridge
+def test_course_that_was_called_new_is_asked_about_once_it_is_alone_and_the_month_waits(trust):
+    trust.settings["compliance"] = {"source": "lms"}
+    people = nurse, _ = [trust.employ() for _ in range(2)]
+    trust.esr.add(nurse, FIRE, trust.ago(100))
+    trust.run_nights()
+    trust.lms.add_certification("C0412", 2, name="Fire Safety 2027")
+    assign(trust, people, "FIRE", "C0412")
+    trust.run_nights()
+    settle(trust, "C0412 new")
+    trust.clock.set(find_day_end(find_month_end(trust.clock.today())) - timedelta(days=1, hours=12))
+    trust.lms.hide("FIRE")
+    trust.run_nights(2)
+    trust.clock.set(trust.clock.now() + timedelta(days=7))
+    trust.run_nights()
+    assert "(C0412) gets no training from ESR, and seems to replace 'FIRE" in get_only_task(trust)["text"]
+    assert list_misses(trust) == {(nurse, TO_LMS, "C0412", CAUSE)}
+    assert "catalogue had not been settled" in trust.run("reports months list", "--json")[0]["notes"][0]
+
+    settle(trust, "C0412 replaces")
+    trust.run_nights()
+    assert [trust.lms.certified_on(trust.account(person), "C0412") for person in people] == [trust.ago(100), None]
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert trust.run("reports months list", "--json")[0]["percent"] == 50
+
+
+def test_part_whose_name_says_nothing_is_found_after_the_other_part_is_settled(trust):
+    people = hospital, *community = [trust.employ() for _ in range(4)]
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(100))
+    trust.lms.add_certification("ACUTE", 2, name="Fire Safety (Hospital)")
+    trust.run_nights()
+    assign(trust, people, "FIRE")
+    assign(trust, [hospital], "ACUTE")
+    trust.run_nights()
+    settle(trust, "ACUTE replaces --mapped FIRE")
+    trust.run_nights(2)
+    trust.lms.add_certification("HOME", 2, name="Staying Safe in Homes")
+    assign(trust, community, "HOME")
+    trust.lms.delete("FIRE")
+    trust.run_nights()
+    assert "(HOME) is not mapped, and seems to replace 'FIRE" in get_only_task(trust)["text"]
+    assert list_misses(trust) == {(person, TO_LMS, "HOME", CAUSE) for person in community}
+
+    settle(trust, "HOME replaces")
+    trust.run_nights()
+    assert {trust.lms.certified_on(trust.account(person), "HOME") for person in community} == {trust.ago(100)}
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from services.competency.features.catalogue import list_with_fates
 from services.competency.features.translation import build_handlers
 from services.competency.reporting import issue_store
 from services.competency.reporting.lms_assignments.attention import find_unread
@@ -39,7 +38,7 @@ FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(
         IssueQuery(IssueKind.REQUIREMENTS_DRAFT, issue_store.REQUIREMENTS_DRAFT),
-        IssueQuery(None, issue_store.REQUIREMENT_FINDINGS, list_with_fates),
+        IssueQuery(None, issue_store.REQUIREMENT_FINDINGS),
         IssueCheck(find_unread),
     ),
     add_routes=_add_routes,

@@ -2,17 +2,17 @@
 
 from typing import Final
 
-from services.competency.reporting.month_closing.waits import ATTENTION_AFTER
-from services.competency.training.mappings.catalogue_changes.store import IN_TRANSITION
-from shared.contracts.attention.issues import IssueKind
+from services.competency.reporting.month_closing.waits import ATTENTION_AFTER, CATALOGUE_UNSETTLED
 
 MONTH_NOT_CLOSED: Final = f"""
 SELECT vpd, count(*) AS number
 FROM competency.open_months
 WHERE vpd = ANY(CAST(:vpds AS text[]))
     AND COALESCE(CAST("order" ->> 'given_on' AS date), day) < CAST(:day AS date) - {ATTENTION_AFTER.days}
+    AND waits <> jsonb_build_array($${CATALOGUE_UNSETTLED.sentence}$$)
 GROUP BY vpd
 """
+"""A month that waits only for a change of the catalogue is no second task."""
 
 MONTH_IN_DOUBT: Final = """
 SELECT vpd, count(*) AS number, min(at) AS since, min(at) AS latest
@@ -27,11 +27,8 @@ SELECT v.vpd, 1 AS number, v.at AS since, v.at AS latest
 FROM competency.requirement_versions v WHERE v.vpd = ANY(CAST(:vpds AS text[])) AND v.state = 'draft'
 """
 
-REQUIREMENT_FINDINGS: Final = f"""
+REQUIREMENT_FINDINGS: Final = """
 SELECT f.vpd, f.kind AS what, count(*) AS number, max(f.found_at) AS since, max(f.found_at) AS latest
 FROM competency.requirement_findings f WHERE f.vpd = ANY(CAST(:vpds AS text[]))
-    AND NOT (f.kind = '{IssueKind.REQUIREMENTS_JUMP}'
-        AND f.vpd IN ({IN_TRANSITION}))
 GROUP BY f.vpd, f.kind
 """
-"""A course that loses its learners makes the requirements jump. A jump that outlasts the answer is shown then."""

@@ -172,5 +172,5 @@ def _describe_consequence(misses: Sequence[TaskCause], people: int) -> str:
     if people == 1:
         return first.consequence
     alike = len({miss.person_ids[0] for miss in misses if miss.consequence == first.consequence})
-    subject = "each" if alike == people else "one of them, at least,"
+    subject = "each" if alike == people else "at least one of them"
     return f"{subject} {first.consequence}"

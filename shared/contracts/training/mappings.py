@@ -212,6 +212,10 @@ class Certification(ResponseModel):
     active_period: str
     window_period: str
     minimum_active_period: str
+    counts_early_renewals: bool = False
+    id: int = Field(default=0, description="The LMS's own ID, or 0 if the driver gives none.")
+    created: int = Field(default=0, description="When it was made, in epoch seconds, or 0.")
+    is_hidden: bool = False
     renamed_to: str = Field(
         default="", description="Its ID number in the LMS, if that has been edited.", exclude_if=not_
     )

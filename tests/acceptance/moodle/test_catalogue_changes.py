@@ -9,6 +9,7 @@ from tests.acceptance.test_catalogue import (
     test_deleted_certification_is_one_task_and_nothing_remains_of_it,
     test_mappings_may_follow_an_edited_id_number,
     test_merged_course_is_found_by_its_learners_and_needs_every_subject,
+    test_part_whose_name_says_nothing_is_found_after_the_other_part_is_settled,
     test_successor_is_one_task_and_its_answer_certifies_and_sends_what_waited,
     test_what_was_there_from_the_start_is_one_list_of_what_affects_someone,
 )

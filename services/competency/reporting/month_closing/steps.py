@@ -21,8 +21,10 @@ from services.competency.reporting.month_closing.terms import MonthTerms, load_t
 from services.competency.reporting.month_closing.waits import Gap
 from services.competency.reporting.requirement_changes import store as watch
 from services.competency.reporting.statistics.figures import Figures, add_counts
+from services.competency.training.mappings.catalogue_changes.store import has_open_change
 from shared.common.clock import find_day_end
 from shared.config import BridgeConfig
+from shared.config.defaults import EVERY_FATE
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import MonthStaffRequested, SourcesApplied
 from shared.events.month_ends import Source
@@ -222,9 +224,13 @@ class MonthStep:
         if not await watch.is_checked(self._connection, month.vpd):
             return [waits.APPLYING]
         doubts = await watch.list_doubts(self._connection, month.vpd, month.day)
-        if doubts and not month.had_rule_doubt:
+        gaps = [Gap("doubt", sentence) for sentence in doubts]
+        trust = self._config.last_said_of(month.vpd)
+        if trust and trust.has_default(EVERY_FATE) and await has_open_change(self._connection, month.vpd, month.day):
+            gaps.append(waits.CATALOGUE_UNSETTLED)
+        if gaps and not month.had_rule_doubt:
             await open_months.update_month(self._connection, month, had_rule_doubt=True)
-        return [Gap("doubt", sentence) for sentence in doubts]
+        return gaps
 
     async def _list_lms_doubts(self, terms: MonthTerms) -> list[Gap]:
         month = self._month

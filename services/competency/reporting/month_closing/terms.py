@@ -33,6 +33,9 @@ async def load_terms(connection: Connection, config: BridgeConfig, month: OpenMo
         if not month.had_rule_doubt:
             return MonthTerms(settings, mappings)
         corrected = settings.with_requirements(await load_settings(connection, month.vpd, config, today))
+        active = await load_active_mappings(connection, month.vpd, config)
+        if any(row.settled and row not in mappings.mappings for row in active.mappings):
+            mappings = active  # they say what the courses of that day taught
         return MonthTerms(corrected, mappings, corrected.to_json() != settings.to_json())
     if month.order.has_current_rules:
         settings = await load_settings(connection, month.vpd, config, today)

@@ -55,6 +55,7 @@ APPLYING: Final = Gap("busy", "Files or changes are still being applied.")
 NOT_REPORTED: Final = Gap("busy", "The bridge has not checked today which files have arrived.")
 LISTING_STAFF: Final = Gap("busy", "The staff of its last day are being listed.")
 CHECKING_HOLDS: Final = Gap("busy", "The changes that wait for approval are being checked.")
+CATALOGUE_UNSETTLED: Final = Gap("doubt", "A change of the LMS's catalogue had not been settled.")
 HOLDS_UNCHECKED: Final = Gap("note", "The changes that wait for approval could not be checked.")
 
 

@@ -20,6 +20,8 @@ MIN_SUBJECT_SHARE: Final = 0.25
 
 HANDOVER: Final = timedelta(days=14)
 """For this long after a course is replaced, its learners come and go, and its subject makes no jump."""
+LATE_HANDOVER: Final = timedelta(days=60)
+"""A rise makes none for this long, because the successor may get its learners last."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,15 +45,28 @@ def update_findings(
 
     ``unapproved`` is today's census under the version of ``before``, so it has only the changes that nobody approved.
     """
-    moving = {key: after.counts.get(key, 0) for key, day in after.handed_over.items() if now.date() - day <= HANDOVER}
-    if before and moving:
-        findings = [replace(item, expected={**item.expected, **moving}) if item.expected else item for item in findings]
-        before = msgspec.structs.replace(before, counts=before.counts and before.counts | moving)
+    if before and after.handed_over:
+        findings = [
+            replace(item, expected=item.expected and _allow_for_handovers(item.expected, after, now))
+            for item in findings
+        ]
+        before = msgspec.structs.replace(
+            before, counts=before.counts and _allow_for_handovers(before.counts, after, now)
+        )
     candidates = _list_new_findings(before, unapproved, after, now)
     # An open finding takes the place of a new one, so the return from a jump is not a second jump.
     merged = {(finding.kind, finding.key): finding for finding in (*candidates, *findings)}
     described = [replace(finding, message=_describe(finding, after)) for finding in merged.values()]
     return [finding for finding in described if finding.message]
+
+
+def _allow_for_handovers(expected: Mapping[str, int], after: Census, now: datetime) -> dict[str, int]:
+    counts = dict(expected)
+    for key, day in after.handed_over.items():
+        count = after.counts.get(key, 0)
+        if now.date() - day <= (LATE_HANDOVER if count > counts.get(key, 0) else HANDOVER):
+            counts[key] = count
+    return counts
 
 
 def allow_for_starters(before: Census, after: Census) -> Census:

@@ -80,17 +80,24 @@ def is_open(entry: UnsettledEntry, catalogue: Catalogue, day: date) -> bool:
     """Whether the mappings still leave the question open. They may have changed since it was found."""
     if not entry.competence_ids:
         return catalogue.needs_listing(entry.key, day)
+    if entry.is_one_way:
+        return catalogue.is_one_way(entry.key, day)
     is_mapped = any(row.is_open_on(day) or row.settled for row in catalogue.list_rows(entry.key))
     return not is_mapped and entry.key not in catalogue.mapping_set.not_for_esr
 
 
 def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date) -> list[MappingRow]:
-    """Return the rows by which an entry stands for what its predecessors do, or else for what it seems to teach."""
+    """Return the rows for each subject that an entry seems to teach, which are its predecessors' if they have any."""
+    replaced = tuple(name for name in catalogue.list_lineage(entry.predecessors) if name != entry.key)
+    if entry.is_one_way:
+        return _open_both_ways(catalogue.list_rows(entry.key), replaced)
+    taught = list(filter(None, map(catalogue.definitions.get, entry.competence_ids)))
+    subjects = set(map(version_family, taught))
     by_subject: dict[tuple[str, ...], dict[str, list[MappingRow]]] = defaultdict(lambda: defaultdict(list))
     for name in entry.predecessors:
         for row in catalogue.list_rows(name):
             definition = catalogue.definition_for(row)
-            if definition and version_family(definition) not in catalogue.list_split_off(name):
+            if definition and version_family(definition) in subjects:
                 by_subject[version_family(definition)][name].append(row)
     rows: list[MappingRow] = []
     for by_predecessor in by_subject.values():
@@ -100,18 +107,23 @@ def build_successor_rows(entry: UnsettledEntry, catalogue: Catalogue, day: date)
             if any(row.is_open_on(day) and not row.is_winding_down for row in own)
         ]
         rows += map(_reopen, (in_use or list(by_predecessor.values()))[0])
-    for competence_id in entry.competence_ids:
-        definition = catalogue.definitions.get(competence_id)
-        if definition and version_family(definition) not in by_subject:
+    for definition in taught:
+        if version_family(definition) not in by_subject:
             by_subject[version_family(definition)] = {}
             rows.append(catalogue.build_row(definition, entry.key))
-    replaced = tuple(name for name in catalogue.list_lineage(entry.predecessors) if name != entry.key)
     changes = {"certification": entry.key, "settled": True, "confirmed": False, "replaces": replaced}
     if len(by_subject) == 1:
         changes["combined"] = False
     elif len(entry.predecessors) != 1:  # a merger
         changes["combined"] = True
     return [row.model_copy(update=changes) for row in rows]
+
+
+def _open_both_ways(rows: Sequence[MappingRow], replaced: tuple[str, ...]) -> list[MappingRow]:
+    if not any(row.to_lms for row in rows):
+        changes = {"direction": "both", "combined": len(rows) > 1}
+        rows = [row.model_copy(update=changes) for row in rows]
+    return [_reopen(row).model_copy(update={"replaces": replaced}) for row in rows]
 
 
 def _reopen(row: MappingRow) -> MappingRow:

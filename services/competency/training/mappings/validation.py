@@ -142,7 +142,11 @@ def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
 
 
 def _check_cycles(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
-    """Find cycles: ESR's A becomes X, X is sent to ESR as B, B becomes Y, and Y is sent as A."""
+    """Find cycles: ESR's A becomes X, X is sent to ESR as B, B becomes Y, and Y is sent as A.
+
+    A successor only repeats the steps of what it replaces, and a combined course needs all that it gives.
+    """
+    rows = [entry for entry in rows if not (entry.row.replaces or entry.row.combined)]
     steps: dict[str, set[tuple[str, str]]] = defaultdict(set)
     for _, row, definition in rows:
         for _, back, target in rows:

@@ -119,8 +119,7 @@ class Catalogue:
         """Return one mapping for each certification that an achievement on ``day`` maps to."""
         matches: dict[str, MappingRow] = {}
         for row in self.rows_for(definition):
-            is_replaced_and_gone = self.lacks(row.certification) and self._is_replaced(row)
-            if row.to_lms and row.covers(day) and not is_replaced_and_gone:
+            if row.to_lms and row.covers(day) and not self._is_replaced_and_gone(row):
                 matches.setdefault(row.certification, row)
         return list(matches.values())
 
@@ -158,7 +157,12 @@ class Catalogue:
         """Whether the mappings rely on it. One that has been replaced only sends late passes, and may be deleted."""
         rows = self.list_rows(certification)
         rows = [row for row in rows if row.is_open_on(day) and not row.is_winding_down]
-        return bool(rows) and not (self.lacks(certification) and all(map(self._is_replaced, rows)))
+        return not all(map(self._is_replaced_and_gone, rows))
+
+    def is_one_way(self, certification: str, day: date) -> bool:
+        """Whether an answer has left it sending its passes, and getting no new training from ESR."""
+        rows = [row for row in self.list_rows(certification) if row.is_open_on(day)]
+        return any(row.to_esr for row in rows) and all(row.is_winding_down for row in rows)
 
     def list_lineage(self, certifications: Iterable[str]) -> tuple[str, ...]:
         """Return these certifications and all that they have replaced."""
@@ -171,9 +175,9 @@ class Catalogue:
         return all(map(self._is_replaced, self.list_rows(certification)))
 
     def list_split_off(self, certification: str) -> set[tuple[str, ...]]:
-        """Return the subjects that a closed, combined course has given to other courses, unless that is all of them."""
+        """Return the subjects that a combined course has given to other courses, unless that is all of them."""
         subjects = self.combined_subjects.get(certification)
-        if not (subjects and self.is_hidden(certification)):
+        if not subjects:
             return set()
         taken = set()
         for row in self.list_rows(certification):
@@ -184,10 +188,17 @@ class Catalogue:
 
     def _is_replaced(self, row: MappingRow) -> bool:
         """Whether a settled change has wound a row down, or has given its competence to another listed course."""
+        successors = [other for other in self._list_successors(row) if not other.is_winding_down]
+        return row.is_winding_down or not all(self.lacks(other.certification) for other in successors)
+
+    def _is_replaced_and_gone(self, row: MappingRow) -> bool:
+        """Such a course is not needed again, even if its successor is deleted too."""
+        return self.lacks(row.certification) and (row.is_winding_down or bool(self._list_successors(row)))
+
+    def _list_successors(self, row: MappingRow) -> list[MappingRow]:
         definition = self.definition_for(row)
         rows = self.rows_for(definition) if definition else []
-        successors = [other for other in rows if row.certification in other.replaces and not other.is_winding_down]
-        return row.is_winding_down or not all(self.lacks(other.certification) for other in successors)
+        return [other for other in rows if row.certification in other.replaces]
 
     def is_declined(self, definition: Definition) -> bool:
         """Whether the trust has said that a competence counts for nothing in the LMS."""

@@ -89,7 +89,8 @@ def mark_left_over(
     ):
         return completion
     name = completion.certification
-    if not (context.catalogue.list_rows(name) or context.lineage.was_copied_to(name)):
+    rows = [row for row in context.catalogue.list_rows(name) if row.to_lms or not row.settled]
+    if not (rows or context.lineage.was_copied_to(name)):
         return completion  # it was written under another ID number, which has been edited since
     return replace(completion, provenance=replace(provenance, is_left_over=True))
 

@@ -19,7 +19,7 @@ class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     predecessors: tuple[str, ...] = ()
     """The mapped certifications whose place it seems to take."""
     retired: tuple[str, ...] = ()
-    """Those of them that are hidden, deleted or without learners."""
+    """The mapped certifications of its subjects that are hidden, deleted or without learners."""
     change: str = ""
     """The same for all entries of one change. Empty for those that were there before the first check."""
     unmappable_kind: str = ""
@@ -28,6 +28,10 @@ class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether only a part of its name points to ESR."""
     has_taken_over: bool = False
     """Whether it was seen to take their learners. It then stays unsettled, whatever it is called."""
+    is_one_way: bool = False
+    """Whether an earlier answer has mapped it, but only from the LMS to ESR."""
+    has_passed_on_idnumber: bool = False
+    """Whether it is an old course whose ID number a copy has taken."""
     is_hidden: bool = False
     is_deleted: bool = False
     is_asked: bool = False

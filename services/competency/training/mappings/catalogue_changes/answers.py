@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from services.competency.training.coverage.presumption import Presumption, build_successor_rows
 from services.competency.training.mappings.catalogue_changes.names import list_subjects
+from services.competency.training.mappings.catalogue_changes.predecessors import was_replaced
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.unsettled import COMPETENCE_PREFIX, UnsettledEntry, is_entry_key
 from shared.config.mappings import MappingRow, MappingSet
@@ -71,6 +72,8 @@ def list_answers(entry: UnsettledEntry) -> list[EntryAnswer]:
         return [EntryAnswer.ENDED]
     if entry.unmappable_kind:
         return [EntryAnswer.NOT_FOR_ESR]
+    if entry.is_one_way:
+        return [EntryAnswer.REPLACES, EntryAnswer.REPLACES_RETRAIN]
     if entry.is_deleted:
         return [EntryAnswer.NEW, EntryAnswer.NOT_FOR_ESR]
     return [EntryAnswer.REPLACES, EntryAnswer.REPLACES_RETRAIN, EntryAnswer.NEW, EntryAnswer.NOT_FOR_ESR]
@@ -93,12 +96,34 @@ def settle_entry(
     if given.answer is EntryAnswer.NEW:
         return _add_course(entry, given, active, _with_rows(mappings, rows), day)
     replaced = _choose_replaced(entry, given, active)
-    added = build_successor_rows(replace(entry, predecessors=replaced, competence_ids=()), active, day)
+    successor = replace(entry, predecessors=replaced, competence_ids=_list_inherited(entry, replaced, active))
+    added = build_successor_rows(successor, active, day)
     added = [row for row in added if row.is_open_on(day) or row.to_esr]
     if given.answer is EntryAnswer.REPLACES_RETRAIN:
         added = [part for row in added for part in _refuse_earlier_training(row, day)]
-    retired = [key for key in replaced if key in entry.retired or active.is_hidden(key)]
-    return _with_rows(mappings, [*_wind_down(rows, retired, active, day), *added])
+    if entry.is_one_way:
+        rows = [row for row in rows if row.certification != entry.key]
+    retired = [key for key in replaced if _is_retired(key, entry, active)]
+    finished = [key for key in retired if was_replaced(key, [*rows, *added], active)]  # a further part must find it
+    return _with_rows(mappings, [*_wind_down(rows, finished, active, day), *added])
+
+
+def _is_retired(key: str, entry: UnsettledEntry, active: Catalogue) -> bool:
+    return key in entry.retired or active.is_hidden(key)
+
+
+def _list_inherited(entry: UnsettledEntry, replaced: Sequence[str], active: Catalogue) -> tuple[str, ...]:
+    """Return the competences of the replaced courses, but for those that go to another part of a combined one."""
+    supposed = set(map(version_family, filter(None, map(active.definitions.get, entry.competence_ids))))
+    inherited = []
+    for key in replaced:
+        subjects = list_subjects(key, active)
+        if key in entry.predecessors and key in active.combined_subjects:
+            kept = subjects.keys() & supposed
+        else:
+            kept = subjects.keys() - active.list_split_off(key) if active.is_hidden(key) else set()
+        inherited += [subjects[subject].competence_id for subject in kept or subjects]
+    return tuple(sorted(inherited))
 
 
 def _require_fitting(entry: UnsettledEntry, given: Settlement) -> None:
@@ -117,6 +142,8 @@ def _require_fitting(entry: UnsettledEntry, given: Settlement) -> None:
 
 def describe_remedy(entry: UnsettledEntry) -> str:
     """Return how an entry that no mapping can name becomes one that can be mapped."""
+    if entry.has_passed_on_idnumber:
+        return "Hide it, and give its learners the new course. To send its last passes, give it another ID number."
     if entry.unmappable_kind == "certification":
         return "To map it, first give it an ID number in the LMS."
     if entry.unmappable_kind == "programme":
@@ -189,13 +216,14 @@ def _list_courses_that_take(definitions: Iterable[Definition], active: Catalogue
 def _add_course(
     entry: UnsettledEntry, given: Settlement, active: Catalogue, mappings: MappingSet, day: date
 ) -> MappingSet:
-    """Map a course that replaces nothing. ESR's training goes to it only if no other visible course takes that."""
+    """Map a course that replaces nothing. ESR's training goes to it unless another open course takes that alone."""
     definitions = [_find_competence(name, active) for name in filter(None, [given.competence])]
     definitions = definitions or [_find_competence(key, active) for key in entry.competence_ids]
     if not definitions:
         raise DecisionError(f"say which competence '{entry.key}' teaches")
     others = _list_courses_that_take(definitions, active, mappings) - {entry.key}
-    is_only_course = not (entry.is_hidden or entry.is_deleted) and all(map(active.is_hidden, others))
+    rivals = [key for key in others if not (_is_retired(key, entry, active) or key in active.combined_subjects)]
+    is_only_course = not (entry.is_hidden or entry.is_deleted or rivals)
     ended_on = max((row.until or day for row in active.list_rows(entry.key)), default=None)
     values = {
         "direction": "both" if is_only_course else "to-esr",

@@ -11,9 +11,9 @@ from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.mappings.catalogue_changes import store
 from services.competency.training.mappings.catalogue_changes.comparison import (
     ComparisonResult,
-    Observation,
     compare_catalogue,
 )
+from services.competency.training.mappings.catalogue_changes.entries import Observation
 from services.competency.training.mappings.catalogue_changes.model import CatalogueMemory
 from services.competency.training.store import queue
 from services.competency.training.translation.catalogue import Catalogue, competence_names
@@ -36,6 +36,8 @@ async def check_catalogue(
     result = await asyncio.to_thread(compare_catalogue, observed, state.memory)
     pace = _choose_pace(result, today)
     await store.save_check(connection, vpd, state._replace(memory=result.memory), pace, result.unsettled)
+    if _list_handovers(result.memory, today) - _list_handovers(state.memory, today):
+        await store.recheck_requirements(connection, vpd)
     changed = _list_changed(catalogue, result, state.memory)
     if changed:
         rows = [row for key in changed for row in catalogue.list_rows(key)]
@@ -69,6 +71,11 @@ def _choose_pace(result: ComparisonResult, today: date) -> store.Pace:
         return "nothing"
     is_stirring = memory.stirred_on is not None and today - memory.stirred_on <= _SETTLING_TIME
     return "files" if is_stirring or not memory.has_listing else "days"
+
+
+def _list_handovers(memory: CatalogueMemory, today: date) -> set[str]:
+    since = today - _SETTLING_TIME
+    return {key for key, course in memory.mapped.items() if (course.handed_over_on or date.min) >= since}
 
 
 def _list_changed(catalogue: Catalogue, result: ComparisonResult, before: CatalogueMemory) -> set[str]:

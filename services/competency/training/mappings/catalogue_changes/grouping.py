@@ -10,7 +10,7 @@ from services.competency.training.translation.unsettled import UnsettledEntry
 def group_changes(entries: Sequence[UnsettledEntry], earlier: Mapping[str, UnsettledEntry]) -> list[UnsettledEntry]:
     """Return the entries in order, with one ``change`` for all that share a mapped certification.
 
-    A change keeps the name that it had, so that its task stays the same.
+    A change keeps the name that it had, so that its task stays the same, even if it is about another entry now.
     """
     groups: list[set[str]] = []
     for entry in entries:
@@ -18,10 +18,11 @@ def group_changes(entries: Sequence[UnsettledEntry], earlier: Mapping[str, Unset
             members = {entry.key, *entry.predecessors}
             joined = members.union(*(group for group in groups if group & members))
             groups = [*(group for group in groups if not group & members), joined]
+    known = {entry.change for entry in earlier.values()}
     names: dict[str, str] = {}
     for group in groups:
-        known = [earlier[key].change for key in group if key in earlier and earlier[key].change]
-        name = min(known or [entry.change for entry in entries if entry.key in group and entry.change])
-        names |= dict.fromkeys(group, name)
+        own = {entry.change for entry in entries if entry.key in group and entry.change}
+        related = {entry.change for entry in earlier.values() if entry.is_asked and group & set(entry.predecessors)}
+        names |= dict.fromkeys(group, min(own & known or related or own))
     named = [replace(entry, change=names[entry.key]) if entry.change else entry for entry in entries]
     return sorted(named, key=lambda entry: entry.key)

@@ -47,6 +47,8 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     was_listed: bool = False
     is_closed: bool = False
     """Whether it is hidden or deleted."""
+    is_retired: bool = False
+    """Whether it is closed or has lost all its learners."""
     orphans: int = 0
     """Its former learners who have nothing else for one of its subjects."""
     orphans_before: int = 0
@@ -54,7 +56,7 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     lost_on: date | None = None
     """When it was last closed, or lost many learners."""
     handed_over_on: date | None = None
-    """When a copy took its ID number, or it lost its learners while it had a settled successor."""
+    """When it was last in an open change, a copy took its ID number, or it lost its learners to a settled successor."""
 
 
 class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -2,6 +2,7 @@
 
 import re
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import date
 from string import digits
@@ -41,7 +42,7 @@ class NameReading:
     competences: tuple[Definition, ...] = ()
     """One for each subject that it mentions."""
     namesakes: tuple[str, ...] = ()
-    """The mapped certifications that have the same name, but for a year or a version."""
+    """The mapped certifications that have the same name, but for a year, a version or a remark."""
     is_whole: bool = False
     """Whether those competences explain all of it."""
     has_full_name: bool = False
@@ -68,15 +69,18 @@ class NameReader:
 
     def read(self, idnumber: str, name: str) -> NameReading:
         """Return what an entry seems to teach. Either argument may be empty."""
-        stems = self.list_stems(idnumber, name)
-        namesakes = sorted({mapped for stem in stems for mapped in self._mapped_by_stem.get(stem, ())})
-        if namesakes:
-            return NameReading(namesakes=tuple(namesakes), is_whole=True)
+        if namesakes := self._list_namesakes(idnumber, name):
+            return NameReading(namesakes=namesakes, is_whole=True)
         title = _remove_edition(name or idnumber)
         reading = self._read_subjects(idnumber, title if name else "", title)
         if not (name or reading.competences):  # in FIRE2, the number may be a version and not a level
             reading = self._read_subjects("", title.rstrip(digits), title.rstrip(digits))
             return replace(reading, is_whole=False, has_full_name=reading.is_whole)
+        head = _QUALIFIER.sub("", title) if name else ""
+        is_bracketed = len(split_words(head)) > 1 and title.rstrip().endswith(")")
+        namesakes = () if reading.competences else self._list_namesakes("", head)
+        if namesakes and not split_words(title) & (_OTHER_TRAINING | _ROLES):
+            return NameReading(namesakes=namesakes, is_whole=is_bracketed, has_full_name=True)
         if reading.is_whole or not reading.competences:
             return replace(reading, is_generic=bool(name) and split_words(title) <= self._ordinary | _OCCASIONS)
         # "Fire Safety (Community)" is Fire Safety for some of the staff, and "Fire Safety (Wardens)" is not.
@@ -84,9 +88,13 @@ class NameReader:
         other_training = _OTHER_TRAINING if has_level else _OTHER_TRAINING | _ROLES
         if split_words(title) & other_training:
             return replace(reading, has_full_name=False)
-        head = _QUALIFIER.sub("", title) if name else ""
         is_variant = bool(head) and self._read_subjects(idnumber, head, head).is_whole
-        return replace(reading, is_whole=reading.has_full_name and not reading.is_part and (has_level or is_variant))
+        signs = (reading.has_full_name or (is_variant and is_bracketed), has_level, is_variant)
+        return replace(reading, is_whole=sum(signs) > 1 and not reading.is_part)
+
+    def _list_namesakes(self, idnumber: str, name: str) -> tuple[str, ...]:
+        stems = self.list_stems(idnumber, name)
+        return tuple(sorted({mapped for stem in stems for mapped in self._mapped_by_stem.get(stem, ())}))
 
     def _read_subjects(self, idnumber: str, name: str, title: str) -> NameReading:
         subjects = sorted(find_subjects(title, self._framework))
@@ -116,8 +124,12 @@ class NameReader:
     def _split_by_subject(self, title: str) -> list[str]:
         """Return the parts of a name such as *Fire Safety and Resuscitation Level 2*, so that each keeps its level."""
         subjects = find_subjects(title, self._framework)
+        joined = [split_words(name) for name in self._list_names(subjects) if _CONJUNCTION.search(name)]
         for match in _CONJUNCTION.finditer(title) if len(subjects) > 1 else ():
             first, rest = title[: match.start()], title[match.end() :]
+            neighbours = split_words(" ".join((*first.split()[-1:], *rest.split()[:1])))
+            if len(neighbours) > 1 and any(neighbours <= phrase for phrase in joined):
+                continue  # as in Infection Prevention and Control
             in_first, in_rest = find_subjects(first, self._framework), find_subjects(rest, self._framework)
             if len(in_first) == 1 and in_rest == subjects - in_first:
                 return [first, *self._split_by_subject(rest)]
@@ -125,9 +137,11 @@ class NameReader:
 
     def _has_full_name(self, title: str, subjects: list[str]) -> bool:
         words = split_words(title)
+        return any(len(phrase) > 1 and phrase <= words for phrase in map(split_words, self._list_names(subjects)))
+
+    def _list_names(self, subjects: Iterable[str]) -> list[str]:
         entries = [self._framework.subjects[subject] for subject in subjects]
-        phrases = [split_words(name) for entry in entries for name in (*entry.names, *entry.aliases)]
-        return any(len(phrase) > 1 and phrase <= words for phrase in phrases)
+        return [name for entry in entries for name in (*entry.names, *entry.aliases)]
 
     def list_stems(self, idnumber: str, name: str) -> set[Words]:
         """Return what namesakes have in common. An ID number counts if it is all there is, or names a subject."""

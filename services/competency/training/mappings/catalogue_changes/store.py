@@ -1,7 +1,7 @@
 """Queries for the comparison of the catalogue, and for the people whom its unsettled entries affect."""
 
 from collections.abc import Collection
-from datetime import date
+from datetime import date, timedelta
 from typing import Final, Literal, NamedTuple
 
 import msgspec
@@ -78,6 +78,18 @@ async def save_check(
     await connection.execute(_SAVE, {"vpd": vpd, "inputs": state.inputs[pace], "follows": pace} | content)
 
 
+async def recheck_requirements(connection: AsyncConnection, vpd: str) -> None:
+    """Make the check of the requirements due again. It may have taken a change of the catalogue for a jump."""
+    await connection.execute(_RECHECK_REQUIREMENTS, {"vpd": vpd})
+
+
+async def has_open_change(connection: AsyncConnection, vpd: str, day: date) -> bool:
+    """Return whether a change that is still open affected people on a day, as seen by the second morning after it."""
+    found_by = day + timedelta(days=2)
+    params = {"vpds": [vpd], "with_fates": [vpd], "day": day, "found_by": found_by.isoformat()}
+    return bool(await connection.scalar(_UNSETTLED_SINCE, params))
+
+
 async def enqueue_learners(connection: AsyncConnection, vpd: str, keys: Collection[str]) -> None:
     """Queue the people who have work in these unmappable entries."""
     if keys:
@@ -131,13 +143,23 @@ WITH reported AS (
     UNION ALL
     SELECT person_id, concat(work ->> 'kind', ':', work ->> 'id'), work ->> 'completed_on', ARRAY[0, 0, 1]
     FROM competency.people, jsonb_array_elements(unmappable) work WHERE vpd = :vpd
+), placed AS MATERIALIZED (
+    SELECT person_id AS owner, item ->> 'certification' AS key, bool_or(item -> 'is_bridge_made' IS NULL) AS was_own
+    FROM (
+        SELECT person_id, content, number = max(number) OVER (PARTITION BY user_id, person_id) AS is_newest
+        FROM competency.lms_assignments WHERE vpd = :vpd AND user_id IN (SELECT user_id FROM competency.lms_assignments
+            WHERE vpd = :vpd AND strpos(CAST(content AS text), '"is_bridge_made"') > 0)
+    ) versions, json_array_elements(content -> 'assignments') item
+    GROUP BY 1, 2 HAVING bool_or(is_newest AND item -> 'is_bridge_made' IS NOT NULL)
 )
 SELECT key, min(first_pass) AS first_pass,
-    array_agg(hashtext(owner)) FILTER (WHERE p.state = 'employee' AND newest[3] = 1) AS assigned,
-    array_agg(hashtext(owner)) FILTER (WHERE p.state = 'employee' AND newest[3] = 0) AS dropped,
+    array_agg(hashtext(owner)) FILTER (WHERE p.state = 'employee' AND newest[3] = 1 AND was_own IS NULL) AS assigned,
+    array_agg(hashtext(owner)) FILTER (WHERE p.state = 'employee' AND (newest[3] = 0 OR was_own)) AS dropped,
     count(*) FILTER (WHERE p.state = 'employee' AND newest[3] = 1 AND first_pass IS NULL) AS untrained
-FROM reported LEFT JOIN competency.people p ON (p.vpd, p.person_id) = (:vpd, owner) GROUP BY key
+FROM reported LEFT JOIN placed USING (owner, key)
+LEFT JOIN competency.people p ON (p.vpd, p.person_id) = (:vpd, owner) GROUP BY key
 """)
+"""Someone whom the bridge has enrolled, only to record their training, is no learner of that course."""
 
 _SAVE: Final = text("""
 INSERT INTO competency.catalogue_checks (vpd, inputs, follows, memory, unsettled)
@@ -173,8 +195,8 @@ FROM ({_GAPS}) gaps GROUP BY entry
 """)
 
 OPEN_CHANGES: Final = f"""
-SELECT vpd, COALESCE(e ->> 'change', '') AS change, e -> 'predecessors' IS NOT NULL OR e -> 'competence_ids' IS NULL
-    AS has_mapped_course
+SELECT vpd, COALESCE(e ->> 'change', '') AS change, e ->> 'since' AS since,
+    has_gaps OR e -> 'has_taken_over' IS NOT NULL OR e -> 'is_deleted' IS NOT NULL AS has_effect
 FROM (SELECT c.vpd, e ->> 'key' AS entry, e FROM competency.catalogue_checks c, jsonb_array_elements(c.unsettled) e
     WHERE c.vpd = ANY(CAST(:vpds AS text[]))) unsettled
 FULL JOIN (SELECT DISTINCT vpd, entry, true AS has_gaps FROM ({_GAPS}) gaps) affected USING (vpd, entry)
@@ -182,8 +204,9 @@ WHERE vpd = ANY(CAST(:with_fates AS text[]))
     AND (e -> 'is_asked' IS NOT NULL OR has_gaps AND (e IS NOT NULL OR starts_with(entry, 'competence:')))"""
 """SQL for each entry that is asked about. ``views.list_changes`` finds the same."""
 
-IN_TRANSITION: Final = f"""
-SELECT vpd FROM ({OPEN_CHANGES}) changes WHERE change <> '' AND has_mapped_course
-UNION SELECT c.vpd FROM competency.catalogue_checks c, jsonb_each(c.memory -> 'mapped') m
-WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND CAST(m.value ->> 'handed_over_on' AS date) > CAST(:day AS date) - 2"""
-"""SQL for the trusts in which learners are between a mapped course and its successor. The LMS may need two nights."""
+_UNSETTLED_SINCE: Final = text(f"""
+SELECT EXISTS (SELECT FROM ({OPEN_CHANGES}) changes WHERE change <> '' AND has_effect AND since <= :found_by)""")
+
+_RECHECK_REQUIREMENTS: Final = text(
+    "UPDATE competency.requirement_watch SET inputs = '' WHERE vpd = :vpd AND inputs <> ''"
+)

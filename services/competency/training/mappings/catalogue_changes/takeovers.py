@@ -4,29 +4,26 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations
-from typing import Final
 
-from services.competency.training.mappings.catalogue_changes.learner_moves import MappedCourse
+from services.competency.training.mappings.catalogue_changes.learner_moves import FEW, MappedCourse
 from services.competency.training.mappings.catalogue_changes.model import Learners
-
-_FEW: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """An unmapped entry."""
+    """An entry that gets no training from ESR."""
 
     key: str
     learners: Learners
     named: Sequence[str]
     """The mapped certifications to which its name points."""
-    is_whole: bool
-    """Whether that explains the whole name."""
-    is_generic: bool
-    is_recent: bool
+    taken_earlier: Sequence[str]
     may_take: bool
     """Whether it is visible and only just in use, and is no edition of a local course."""
-    taken_earlier: Sequence[str]
+    is_whole: bool = False
+    """Whether those certifications explain the whole name."""
+    is_generic: bool = False
+    is_recent: bool = False
 
 
 @dataclass(slots=True)
@@ -50,11 +47,16 @@ def find_takeovers(candidates: Sequence[Candidate], mapped: Mapping[str, MappedC
             takers = _find_takers(course, candidates, takers)
             if course.is_retired and not (takers or _list_namesakes(course, candidates)):
                 found.without_successor.add(course.key)
-        unnamed = {item.key: item for item in takers if course.key not in item.named}
-        for pair in combinations(unnamed.values(), 2):
+        guesses = {
+            item.key: item for item in takers if not (course.key in item.named and (item.is_whole or item.is_recent))
+        }
+        for pair in combinations(guesses.values(), 2):
             found.rivals.update(item.key for item in pair if _are_rivals(*pair))
         for candidate in takers:
             found.taken[candidate.key].add(course.key)
+    for key, taken in found.taken.items():
+        # An entry that waits for its answer may have seemed to take a course for which another was then settled.
+        found.taken[key] = {name for name in taken if not mapped[name].is_handed_over} or taken
     return found
 
 
@@ -62,9 +64,12 @@ def _find_takers(
     course: MappedCourse, candidates: Sequence[Candidate], earlier: Sequence[Candidate]
 ) -> list[Candidate]:
     named = [item for item in candidates if item.may_take and course.key in item.named]
-    takers = [item for item in earlier if course.key in item.named]
-    takers += [item for item in named if item.is_whole and _count_taken(item, course.orphans)]
-    takers += [item for item in named if _count_taken(item, _list_left(course, takers))]
+    whole = [item for item in earlier if course.key in item.named and item.is_whole]
+    whole += [item for item in named if item.is_whole and _count_taken(item, course.orphans)]
+    served = frozenset[int]().union(*(item.learners.current for item in whole))
+    earlier = [item for item in earlier if not _count_taken(item, served)]
+    takers = [*whole, *(item for item in earlier if course.key in item.named and item.is_recent)]
+    takers += [item for item in named if item.is_recent and _count_taken(item, _list_left(course, takers))]
     if _list_namesakes(course, candidates) and not takers:
         return []  # it is about to get the learners
     # An entry that is wholly of another subject is no successor, however many of the same people it has.
@@ -73,7 +78,8 @@ def _find_takers(
     takers += _select_takers(course, generic, takers)
     if takers and not _has_many_left(course, takers):
         return takers
-    recent = _select_takers(course, [item for item in unnamed if item.is_recent], takers)
+    # A new course whose name says nothing is as likely as an old one whose name says a little.
+    recent = _select_takers(course, [*named, *(item for item in unnamed if item.is_recent)], takers)
     return [*takers, *earlier, *recent] or _select_takers(course, unnamed, ())
 
 
@@ -109,7 +115,10 @@ def _count_taken(candidate: Candidate, orphans: frozenset[int]) -> int:
 
 
 def stands_in(learners: Learners, courses: Sequence[MappedCourse], everyone: int) -> bool:
-    """Whether most of an entry's learners lack a subject that most employees have. Fire wardens have both."""
+    """Whether most of an entry's learners lack a subject that most employees have. Fire wardens have both.
+
+    Those who have just lost the subject's course lack it only until they get the next.
+    """
     taught = frozenset[int]().union(*(course.learners for course in courses))
-    lacking = len(learners.current - taught)
-    return 2 * len(taught) >= everyone and lacking >= _FEW and 2 * lacking > len(learners.assigned)
+    lacking = len(learners.current.difference(taught, *(course.displaced for course in courses)))
+    return 2 * len(taught) >= everyone and lacking >= FEW and 2 * lacking > len(learners.assigned)

@@ -102,8 +102,12 @@ class OpenChanges:
         if not entry.competence_ids:
             return f"{_quote(entry.key, entry.name)} is mapped, but is no longer in the LMS"
         label = f"'{entry.name}'" if entry.unmappable_kind else _quote(entry.key, entry.name)
+        if entry.has_passed_on_idnumber and mapped:
+            return f"{label} is no longer mapped, because its ID number has gone to {mapped}"
+        if entry.is_one_way:
+            return f"{label} gets no training from ESR, and seems to replace {mapped}"
         if mapped and entry.change:
-            verb = "seems to replace" if entry.retired else "may replace"
+            verb = "seems to replace" if set(entry.retired) & set(entry.predecessors) else "may replace"
             return f"{label} is not mapped, and {verb} {mapped}"
         subjects = " and ".join(self._list_competences(entry).values())
         return f"{label} is not mapped, and {'may teach' if entry.is_doubtful else 'seems to teach'} {subjects}"

@@ -25,10 +25,16 @@ def test_only_a_rise_that_starters_explain_is_no_jump(people, required, is_jump)
     assert bool(update_findings([], before, after, after, NOW)) == is_jump
 
 
-@pytest.mark.parametrize(("subject", "days", "is_jump"), [("fire", 14, False), ("fire", 15, True), ("resus", 0, True)])
-def test_replaced_course_makes_no_jump_in_its_own_subject_for_a_fortnight(subject, days, is_jump):
+@pytest.mark.parametrize(("subject", "days", "is_jump"), [("fire", 14, False), ("fire", 61, True), ("resus", 0, True)])
+def test_replaced_course_makes_no_jump_in_its_own_subject(subject, days, is_jump):
     usual, fallen = census(200, 200), census(200, 0)
     findings = update_findings([], usual, fallen, fallen, NOW)
     moving = replace(census(200, 100), handed_over={subject: NOW.date() - timedelta(days=days)})
     assert bool(update_findings(findings, fallen, moving, moving, NOW)) == is_jump
     assert bool(update_findings([], fallen, moving, moving, NOW)) == is_jump
+
+
+@pytest.mark.parametrize(("required", "is_jump"), [(200, False), (0, True)])
+def test_after_a_fortnight_only_a_rise_is_put_down_to_the_successor(required, is_jump):
+    after = replace(census(200, required), handed_over={"fire": NOW.date() - timedelta(days=15)})
+    assert bool(update_findings([], census(200, 100), after, after, NOW)) == is_jump

@@ -8,9 +8,11 @@ from msgspec.structs import replace
 from sandbox.catalogue import COMPETENCES
 from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.mappings.catalogue_changes.answers import Settlement, find_entry, settle_entry
-from services.competency.training.mappings.catalogue_changes.comparison import Observation, compare_catalogue
+from services.competency.training.mappings.catalogue_changes.comparison import compare_catalogue
+from services.competency.training.mappings.catalogue_changes.entries import Observation
 from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
 from services.competency.training.mappings.catalogue_changes.model import CatalogueMemory, Learners
+from services.competency.training.mappings.catalogue_changes.views import OpenChanges
 from services.competency.training.mappings.validation import validate_mappings
 from services.competency.training.translation.catalogue import Catalogue, Definition
 from shared.config.mappings import MappingRow, MappingSet
@@ -19,6 +21,7 @@ from shared.errors import DecisionError
 from shared.events import ListedCertification, UnmappableEntry
 
 FIRE, SAFEGUARDING, SAFEGUARDING_2, CONFLICT, GASES = "3100001", "3100002", "3100016", "3100004", "3190001"
+INFECTION = "3100008"
 DEFINITIONS = {
     item.competence_id: Definition(
         competence_id=item.competence_id,
@@ -110,6 +113,7 @@ def describe_rows(mappings, key):
         ("Safeguarding Adults Level 2", (), (SAFEGUARDING_2,)),
         ("Fire Safety and Safeguarding Adults Level 2", ("FIRE",), (FIRE, SAFEGUARDING_2)),
         ("Conflict Resolution Certification", (), (CONFLICT,)),
+        ("Infection Prevention and Control Level 2 and Fire Safety", ("FIRE",), (FIRE, INFECTION)),
         ("Fire Safety and Safeguarding Adults Level 1", ("C0007", "FIRE"), (FIRE, SAFEGUARDING)),
     ],
 )
@@ -314,6 +318,22 @@ def test_course_that_gives_its_id_number_to_a_copy_is_an_old_version():
     assert (site.check(), [entry.key for entry in site.unsettled]) == ([], ["course:1"])
 
 
+def test_old_course_that_keeps_its_learners_takes_over_the_task_of_the_copy_that_got_its_id_number():
+    site = Site()
+    site.unmappable = [UnmappableEntry("course", 99, "Fire Safety 2027")]
+    site.check()
+    site.unmappable = [UnmappableEntry("course", site.listed["FIRE"].id, "Fire Safety 2026")]
+    site.edit("FIRE", id=99, name="Fire Safety 2027")
+    site.unassign("FIRE")
+    site.learners["course:1"] = Learners(list(STAFF), untrained=len(STAFF))
+    assert site.check() == site.check() == [["course:1"]]
+    (task,) = OpenChanges(site.catalogue, {}, {}, site.day).list_tasks()
+    assert (task.subject, task.meaning) == (
+        "course:99",
+        "'Fire Safety 2026' is no longer mapped, because its ID number has gone to 'Fire Safety 2027' (FIRE)",
+    )
+
+
 def test_cleared_id_number_is_one_change():
     site = Site()
     site.unmappable = [UnmappableEntry("course", site.listed.pop("FIRE").id, "Fire Safety 2026")]
@@ -481,3 +501,231 @@ def test_courses_that_were_replaced_in_turn_while_in_use_can_all_be_deleted():
         site.mappings = site.answer(key, "replaces", replaced)
     del site.listed["FIRE"], site.listed["FIRE27"]
     assert site.check() == []
+
+
+def merge_into_a_day(site, *, is_answered_first=False):
+    """If the answer comes first, the two courses keep their mappings."""
+    site.add("DAY", "Fire Safety and Safeguarding Adults Level 1", STAFF)
+    if is_answered_first:
+        site.check()
+        site.mappings = site.answer("DAY", "replaces")
+    for key in ("FIRE", "C0007"):
+        site.unassign(key)
+    site.check()
+    if not is_answered_first:
+        site.mappings = site.answer("DAY", "replaces")
+    assert site.check(days=20) == []
+
+
+def close(site, key, closing):
+    if closing == "hide":
+        site.edit(key, is_hidden=True)
+    else:
+        site.unassign(key)
+
+
+@pytest.mark.parametrize("is_answered_first", [True, False])
+@pytest.mark.parametrize("closing", ["hide", "unassign"])
+@pytest.mark.parametrize("answer", ["replaces", "new"])
+@pytest.mark.parametrize("order", [("FIRE28", "BASICS"), ("BASICS", "FIRE28")])
+def test_split_by_subject_is_one_change_and_either_answer_gives_a_part_its_own(
+    is_answered_first, closing, answer, order
+):
+    site = Site()
+    merge_into_a_day(site, is_answered_first=is_answered_first)
+    close(site, "DAY", closing)
+    site.add("FIRE28", "Fire Safety 2028", STAFF)
+    site.add("BASICS", "Back to Basics", STAFF)
+    assert site.check() == [["BASICS", "FIRE28"]]
+    for key in order:
+        competence = {"FIRE28": FIRE, "BASICS": SAFEGUARDING}[key]
+        assert (site.find(key).predecessors, site.find(key).competence_ids) == (("DAY",), (competence,))
+        site.mappings = site.answer(key, answer)
+        assert describe_rows(site.mappings, key) == [(competence, "both", None, None)]
+        site.check()
+    del site.listed["DAY"]
+    assert site.check() == []
+
+
+def test_parts_that_name_every_subject_leave_no_learners_for_a_local_course():
+    site = Site()
+    merge_into_a_day(site)
+    site.edit("DAY", is_hidden=True)
+    for key, name in (("FIRE28", "Fire Safety 2028"), ("SGA", "Safeguarding Adults Level 1"), ("PARK", "Parking")):
+        site.add(key, name, STAFF)
+    assert site.check() == [["FIRE28", "SGA"]]
+
+
+@pytest.mark.parametrize("is_answered_first", [True, False])
+@pytest.mark.parametrize("closing", ["hide", "unassign"])
+def test_combined_course_has_a_successor_which_replaces_nothing_older(is_answered_first, closing):
+    site = Site()
+    merge_into_a_day(site, is_answered_first=is_answered_first)
+    close(site, "DAY", closing)
+    site.add("BASICS", "Back to Basics", STAFF)
+    assert (site.check(), site.find("BASICS").predecessors) == ([["BASICS"]], ("DAY",))
+    assert [row.combined for row in site.answer("BASICS", "replaces").mappings[-2:]] == [True, True]
+
+
+@pytest.mark.parametrize("name", ["Keeping Adults Safe 2027", "Safeguarding Adults Level 2"])
+def test_course_that_gives_two_competences_has_a_successor(name):
+    site = Site()
+    second = MappingRow(competence_id=SAFEGUARDING_2, certification="C0007")
+    site.mappings = site.mappings.model_copy(update={"mappings": (*site.mappings.mappings, second)})
+    site.add("C0008", name)
+    site.check()
+    assert [row[0] for row in describe_rows(site.answer("C0008", "replaces"), "C0008")] == [
+        SAFEGUARDING,
+        SAFEGUARDING_2,
+    ]
+
+
+@pytest.mark.parametrize("people", [range(6), STAFF])
+def test_old_local_course_is_not_taken_for_the_namesake_whose_learners_are_late(people):
+    site = Site(PANEL="Fire Alarm Panels")
+    site.learners["PANEL"] = Learners(list(people), untrained=len(people))
+    site.edit("FIRE", is_hidden=True)
+    site.add("FIRE27", "Fire Safety 2027")
+    assert site.check() == [["FIRE27"]]
+
+
+def test_course_with_a_partial_name_is_no_successor_once_a_namesake_has_its_learners():
+    site = Site()
+    site.edit("FIRE", is_hidden=True)
+    site.add("PANEL", "Fire Alarm Panels", range(6))
+    assert site.check() == [["PANEL"]]
+    site.add("FIRE27", "Fire Safety 2027", STAFF)
+    assert site.check() == [["FIRE27"]]
+
+
+def test_old_local_course_does_not_stand_in_for_people_who_are_between_two_courses():
+    site = Site(PANEL="Fire Alarm Panels")
+    site.learners["PANEL"] = Learners(list(range(4)), first_pass="2020-01-01")
+    site.unassign("FIRE", range(15))
+    assert (site.check(), site.unsettled) == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("name", "is_doubtful"),
+    [
+        ("Resuscitation Level 2 (Adult) 2027 (Community)", False),
+        ("Adult BLS Certification (Community)", False),
+        ("Keeping Adults Safe 2027 (Community)", False),
+        ("Keeping Adults Safe - Ward 9", True),
+    ],
+)
+def test_known_name_with_a_remark_is_asked_about_before_anyone_has_the_course(name, is_doubtful):
+    site = Site()
+    site.add("C0008", name)
+    assert (site.check(), site.find("C0008").is_doubtful) == ([["C0008"]], is_doubtful)
+
+
+@pytest.mark.parametrize("closing", ["hide", "unassign"])
+@pytest.mark.parametrize("answer", ["replaces", "replaces-retrain"])
+def test_course_that_was_called_new_is_asked_about_when_it_is_the_only_one_left(closing, answer):
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027", STAFF)
+    site.add("THEATRE", "Fire Safety in Theatres", range(5))
+    site.check()
+    site.mappings = site.answer("THEATRE", "new", draft=site.answer("FIRE27", "new"))
+    assert site.check() == []
+    close(site, "FIRE", closing)
+    assert site.check() == site.check(90) == [["FIRE27"]]
+    presumed = Presumption(site.catalogue, site.day).presume(["FIRE27"])
+    assert "FIRE27" in [row.certification for row in presumed.certifications_for(DEFINITIONS[FIRE], site.day)]
+    site.mappings = site.answer("FIRE27", answer)
+    taken = [row.certification for row in site.catalogue.certifications_for(DEFINITIONS[FIRE], date(2026, 1, 1))]
+    assert ("FIRE27" in taken, site.check()) == (answer == "replaces", [])
+
+
+def test_return_to_the_old_course_is_asked_about_and_it_can_be_replaced_again():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027", STAFF)
+    site.edit("FIRE", is_hidden=True)
+    site.check()
+    site.mappings = site.answer("FIRE27", "replaces")
+    assert site.check() == []
+    site.edit("FIRE", is_hidden=False)
+    site.edit("FIRE27", is_hidden=True)
+    assert (site.check(days=30), site.find("FIRE").predecessors) == ([["FIRE"]], ("FIRE27",))
+    site.mappings = site.answer("FIRE", "replaces")
+    assert site.check() == []
+    assert [row.certification for row in site.catalogue.certifications_for(DEFINITIONS[FIRE], site.day)] == ["FIRE"]
+    site.add("FIRE28", "Fire Safety 2028")
+    assert (site.check(days=100), site.find("FIRE28").predecessors) == ([["FIRE28"]], ("FIRE",))
+    assert (FIRE, "to-lms", None, None) in describe_rows(site.answer("FIRE28", "replaces"), "FIRE28")
+
+
+@pytest.mark.parametrize("answer", ["replaces", "new"])
+def test_part_that_is_settled_before_the_combined_course_closes_takes_its_subject(answer):
+    site = Site()
+    merge_into_a_day(site)
+    site.add("FIRE28", "Fire Safety 2028")
+    site.check()
+    settled = site.answer("FIRE28", answer)
+    assert describe_rows(settled, "FIRE28") == [(FIRE, "both", None, None)]
+    assert describe_rows(settled, "DAY") == describe_rows(site.mappings, "DAY")
+
+
+def test_change_keeps_its_name_when_a_course_gets_an_id_number_and_another_is_deleted():
+    site = Site()
+    site.unmappable = [UnmappableEntry("course", 4, "Fire Safety 2027")]
+    site.check()
+    site.unmappable = []
+    site.add("NEW", "Fire Safety 2027")
+    del site.listed["FIRE"]
+    site.check()
+    assert [entry.change for entry in site.unsettled] == ["course:4", "course:4"]
+
+
+def test_course_that_waits_for_its_answer_gives_up_what_another_is_settled_for():
+    site = Site()
+    site.add("SAFE", "Staying Safe", STAFF)
+    site.add("GAS2", "Cylinders")
+    for key in ("FIRE", "GAS"):
+        site.unassign(key)
+    site.check()
+    site.mappings = site.answer("GAS2", "replaces", "GAS")
+    site.learners["GAS2"] = Learners(list(STAFF))
+    assert (site.check(), site.find("SAFE").predecessors) == ([["SAFE"]], ("FIRE",))
+
+
+def test_settled_successor_has_a_night_to_get_its_learners():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027")
+    site.add("PARK", "Car Parking", STAFF)
+    site.check()
+    site.mappings = site.answer("FIRE27", "replaces")
+    site.edit("FIRE", is_hidden=True)
+    assert site.check() == []
+
+
+def test_courses_that_are_deleted_together_are_one_change():
+    site = Site(OLD="Fire Safety 2019")
+    del site.listed["FIRE"], site.listed["GAS"]
+    assert site.check() == site.check() == [["FIRE", "GAS"]]
+
+
+@pytest.mark.parametrize("answer", ["ACUTE replaces", "FIRE ended"])
+def test_deleted_course_may_get_a_successor_after_its_answer(answer):
+    site = Site()
+    site.add("ACUTE", "Fire Safety (Hospital)", range(25))
+    site.unassign("FIRE")
+    del site.listed["FIRE"]
+    site.check()
+    site.mappings = site.answer(*answer.split())
+    site.add("HOME", "Staying Safe in Homes", range(25, 40))
+    site.check(days=10)
+    assert (site.find("HOME").predecessors, site.find("HOME").is_asked) == (("FIRE",), True)
+
+
+def test_deleting_a_successor_revives_nothing_that_it_replaced():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027", STAFF)
+    site.check()
+    site.mappings = site.answer("FIRE27", "replaces")
+    del site.listed["FIRE"]
+    assert site.check() == []
+    del site.listed["FIRE27"]
+    site.add("SAFE", "Staying Safe", STAFF)
+    assert (site.check(days=20), site.find("SAFE").predecessors) == ([["FIRE27", "SAFE"]], ("FIRE27",))

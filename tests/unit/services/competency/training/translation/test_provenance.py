@@ -6,10 +6,12 @@ from itertools import permutations
 import pytest
 from msgspec.structs import replace
 
+from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.lms_records import REJECTED, find_removal_facts
+from shared.config.mappings import MappingRow, MappingSet
 from shared.events import TrainingCopy
 from shared.facts import Version
-from tests.support.competency.facts import MOVING_NAME, completion, element
+from tests.support.competency.facts import FIRE_NAME, KNOWN, MOVING_NAME, completion, decide_facts, element, only
 from tests.support.competency.rounds import FIRST, SECOND, THIRD, TODAY, Rounds, row
 
 
@@ -76,6 +78,14 @@ def test_no_version_of_a_copy_is_sent_back_or_counted():
     assert retired == (TrainingCopy("FIRE", str(SECOND)), TrainingCopy("FIRE", str(FIRST)))
     rounds.decide(*copies)
     assert (rounds.for_esr, rounds.counted) == ({}, [])
+
+
+@pytest.mark.parametrize("is_settled", [True, False])
+def test_copy_in_a_course_that_an_answer_maps_only_to_esr_is_from_before_it_lost_its_id_number(is_settled):
+    mapping = MappingRow(competence=FIRE_NAME, certification="FIRE", direction="to-esr", settled=is_settled)
+    mappings = Catalogue(KNOWN, MappingSet(mappings=(mapping,)))
+    decided = decide_facts(row(FIRST, 1, time="00:00:00", origin="bridge"), mapping_catalogue=mappings)
+    assert only(decided).provenance.is_left_over != is_settled
 
 
 def test_learner_who_completes_on_the_day_of_a_copy_is_no_copy_and_is_not_withdrawn():
