@@ -97,6 +97,23 @@ def test_training_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, monkey
 
 
 @pytest.mark.own_bridge
+def test_leavers_rejected_training_is_no_miss_once_their_new_record_has_newer(trust):
+    trust.esr.reject_leavers()
+    (doctor,) = start(trust)
+    account = trust.account(doctor)
+    trust.lms.complete(account, "FIRE", trust.clock.today())
+    trust.esr.terminate(doctor, trust.clock.today())
+    trust.run_nights(2)
+    assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"]
+
+    trust.esr.add_employee(trust.clock.today(), same_person_as=doctor)
+    trust.run_nights()
+    trust.lms.complete(account, "FIRE", trust.clock.today())
+    trust.run_nights(2)
+    assert (trust.run("outcomes", "--json"), list_tasks(trust)) == ([], [])
+
+
+@pytest.mark.own_bridge
 def test_an_owner_hears_of_a_new_task_once_and_again_on_the_first_day(trust):
     with run_mail_server() as mailbox:
         trust.console_settings["mail"] = mailbox.settings

@@ -164,6 +164,15 @@ UPDATE {table} SET {change} WHERE vpd = :vpd AND ({key}) IN (SELECT {key} FROM h
 NOT_EMPLOYED_CODES: Final = ("B203", "B211")
 """ESR's interface takes no training for a leaver, or from a day without an assignment, such as a returner's."""
 
+IS_ON_ANOTHER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts own
+    JOIN outbound.accounts other ON (other.vpd, other.holder) = (own.vpd, own.holder)
+        AND other.person_id <> own.person_id
+    JOIN outbound.mirrors m ON (m.vpd, m.person_id) = (other.vpd, other.person_id)
+    WHERE (own.vpd, own.person_id) = (c.vpd, c.person_id) AND own.own_person IS NOT NULL AND own.holder <> ''
+        AND m.competence_id = c.content->>'competence_id' AND NOT m.ended
+        AND m.completed_on >= c.content->>'achieved_on')"""
+"""SQL condition: another of the person's records in ESR has the training of the completion ``c``, or newer."""
+
 REJECTED_FOR_LEAVERS: Final = f"""
 SELECT c.vpd, c.person_id, c.key, c.code, c.content, r.reference, loaded.content AS held, loaded.esr_record_id
 FROM (SELECT vpd, person_id, key, code, max(reference) AS reference FROM outbound.items
@@ -179,6 +188,7 @@ WHERE c.state = 'rejected' AND NOT (c.withdrawn OR c.barred OR c.asked)
     AND NOT EXISTS (SELECT FROM outbound.mirrors m WHERE NOT m.ended AND m.completed_on >= c.content->>'achieved_on'
         AND m.completed_on IS DISTINCT FROM loaded.content->>'achieved_on'
         AND (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id'))
+    AND (loaded.content IS NOT NULL OR NOT {IS_ON_ANOTHER_RECORD})
 """
 """Valid training that ESR rejected with those codes, and that nobody has entered there by hand.
 

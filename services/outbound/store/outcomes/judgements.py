@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.outcomes import RECENT_DAYS, Obstacles, StoredInputs
 from services.outbound.rules.outcomes.tally import Judgement
-from services.outbound.store.conditions import HAS_WAY_IN
+from services.outbound.store.conditions import HAS_WAY_IN, IS_ON_ANOTHER_RECORD
 from services.outbound.store.outcomes.news import IS_DUE
 from services.outbound.store.schema import CANNOT_SIGN_IN, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
 from shared.db.bulk import to_json
@@ -75,7 +75,7 @@ _COMPLETIONS: Final = f"""
 SELECT * FROM (
     SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
         waits_for, {HAS_TASKS} AS is_on_worklist,
-        {_IS_CONFIRMED} OR {_IS_SUPERSEDED_IN_ESR} AS is_in_esr,
+        {_IS_CONFIRMED} OR {_IS_SUPERSEDED_IN_ESR} OR (state = 'rejected' AND {IS_ON_ANOTHER_RECORD}) AS is_in_esr,
         CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
             FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
     FROM outbound.completions c WHERE vpd = :vpd AND {_IS_MEANT_FOR_ESR} AND content->>'certification' IS NOT NULL
