@@ -262,7 +262,9 @@ def _to_achievement(item: Import, context: PersonContext) -> Achievement:
     rows, accepted = achieved.rows, achieved.accepted
     if training.certification:  # the same course, even if ESR's achievements are not written to it
         rows = [row for row in catalogue.rows_for(item.definition) if row.certification == training.certification][:1]
-        rows = rows or achieved.rows
+        successors = [row for row in achieved.rows if row.settled and row.certification != training.certification]
+        is_gone = bool(successors) and catalogue.lacks(training.certification)
+        rows = [*rows, *successors] if rows and not is_gone else achieved.rows
     if item.link.purpose == "duplicate" or training.certification:  # not brought from elsewhere
         accepted = [
             (row, determine_validity(item.day, achieved.expiry, item.definition, row, catalogue)) for row in rows

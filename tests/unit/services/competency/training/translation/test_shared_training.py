@@ -6,12 +6,14 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.domain import PersonState, decide
 from services.competency.training.translation.history import summarise_history
 from services.competency.training.translation.holdings import compute_holdings
 from services.competency.training.translation.lms_records import read_lms_records
 from services.competency.training.translation.shared_exports import TrainingSource, list_exports
 from services.competency.training.translation.shared_training import ENTITY, PersonLinks
+from shared.config.mappings import MappingRow, MappingSet
 from shared.events import ConflictCode, TrainingCopy
 from shared.facts import Fact, Version
 from tests.support.competency.facts import (
@@ -61,6 +63,13 @@ def test_completion_goes_to_the_account_and_to_esr_and_is_not_the_accounts_own()
     recipient = Recipient().receive(export(completion()))
     assert (recipient.list_days("certification"), recipient.list_days("to_esr")) == ([str(DAY)], [str(DAY)])
     assert (recipient.counted, summarise_history(recipient.active.values()).completions) == ([DAY], ())
+
+
+def test_completion_counts_for_the_successor_of_its_course_too():
+    successor = MappingRow(competence=FIRE_NAME, certification="FIRE27", settled=True, replaces=("FIRE",))
+    mappings = Catalogue(MAPPED.definitions, MappingSet(mappings=(*MAPPED.mapping_set.mappings, successor)))
+    decided = Recipient(mappings=mappings).receive(export(completion())).active.values()
+    assert [item.certification for item in decided if item.verdict == "certification"] == ["FIRE", "FIRE27"]
 
 
 @pytest.mark.parametrize("fact", [completion(), element()], ids=["completion", "achievement"])
