@@ -133,9 +133,9 @@ class CompetencyHandlers:
         await self._save_org_units(received)
         changed = await self._save_people(received)
         answered = await self._save_confirmations(received)
-        affected = await self._affected.derive_excess(
-            dict.fromkeys(answered | reinstated | learners, NO_CAUSE) | changed
-        )
+        affected = dict.fromkeys(answered | reinstated, NO_CAUSE) | changed
+        learners = await self._affected.note_local_passes(learners - affected.keys())
+        affected = await self._affected.derive_excess(dict.fromkeys(learners, NO_CAUSE) | affected)
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)

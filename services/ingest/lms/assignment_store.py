@@ -25,11 +25,13 @@ _COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
 _UPSERT: Final = build_bulk_insert(ACCOUNTS, _COLUMNS, on_conflict="update")
 _DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
 _SEES_TRAINING: Final = text(r"""
-CAST(replace(CAST(content AS text), '\u0000', '\u0020') AS jsonb) @? '$ ? (@.sees_training == true
+CASE WHEN CAST(content AS text) ~ '"(sees_training"[:][tf]|is_bridge_made"|is_dismissed")'
+THEN CAST(replace(CAST(content AS text), '\u0000', '\u0020') AS jsonb) @? '$ ? (@.sees_training == true
     || (!(@.sees_training == false)
         && exists(@.assignments[*] ? (!(@.is_bridge_made == true || @.is_dismissed == true)))))'
+ELSE strpos(CAST(content AS text), '"assignments":[{') > 0 END
 """)
-"""A title in the LMS may contain a NUL, which jsonb refuses."""
+"""Few accounts need to be parsed. A title in the LMS may contain a NUL, which jsonb refuses."""
 
 
 class DatabaseAssignmentStore:

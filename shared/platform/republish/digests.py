@@ -49,8 +49,8 @@ _ACCOUNTS: Final = Rows("outbound.accounts", _ACCOUNT, f"{_OWN}->>'state' {_IN_S
 _LEARNERS: Final = Rows("competency.people", _PERSON, f"state {_IN_SCOPE}")
 _RECORD: Final = "person_id, key, revision"
 _FOR_ESR: Final = Rows("competency.decisions", _RECORD, "verdict = 'to_esr'")
-_HAS_ENDED: Final = """decision->>'why' = 'ended' AND verdict <> 'removed'
-    OR verdict IN ('mirror', 'older') AND decision->'provenance'->'copies' <> '[]'"""
+_HAS_ENDED: Final = """source = 'esr' AND (decision->>'why' = 'ended' AND verdict <> 'removed'
+    OR verdict IN ('mirror', 'older') AND decision->'provenance'->'copies' <> '[]')"""
 _STREAM: Final = "CASE WHEN stream IN ('posts', 'correction') THEN 'feed' ELSE stream END"
 """Posts and corrections are published as part of the feed."""
 _IS_NEWEST_FILE: Final = f"""status = 'complete' AND ({_STREAM}, number) IN (

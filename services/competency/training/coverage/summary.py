@@ -5,6 +5,8 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final
 
+from msgspec.structs import replace
+
 from services.competency.training.coverage.gaps import Findings, explain_unsent, find_gaps
 from services.competency.training.coverage.learning import describe_as_facts, read_assignments
 from services.competency.training.coverage.presumption import Presumption
@@ -12,6 +14,7 @@ from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.recall_rulings import RECALLED
+from services.competency.training.translation.unsettled import is_entry_key
 from shared.events.fates import FateRule, TrainingCoverage, UncopiedAchievement, UnsentPass
 from shared.facts import Fact
 
@@ -62,6 +65,16 @@ def build_coverage(
         achievements=tuple(sorted(filter(None, achievements))),
         deleted=tuple(sorted(_list_deleted(decided, presumption))),
     )
+
+
+def update_local_passes(person: PersonState, presumption: Presumption) -> TrainingCoverage | None:
+    """Return the coverage after a change of the person's unmappable work, or None if that needs their decisions."""
+    facts = describe_as_facts(person.unmappable)
+    if person.coverage.gaps or not facts or any(fact.key in presumption.entries for fact in facts):
+        return None
+    passes = [item for item in person.coverage.passes if not is_entry_key(item.certification)]
+    passes += _describe_passes(_list_unsent_passes(facts, ()), Findings(), presumption.catalogue)
+    return replace(person.coverage, passes=tuple(sorted(passes)))
 
 
 def _list_unsent_passes(facts: Iterable[Fact], decided: Iterable[Decision]) -> dict[tuple[str, str], Decision | None]:

@@ -1,10 +1,10 @@
 """Finds the people whom a batch of records affects, and keeps the transactions that derive them small."""
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from typing import Final
 
-from services.competency.training.derivation.deriver import DecisionDeriver
+from services.competency.training.derivation.deriver import PEOPLE_IN_MEMORY, DecisionDeriver
 from services.competency.training.store import queue
 from services.competency.training.store.people import PersonKey
 from services.competency.training.translation.catalogue import Catalogue
@@ -43,6 +43,17 @@ class AffectedPeople:
                 mappings = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in part})
                 await self._deriver.derive_people(uow, mappings, part)
         return {key: affected[key] for key in remaining}
+
+    async def note_local_passes(self, learners: Collection[PersonKey]) -> set[PersonKey]:
+        """Account for new work in local courses, which is most of a night's news. Return those who must be derived."""
+        ordered = sorted(learners)
+        remaining = set()
+        for start in range(0, len(ordered), PEOPLE_IN_MEMORY):
+            part = ordered[start : start + PEOPLE_IN_MEMORY]
+            async with self._work.unit() as uow:
+                mappings = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in part})
+                remaining |= await self._deriver.note_local_passes(uow, mappings, part)
+        return remaining
 
     async def find_redefined_holders(self, batch: Batch, stored: Sequence[StoreResult]) -> dict[PersonKey, Cause]:
         """Return everyone who holds a competence whose definition is new, changed or corrected."""

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from services.competency.training.coverage.awaited import list_awaited
 from services.competency.training.coverage.presumption import Presumption
-from services.competency.training.coverage.summary import build_coverage
+from services.competency.training.coverage.summary import build_coverage, update_local_passes
 from services.competency.training.derivation.decision_events import (
     line_outcome,
     publish_decision,
@@ -52,6 +52,7 @@ from shared.db.unit_of_work import UnitOfWork
 from shared.esr.profile import list_profiles
 from shared.events import NON_STAFF_PREFIX, Cause, MappingMissing
 from shared.events.fates import FULL_COVERAGE
+from shared.events.terms import NO_CAUSE
 from shared.facts import Fact, newest
 from shared.formats.framework.meanings import Framework
 
@@ -136,6 +137,29 @@ class DecisionDeriver:
             unmapped = await self._derive_locked(uow, mappings, presumptions, part, affected) | unmapped
         await note_updates(uow.connection, [key for key, known in locked if known.awaits_file])
         await _publish_missing_mappings(uow, unmapped)
+
+    async def note_local_passes(
+        self, uow: UnitOfWork, mappings: Mappings, keys: Collection[PersonKey]
+    ) -> set[PersonKey]:
+        """Publish the coverage of people whose only news is local, and return the others, who must be derived."""
+        states = await store.lock_people(uow.connection, keys)
+        today = self._clock.today()
+        trusts = sorted({vpd for vpd, _ in states})
+        presumptions = {vpd: Presumption(await self.load_catalogue(uow, vpd, mappings[vpd]), today) for vpd in trusts}
+        coverages = {}
+        for (vpd, person_id), state in states.items():
+            is_staff = state.state and not person_id.startswith(NON_STAFF_PREFIX)
+            if is_staff and (coverage := update_local_passes(state, presumptions[vpd])):
+                coverages[vpd, person_id] = coverage
+        changed = {key: states[key] for key, coverage in coverages.items() if coverage != states[key].coverage}
+        before = await store.load_decisions(uow.connection, changed) if changed else {}
+        changes = _Changes()
+        for key in changed:
+            stored = before.get(key, {})
+            history = self.summarise(key[0], active_decisions(stored).values(), all_decisions(stored).values())
+            changes.histories[key] = (replace(history, coverage=coverages[key]), NO_CAUSE)
+        await _save_changes(uow, changes, {})
+        return set(keys) - coverages.keys()
 
     async def _derive_locked(
         self,

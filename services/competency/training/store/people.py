@@ -137,13 +137,13 @@ def decode_coverage(stored: object) -> TrainingCoverage:
 
 
 async def save_unmappable(connection: AsyncConnection, received: Iterable[AssignmentsChanged]) -> set[PersonKey]:
-    """Store people's latest work outside the certifications, and return those who have, or had, any."""
+    """Store people's latest work outside the certifications, and return those for whom that may be news."""
     # Someone who has moved to another account has two events in one read, and the old account's is empty.
     ordered = sorted(received, key=lambda event: (event.number, bool(event.unmappable)))
     newest = {(event.vpd, event.person_id): event for event in ordered if event.person_id}
     rows = [(*key, event.number, to_json(event.unmappable)) for key, event in sorted(newest.items())]
     changed = await execute_bulk(connection, _SAVE_UNMAPPABLE, ("vpd", "person_id", "number", "work"), rows)
-    return {(row.vpd, row.person_id) for row in changed if row.has_work}
+    return {(row.vpd, row.person_id) for row in changed}
 
 
 async def advance_history_revisions(
@@ -304,16 +304,25 @@ RETURNING vpd, person_id, history_revision
 """)
 
 _SAVE_UNMAPPABLE: Final = text(f"""
-INSERT INTO competency.people AS held (vpd, person_id, state, revision, unmappable_read, unmappable)
-SELECT vpd, person_id, '', 0, number, NULLIF(CAST(work AS jsonb), '[]')
-FROM {build_unnest("vpd", "person_id", number="bigint", work="text")} ORDER BY 1, 2
-ON CONFLICT (vpd, person_id) DO UPDATE SET unmappable_read = excluded.unmappable_read,
-    unmappable = COALESCE(excluded.unmappable, CASE WHEN held.unmappable IS NOT NULL THEN CAST('[]' AS jsonb) END)
-WHERE held.unmappable_read < excluded.unmappable_read OR held.unmappable_read = excluded.unmappable_read
-    AND (excluded.unmappable IS NOT NULL OR COALESCE(held.unmappable, '[]') = '[]')
-RETURNING vpd, person_id, unmappable IS NOT NULL AS has_work
+WITH said AS (
+    SELECT vpd, person_id, number, CAST(work AS jsonb) AS work
+    FROM {build_unnest("vpd", "person_id", number="bigint", work="text")}
+), saved AS (
+    INSERT INTO competency.people AS held (vpd, person_id, state, revision, unmappable_read, unmappable)
+    SELECT vpd, person_id, '', 0, number, NULLIF(work, '[]') FROM said ORDER BY 1, 2
+    ON CONFLICT (vpd, person_id) DO UPDATE SET unmappable_read = excluded.unmappable_read,
+        unmappable = COALESCE(excluded.unmappable, CASE WHEN held.unmappable IS NOT NULL THEN CAST('[]' AS jsonb) END)
+    WHERE held.unmappable_read < excluded.unmappable_read OR held.unmappable_read = excluded.unmappable_read
+        AND (excluded.unmappable IS NOT NULL OR COALESCE(held.unmappable, '[]') = '[]')
+)
+SELECT vpd, person_id FROM said LEFT JOIN LATERAL (
+    SELECT unmappable, unmappable_read FROM competency.people p WHERE (p.vpd, p.person_id) = (said.vpd, said.person_id)
+) earlier ON true
+WHERE COALESCE(NULLIF(work, '[]'), unmappable) IS NOT NULL
+    AND (unmappable = work AND unmappable_read < number) IS NOT TRUE
 """)
-"""The column is null only for someone who has never had such work, and who need not be derived again."""
+"""The column is null only for someone who has never had such work. An event that comes again is news again, because
+the person may not have been derived the first time."""
 
 _SCHEDULE_REVIEWS: Final = text(
     "UPDATE competency.people p SET review_on = t.day "

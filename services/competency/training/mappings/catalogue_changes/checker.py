@@ -31,7 +31,8 @@ async def check_catalogue(
 ) -> None:
     """Store what is unsettled, and queue the people for whom that has changed. The mappings must be locked."""
     state = await store.load_state(connection, vpd, today)
-    learners = await store.load_learners(connection, vpd)
+    has_answers = any(row.settled for row in catalogue.mapping_set.mappings)
+    learners = await store.load_learners(connection, vpd, has_answers=has_answers)
     observed = Observation(catalogue, state.unmappable, learners, today, is_planning)
     result = await asyncio.to_thread(compare_catalogue, observed, state.memory)
     pace = _choose_pace(result, today)

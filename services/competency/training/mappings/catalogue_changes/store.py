@@ -58,12 +58,25 @@ async def load_state(connection: AsyncConnection, vpd: str, today: date) -> Chec
     )
 
 
-async def load_learners(connection: AsyncConnection, vpd: str) -> dict[str, Learners]:
-    """Return the learners of everything that the LMS has reported for anyone."""
-    rows = await connection.execute(_LEARNERS, {"vpd": vpd})
-    return {
-        row.key: Learners(row.assigned or (), row.dropped or (), row.untrained, row.first_pass or "") for row in rows
-    }
+async def load_learners(connection: AsyncConnection, vpd: str, *, has_answers: bool = False) -> dict[str, Learners]:
+    """Return the learners of everything that the LMS has reported for anyone.
+
+    Once an answer has given a competence several courses, the bridge enrols people in each to record their training.
+    They are no learners of it.
+    """
+    params = {"vpd": vpd}
+    employees = frozenset(await connection.scalar(_EMPLOYEES, params) or ())
+    placed = {row.key: row for row in await connection.execute(_PLACED, params)} if has_answers else {}
+    learners = {}
+    for row in await connection.execute(_REPORTED, params):
+        dropped = set(row.gone or ())
+        assigned = set(employees.intersection(row.listed or ())) - dropped
+        if row.key in placed:
+            assigned -= set(placed[row.key].people)
+            dropped.update(placed[row.key].former or ())
+        untrained = len(assigned.difference(row.passed or ()))
+        learners[row.key] = Learners(list(assigned), list(dropped & employees), untrained, row.first_pass or "")
+    return learners
 
 
 async def save_check(
@@ -133,33 +146,42 @@ FROM competency.mapping_state s LEFT JOIN competency.catalogue_checks c USING (v
 LEFT JOIN competency.listings l USING (vpd) WHERE s.vpd = :vpd
 """)
 
-_LEARNERS: Final = text("""
-WITH reported AS (
-    SELECT owner, data ->> 'certification_idnumber' AS key, min(left(data ->> 'completed_at', 10)) AS first_pass,
-        max(ARRAY[file_no, line, CASE WHEN data ->> 'status' = 'gone' THEN 0 ELSE 1 END])
-            FILTER (WHERE entity = 'certification' AND slice NOT LIKE '%history %' AND slice NOT LIKE 'removed %')
-            AS newest
-    FROM competency.facts WHERE vpd = :vpd AND owner <> '' AND entity IN ('certification', 'completion') GROUP BY 1, 2
+_EMPLOYEES: Final = text(
+    "SELECT array_agg(hashtext(person_id)) FROM competency.people WHERE vpd = :vpd AND state = 'employee'"
+)
+
+_IS_STATUS: Final = "entity = 'certification' AND slice NOT LIKE '%history %' AND slice NOT LIKE 'removed %'"
+
+_REPORTED: Final = text(f"""
+SELECT key, min(passed_on COLLATE "C") AS first_pass, array_agg(person) FILTER (WHERE is_status) AS listed,
+    array_agg(person) FILTER (WHERE passed_on IS NOT NULL) AS passed, array_agg(person) FILTER (WHERE is_gone) AS gone
+FROM (
+    SELECT hashtext(owner) AS person, data ->> 'certification_idnumber' AS key,
+        left(data ->> 'completed_at', 10) AS passed_on, {_IS_STATUS} AS is_status,
+        CASE WHEN data ->> 'status' = 'gone' THEN NOT EXISTS (
+            SELECT FROM competency.facts WHERE (vpd, owner) = (f.vpd, f.owner) AND {_IS_STATUS}
+                AND data ->> 'certification_idnumber' = f.data ->> 'certification_idnumber'
+                AND (file_no, line) > (f.file_no, f.line)) END AS is_gone
+    FROM competency.facts f WHERE vpd = :vpd AND owner <> '' AND entity IN ('certification', 'completion')
     UNION ALL
-    SELECT person_id, concat(work ->> 'kind', ':', work ->> 'id'), work ->> 'completed_on', ARRAY[0, 0, 1]
+    SELECT hashtext(person_id), concat(work ->> 'kind', ':', work ->> 'id'), work ->> 'completed_on', true, false
     FROM competency.people, jsonb_array_elements(unmappable) work WHERE vpd = :vpd
-), placed AS MATERIALIZED (
-    SELECT person_id AS owner, item ->> 'certification' AS key, bool_or(item -> 'is_bridge_made' IS NULL) AS was_own
+) reported GROUP BY key
+""")
+"""It groups by entry alone. Grouping by person too would sort every report row, on disk."""
+
+_PLACED: Final = text("""
+SELECT key, array_agg(person) AS people, array_agg(person) FILTER (WHERE was_own) AS former FROM (
+    SELECT hashtext(person_id) AS person, item ->> 'certification' AS key,
+        bool_or(item -> 'is_bridge_made' IS NULL) AS was_own
     FROM (
         SELECT person_id, content, number = max(number) OVER (PARTITION BY user_id, person_id) AS is_newest
         FROM competency.lms_assignments WHERE vpd = :vpd AND user_id IN (SELECT user_id FROM competency.lms_assignments
             WHERE vpd = :vpd AND strpos(CAST(content AS text), '"is_bridge_made"') > 0)
     ) versions, json_array_elements(content -> 'assignments') item
     GROUP BY 1, 2 HAVING bool_or(is_newest AND item -> 'is_bridge_made' IS NOT NULL)
-)
-SELECT key, min(first_pass) AS first_pass,
-    array_agg(hashtext(owner)) FILTER (WHERE p.state = 'employee' AND newest[3] = 1 AND was_own IS NULL) AS assigned,
-    array_agg(hashtext(owner)) FILTER (WHERE p.state = 'employee' AND (newest[3] = 0 OR was_own)) AS dropped,
-    count(*) FILTER (WHERE p.state = 'employee' AND newest[3] = 1 AND first_pass IS NULL) AS untrained
-FROM reported LEFT JOIN placed USING (owner, key)
-LEFT JOIN competency.people p ON (p.vpd, p.person_id) = (:vpd, owner) GROUP BY key
+) placed GROUP BY key
 """)
-"""Someone whom the bridge has enrolled, only to record their training, is no learner of that course."""
 
 _SAVE: Final = text("""
 INSERT INTO competency.catalogue_checks (vpd, inputs, follows, memory, unsettled)

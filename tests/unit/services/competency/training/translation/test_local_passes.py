@@ -1,0 +1,37 @@
+"""New work in local courses changes a person's coverage as deriving them again would."""
+
+from datetime import date
+
+import pytest
+from msgspec.structs import replace
+
+from services.competency.training.coverage.presumption import Presumption
+from services.competency.training.coverage.summary import build_coverage, update_local_passes
+from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.domain import PersonState, decide
+from services.competency.training.translation.unsettled import UnsettledEntry
+from shared.events import UnmappableWork
+from tests.support.competency.facts import FIRE, MAPPED, completion
+
+TODAY = date(2026, 3, 10)
+UNSETTLED = UnsettledEntry("course:9", "Fire Safety 2027", (FIRE,), ("FIRE",), unmappable_kind="course")
+MAPPINGS = MAPPED.mapping_set.model_copy(update={"not_for_esr": ("course:3", "OTHER")})
+PRESUMPTION = Presumption(Catalogue(MAPPED.definitions, MAPPINGS, unsettled=[UNSETTLED]), TODAY)
+
+
+def derive(person):
+    facts = [completion("OTHER")]
+    decided = decide(person, facts, PRESUMPTION.catalogue, {}, TODAY).values()
+    return build_coverage(person, facts, decided, PRESUMPTION, lambda *given: decide(person, *given, {}, TODAY))
+
+
+def describe_person(*courses):
+    return PersonState("employee", unmappable=tuple(UnmappableWork("course", key, TODAY) for key in courses))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_local"), [((1,), (2, 3), True), ((), (1,), True), ((1,), (9,), False), ((9,), (1,), False)]
+)
+def test_only_work_that_no_question_concerns_needs_no_decisions(before, after, is_local):
+    person = replace(describe_person(*after), coverage=derive(describe_person(*before)))
+    assert update_local_passes(person, PRESUMPTION) == (derive(person) if is_local else None)
