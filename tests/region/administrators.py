@@ -72,6 +72,7 @@ class Administrators:
         """Assign a local course to a few people, or sometimes to all."""
         hospital = self._hospital
         staff = hospital.list_settled(hospital.today, "staff")
+        entry.launched_on = hospital.today
         for member in self._dice.draw_share(staff, self._dice.choice(rates.LOCAL_AUDIENCES)):
             for account in hospital.list_open_accounts(member):
                 self._lms.assign_person(account, entry)
@@ -230,12 +231,11 @@ class Administrators:
 
     def _create(self, change: Change, entry: Entry) -> Steps:
         entry.change = change
-        if any(part.replaces == entry.replaces and part.is_settled_before(date.max) for part in self._lms.catalogue):
-            change.max_questions += 1  # nobody could have answered for a part that did not exist
+        entry.added_on = self._hospital.today
         entry.unclear_before = max(max(old.counts_from, old.unclear_before) for old in entry.replaces)
         entry.name = self._make_unique(entry.name)
         is_namesake = any(_get_stem(old.name) == _get_stem(entry.name) for old in entry.replaces)
-        entry.looks_local = not (entry.has_telling_name or is_namesake)
+        entry.says_nothing = entry.looks_local = not (entry.has_telling_name or is_namesake)
         self._note(change, f"add {entry}")
         self._lms.add(entry)
         yield
@@ -267,6 +267,10 @@ class Administrators:
         idnumber = old.idnumber
         self._set_idnumber(change, old, self._dice.choice(("", self._make_idnumber("OLD"))))
         self._set_idnumber(change, new, idnumber)
+        if not old.idnumber:  # its passes can no longer be sent, unless the team has it numbered again
+            change.max_questions += 1
+            old.settled_on = date.max
+            old.looks_local = old.has_moved_idnumber = True
         new.has_moved_idnumber = True
         new.key = new.key or old.key
         yield

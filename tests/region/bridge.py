@@ -44,6 +44,19 @@ class Bridge:
     def list_changes(self, vpd: str) -> list[dict]:
         return self._run("mappings show", "--trust", vpd).get("changes", [])
 
+    def list_keys(self, vpd: str) -> dict[str, str]:
+        """Return what the bridge calls each certification, by its name."""
+        return {item["name"]: item["idnumber"] for item in self._run("mappings certifications", "--trust", vpd)}
+
+    def approve_repairs(self, vpd: str) -> bool:
+        """Return whether there were any."""
+        try:
+            checksum = self._run("approvals show", "repairs", "--trust", vpd)["checksum"]
+            self._run("approvals approve", "repairs", "--checksum", checksum, "--trust", vpd, *WHY)
+        except AssertionError:
+            return False
+        return True
+
     def settle(self, vpd: str, answers: list[tuple[str, ...]]) -> str:
         """Put answers into the draft and apply it. Return the refusal, if there is one."""
         try:

@@ -58,8 +58,15 @@ class Entry:
     has_moved_idnumber: bool = False
     """Whether it took its ID number from the entry that it replaces."""
     needs_retraining: bool = False
+    added_on: date = date.min
+    launched_on: date = date.min
+    """The last day on which this local course was given to people."""
+    says_nothing: bool = False
+    """Whether its name is neither a subject's nor its predecessor's."""
     looks_local: bool = False
-    """Whether its name says nothing, while its predecessor keeps its learners or a local course takes them too."""
+    """Whether its name says nothing, while its predecessor keeps its learners or a local course takes them too.
+
+    For a local course, whether it was launched as a mapped one closed, so that it looks like a successor."""
     settled_on: date = date.max
     """The day from which the bridge can know what it teaches."""
     counts_from: date = date.min

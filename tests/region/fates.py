@@ -49,6 +49,9 @@ def _count_passes(hospital: Hospital) -> dict[str, Span]:
     for item in hospital.pass_log:
         is_certain = _is_listed(hospital, item)
         spans["passes"].add(is_certain=is_certain)
+        if item.entry.has_moved_idnumber and item.entry.looks_local:  # it may come back under another key
+            for name in ("passes", "passes in ESR"):
+                spans[name].add(is_certain=False)
         if item.entry.looks_local:
             spans["local passes"].add(is_certain=False)
         if not item.entry.teaches:
@@ -72,7 +75,7 @@ def _is_listed(hospital: Hospital, item: LoggedPass) -> bool:
 
 
 def _count_achievements(hospital: Hospital) -> Span:
-    """ESR may have the same training on two records of one person."""
+    """ESR may have the same training on two records of one person, or some only on the record that they have left."""
     span = Span()
     for member in hospital.members:
         employment = member.employment
@@ -80,6 +83,7 @@ def _count_achievements(hospital: Hospital) -> Span:
             continue
         is_employee = member.works_on(hospital.today) and truth.is_known_employee(hospital, member)
         distinct = sum(expiry >= hospital.today for expiry in hospital.in_esr[member].values())
-        span.add(is_certain=is_employee, count=distinct)
+        has_one_record = "return under a new ID" not in member.traits
+        span.add(is_certain=is_employee and has_one_record, count=distinct)
         span.add(is_certain=False, count=hospital.repeats_in_esr[member])
     return span

@@ -38,6 +38,10 @@ class Findings:
         self.faults: dict[str, str] = {}
         self._disagreements: dict[str, dict[str, list[date]]] = defaultdict(dict)
 
+    @property
+    def has_disagreements(self) -> bool:
+        return bool(self._disagreements)
+
     def disagree(self, kind: str, hospital, text: str) -> None:
         days = self._disagreements[kind].setdefault(f"{hospital.vpd} {text}", [])
         days.append(hospital.today)

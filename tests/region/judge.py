@@ -1,13 +1,15 @@
 """Compares what the bridge says about one trust each morning with the ground truth."""
 
 from tests.region import fates, truth
-from tests.region.faults import Fault
+from tests.region.faults import FAULTS, Fault
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
 from tests.region.people import NEVER, Member
 from tests.region.questions import CATALOGUE_CHANGED, Questions
 from tests.region.reader import Reader
 from tests.region.team import Team
+
+STAGED_HOLDS = {"requirements-jump", *(fault.hold for fault in FAULTS)}
 
 
 class Judge:
@@ -23,7 +25,7 @@ class Judge:
         self._issues: list[dict] = []
         self._tasks: list[dict] = []
         self._let_through: set[str] = set()
-        self._differences: set[tuple[str, Member]] = set()
+        self._differences: dict[tuple[str, Member], str] = {}
         self._wrong_counts: dict[str, str] = {}
 
     def expect(self, fault: Fault) -> None:
@@ -47,9 +49,10 @@ class Judge:
         has_question = any(issue["what"] == CATALOGUE_CHANGED for issue in issues)
         if issues != self._issues or has_question:  # one question may have taken the place of another
             self._read_tasks()
-        if has_question:
+        if has_question or self._questions.waits_for_repairs(self._tasks):
             self._team.notice_question()
         self._questions.allow_for_rivals(self._tasks)
+        self._questions.allow_for_guesses()
         self._questions.close_finished(self._tasks)
         self._issues = issues
         self._check_falsehoods()
@@ -115,13 +118,18 @@ class Judge:
         known = {task["key"] for task in self._tasks}
         self._tasks = self._reader.list_tasks(self._hospital.vpd)
         staged_kinds = (self._fault.hold, "requirements-jump") if self._fault else ()
+        has_hold = any(task["what"] in STAGED_HOLDS for task in self._tasks)  # nobody decides it, so a month waits
         for task in self._tasks:
             if not task["needs_decision"] or task["key"] in known:
                 continue
-            if task["what"] in staged_kinds:
+            if task["what"] in staged_kinds or (task["what"] == "month-not-closed" and has_hold):
                 self._findings.staged_decisions[f"{task['what']} {task['code']}"] += 1
-            elif not self._questions.explains(task):
+            elif self._is_about_a_typing_error(task) or not self._questions.explains(task):
                 self._findings.decisions[f"{task['what']} {task['code']}"] += 1
+
+    def _is_about_a_typing_error(self, task: dict) -> bool:
+        member = self._hospital.by_person_id.get(task["person_id"])
+        return task["what"] == "esr-completions" and member is not None and bool(member.mistyped_until)
 
     def _compare_misses(self, figures: list[dict], cases: list[truth.Case]) -> None:
         """The bridge looks before the LMS's cron runs, and the truth after it, so they may differ for one morning."""
@@ -132,15 +140,15 @@ class Judge:
         differences -= {(case.outcome, case.member) for case in cases if case.is_unclear} - true.keys()
         counts = self._findings.counts
         counts["misses on a morning: agreed"] += len(true.keys() & reported.keys())
-        counts["misses on a morning: differ for the first time"] += len(differences - self._differences)
-        for key in differences:
+        counts["misses on a morning: differ for the first time"] += len(differences - self._differences.keys())
+        texts = {key: f"unreported: {true[key]}" if key in true else f"untrue: {reported[key]}" for key in differences}
+        for key, text in texts.items():
             outcome, member = key
-            text = f"unreported: {true[key]}" if key in true else f"untrue: {reported[key]}"
-            if key in self._differences:
+            if text == self._differences.get(key):
                 self._findings.disagree("misses differ", hospital, f"{member} {outcome} {text}")
             elif key not in true:
                 self._findings.disagree("false miss for one morning", hospital, f"{member} {outcome} {text}")
-        self._differences = differences
+        self._differences = texts
 
     def _compare_fates(self, figures: list[dict]) -> None:
         """They too may differ for one morning."""
@@ -165,7 +173,7 @@ class Judge:
         return {(miss["outcome"], hospital.by_person_id[miss["person_id"]]): _describe(miss) for miss in misses}
 
     def _is_in_a_task(self, miss: dict) -> bool:
-        if (miss["reason"], miss["cause"]) == ("not-in-lms", "changes-overdue"):
+        if (miss["reason"], miss["cause"]) == ("not-carried-over", "on-its-way"):
             return True  # a pass in another course is on its way back from ESR, and becomes a task after five days
         kind = miss["cause"] or "outcome-missed"
         return any(task["what"] == kind and task["person_id"] in ("", miss["person_id"]) for task in self._tasks)

@@ -1,13 +1,16 @@
 """Puts each question that one trust is asked down to the change of its catalogue that caused it."""
 
+from datetime import date
 from functools import partial
 
-from tests.region.catalogue import Change, Entry
+from tests.region.catalogue import EVERYONE, Change, Entry
 from tests.region.diary import DAY
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
 
 CATALOGUE_CHANGED = "catalogue-changed"
+REPAIRS = "repairs"
+LAUNCH_DAYS = 60 * DAY
 QUIET_DAYS = 3 * DAY
 """A change is over when it has had no step and no open question for so long."""
 
@@ -18,12 +21,16 @@ class Questions:
         self._findings = findings
         self._going_live = Change("going live", hospital.today)
         self._open: dict[str, Change] = {}
+        self._allowed: set[tuple[Change, str]] = set()
 
     def explains(self, task: dict) -> bool:
         """Count a new task if the catalogue caused it. While one is changing, that is any task of the learning team."""
         hospital = self._hospital
         if task["what"] == CATALOGUE_CHANGED:
             change = self._find_change(task)
+            if change is None and all(map(self._looks_like_a_successor, self._list_asked(task))):
+                self._findings.counts["local courses that looked like a successor"] += 1
+                return True
         elif hospital.changes and task["owner"] == "learning":
             change = max(hospital.changes, key=lambda change: change.stepped_on)
         else:
@@ -33,6 +40,10 @@ class Questions:
             return True
         self._findings.catalogue_questions[f"{change.kind}: {task['what']}"] += 1
         self._open[task["key"]] = change
+        if task["what"] == "requirements-jump" and self._has_unseen_successor(change):
+            self._allow_question(change, "an old course had closed, and nothing pointed to the new one")
+        if task["what"] == CATALOGUE_CHANGED and self._has_late_part(change):
+            self._allow_question(change, "a part of a split could not be seen before the answer")
         if task["text"] not in change.questions:
             change.note(hospital.today, f"ASKED {task['what']}: {task['text']}")
         change.questions.append(task["text"])
@@ -47,14 +58,35 @@ class Questions:
             if all(entry.teaches for entry in asked):
                 continue
             for entry in asked:
+                entry.looks_local |= self._looks_like_a_successor(entry)
                 if entry.teaches and not (entry.has_telling_name or entry.looks_local):
                     entry.looks_local = True
                     self._findings.counts["successors that had a local rival"] += 1
 
+    def allow_for_guesses(self) -> None:
+        """Mark the successors whose subjects neither their names nor their learners show yet."""
+        hospital = self._hospital
+        changing = [entry for entry in hospital.lms.catalogue if entry.change in hospital.changes]
+        for entry in changing:
+            if entry.says_nothing and not entry.is_settled_before(hospital.today):
+                is_early = any(old.is_visible and old.audience & entry.audience for old in entry.replaces)
+                others = [item for item in changing if item is not entry and item not in entry.replaces]
+                entry.looks_local |= is_early or any(self._confuses(item, entry) for item in others)
+
+    def _confuses(self, other: Entry, entry: Entry) -> bool:
+        """Whether another course has closed, waits for the same learners, or has them under a silent name too."""
+        is_twin = other.says_nothing and other.added_on >= other.change.began_on and other.audience & entry.audience
+        return bool(is_twin) or not other.is_offered
+
+    def waits_for_repairs(self, tasks: list[dict]) -> bool:
+        """Whether everyone's training waits to be written to a copy that has taken the old course's ID number."""
+        return any(task["what"] == REPAIRS and task["key"] in self._open for task in tasks)
+
     def close_finished(self, tasks: list[dict]) -> None:
         """From then on its courses must work, even if nobody was asked about them."""
         hospital = self._hospital
-        waiting = {self._open.get(task["key"]) for task in tasks if task["what"] == CATALOGUE_CHANGED}
+        waiting = {self._open.get(task["key"]) for task in tasks if task["what"] in (CATALOGUE_CHANGED, REPAIRS)}
+        waiting |= {entry.change for task in tasks for entry in self._list_asked(task)}
         for change in list(hospital.changes):
             if change.is_done and change not in waiting and hospital.today - change.stepped_on > QUIET_DAYS:
                 hospital.changes.remove(change)
@@ -62,6 +94,37 @@ class Questions:
                 for entry in hospital.lms.catalogue:
                     if entry.change is change and entry.replaces:
                         entry.settled_on = min(entry.settled_on, hospital.today)
+
+    def _allow_question(self, change: Change, reason: str) -> None:
+        if (change, reason) not in self._allowed:
+            self._allowed.add((change, reason))
+            change.max_questions += 1
+            self._findings.counts[f"second questions: {reason}"] += 1
+
+    def _looks_like_a_successor(self, entry: Entry) -> bool:
+        """Whether a local course has only just got its learners, while a change has closed a mapped one."""
+        hospital = self._hospital
+        changing = [item for item in hospital.lms.catalogue if item.change in hospital.changes]
+        has_closed = any(
+            (item.is_settled_before(hospital.today) and item.audience != EVERYONE) or not item.is_visible
+            for item in changing
+        )
+        return not entry.teaches and has_closed and hospital.today - entry.launched_on <= LAUNCH_DAYS
+
+    def _has_late_part(self, change: Change) -> bool:
+        """Whether a part of a split was settled before another existed, or while nothing pointed to that."""
+        parts = [
+            item for item in self._hospital.lms.catalogue if item.change is change and item.added_on >= change.began_on
+        ]
+        unseen_until = [
+            date.max - DAY if item.says_nothing else item.added_on for item in parts if item.settled_on == date.max
+        ]
+        return any(part.settled_on <= day for part in parts for day in unseen_until)
+
+    def _has_unseen_successor(self, change: Change) -> bool:
+        return any(
+            item.change is change and item.says_nothing and not item.is_offered for item in self._hospital.lms.catalogue
+        )
 
     def _find_change(self, task: dict) -> Change | None:
         asked = self._list_asked(task)

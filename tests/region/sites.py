@@ -138,8 +138,9 @@ class Totara(Lms):
 
     def run_cron(self, today: date) -> None:
         if not self.site.totara.settings.cron_stopped:
-            self._execute("delete from audience_member")
-            self._execute(self._FILL_HALVES, self._built_in_users)
+            if self.assigns:
+                self._execute("delete from audience_member")
+                self._execute(self._FILL_HALVES, self._built_in_users)
             self.site.run_cron()
 
     def set_audience(self, entry: Entry, audience: frozenset[int]) -> None:

@@ -31,6 +31,11 @@ class Team:
             self._diary.plan(hospital.today + DAY, self._answer_all)
             return
         self._has_planned = False
+        if any(entry.has_moved_idnumber and entry.change in hospital.changes for entry in hospital.lms.catalogue):
+            self._findings.counts["repairs approved for a copy"] += self._bridge.approve_repairs(hospital.vpd)
+        keys = self._bridge.list_keys(hospital.vpd)
+        for entry in hospital.lms.catalogue:
+            entry.key = keys.get(entry.name, entry.key)
         for change in self._bridge.list_changes(hospital.vpd):
             asked = [(hospital.lms.find_entry(item["name"]), item) for item in change["entries"]]
             if self._prepare(asked):
@@ -44,7 +49,8 @@ class Team:
             return False
         unmappable = [entry for entry, item in asked if entry.teaches and item["answers"] == ["not-for-esr"]]
         for entry in unmappable:
-            if not (entry.idnumber or entry.is_deleted):
+            is_being_retired = entry.has_moved_idnumber and entry.is_offered
+            if not (entry.idnumber or entry.is_deleted or is_being_retired):
                 self._note(entry, f"the team numbers {entry}")
                 hospital.lms.change_idnumber(entry, f"ASKED-{entry.id}")
         return not unmappable
@@ -74,7 +80,11 @@ def _choose_answer(entry: Entry, item: dict) -> list[str]:
         return ["not-for-esr"]
     if "ended" in item["answers"]:
         return ["ended"]
-    if {course for old in entry.replaces for course in old.teaches} == set(entry.teaches):
+    for old in entry.replaces:
+        old.key = next((key for key in item["mapped"] if f"'{old.name}' ({key})" in item["text"]), old.key)
+    is_whole = {course for old in entry.replaces for course in old.teaches} == set(entry.teaches)
+    is_known_part = {rates.COURSES[course].competence_id for course in entry.teaches} == set(item["competence_ids"])
+    if is_whole or (is_known_part and {old.key for old in entry.replaces} == set(item["mapped"]) != set()):
         answer = "replaces-retrain" if entry.needs_retraining else "replaces"
         if {old.key for old in entry.replaces} == set(item["mapped"]):
             return [answer]

@@ -143,7 +143,7 @@ def find_newest_in_esr(hospital: Hospital, member: Member, course: str) -> date:
 def would_repeat(hospital: Hospital, member: Member, entry: Entry) -> bool:
     """Whether ESR has sent training that makes a course needless today."""
     days_left = (_find_esr_validity(hospital, member, entry) - hospital.today).days
-    is_right = all(hospital.has_sent(member.mistyped_until.get(course, date.min)) for course in entry.teaches)
+    is_right = not any(_is_mistyped(hospital, member, course) for course in entry.teaches)
     return days_left > rates.RENEWAL_WINDOW_DAYS and is_right and not _is_in_doubt(hospital, member, entry)
 
 
@@ -198,7 +198,10 @@ def _is_mistyped(hospital: Hospital, member: Member, course: str) -> bool:
 
 
 def is_unknowable(hospital: Hospital, outcome: str, member: Member) -> bool:
-    """Whether a mistyped date stands in for the right one, which neither system has."""
+    """Whether a mistyped date stands in for the right one, or ESR has yet to send a leaver."""
+    employment = member.employment
+    if outcome == ESR_TRAINING and employment.last_day < hospital.today:
+        return not hospital.has_sent(employment.leaving_entered_on)
     is_mistyped = any(_is_mistyped(hospital, member, course) for course in member.mistyped_until)
     return is_mistyped and outcome in (ESR_TRAINING, LMS_TRAINING)
 
