@@ -4,7 +4,6 @@ from collections import defaultdict
 from dataclasses import replace
 from datetime import date
 
-from sandbox.catalogue import COMPETENCES
 from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.mappings.catalogue_changes.answers import Settlement, find_entry, settle_entry
 from services.competency.training.mappings.catalogue_changes.comparison import compare_catalogue
@@ -12,7 +11,7 @@ from services.competency.training.mappings.catalogue_changes.entries import Obse
 from services.competency.training.mappings.catalogue_changes.model import CatalogueMemory, Learners
 from services.competency.training.mappings.catalogue_changes.views import OpenChanges
 from services.competency.training.mappings.validation import validate_mappings
-from services.competency.training.translation.catalogue import Catalogue, Definition
+from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.unsettled import make_entry_key
 from services.ingest.lms.linking import link_certifications
 from shared.config.mappings import MappingRow, MappingSet
@@ -22,19 +21,10 @@ from shared.events import ListedCertification, UnmappableEntry
 from shared.lms.catalogue_links import link_entries, to_entries
 from tests.region import course_names, rates
 from tests.region.catalogue import EVERYONE, NOBODY, Entry
+from tests.support.competency.catalogue_site import DEFINITIONS
 
 PACE = rates.Pace(entries=60, old_years=1, daily_local_changes=0.2)
 STAFF = range(100)
-DEFINITIONS = {
-    item.competence_id: Definition(
-        competence_id=item.competence_id,
-        competence_name=item.name.format(vpd="999"),
-        date_from=date(2015, 1, 1),
-        renewal_period_frequency=str(item.months),
-        renewal_period_units="Month",
-    )
-    for item in COMPETENCES
-}
 
 
 class PaperLms:

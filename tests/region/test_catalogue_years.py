@@ -8,9 +8,10 @@ from tests.region import rates
 from tests.region.administrators import Administrators
 from tests.region.diary import DAY, Diary, Dice
 from tests.region.findings import Findings
-from tests.region.paper_trust import DEFINITIONS, PACE, PaperHospital, Rules
+from tests.region.paper_trust import PACE, PaperHospital, Rules
 from tests.region.questions import Questions
 from tests.region.team import Team
+from tests.support.competency.catalogue_site import DEFINITIONS
 
 FIRST_SEED, _, LAST_SEED = os.environ.get("ESRBRIDGE_TEST_CATALOGUE_SEEDS", "1").partition("-")
 

@@ -1,100 +1,30 @@
 """Which changes of a catalogue are asked about, and the mappings that each answer makes."""
 
-from datetime import date, timedelta
+from datetime import date
 
 import pytest
 from msgspec.structs import replace
 
-from sandbox.catalogue import COMPETENCES
 from services.competency.training.coverage.presumption import Presumption
-from services.competency.training.mappings.catalogue_changes.answers import Settlement, find_entry, settle_entry
-from services.competency.training.mappings.catalogue_changes.comparison import compare_catalogue
-from services.competency.training.mappings.catalogue_changes.entries import Observation
+from services.competency.training.mappings.catalogue_changes.answers import find_entry
 from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
 from services.competency.training.mappings.catalogue_changes.model import CatalogueMemory, Learners
 from services.competency.training.mappings.catalogue_changes.views import OpenChanges
-from services.competency.training.mappings.validation import validate_mappings
-from services.competency.training.translation.catalogue import Catalogue, Definition
 from shared.config.mappings import MappingRow, MappingSet
-from shared.contracts.training.catalogue import EntryAnswer
 from shared.errors import DecisionError
-from shared.events import ListedCertification, UnmappableEntry
-
-FIRE, SAFEGUARDING, SAFEGUARDING_2, CONFLICT, GASES = "3100001", "3100002", "3100016", "3100004", "3190001"
-INFECTION = "3100008"
-DEFINITIONS = {
-    item.competence_id: Definition(
-        competence_id=item.competence_id,
-        competence_name=item.name.format(vpd="999"),
-        date_from=date(2015, 1, 1),
-        renewal_period_frequency=str(item.months),
-        renewal_period_units="Month",
-    )
-    for item in COMPETENCES
-}
-MAPPED = {
-    "FIRE": (FIRE, "Fire Safety 2026"),
-    "C0007": (SAFEGUARDING, "Keeping Adults Safe"),
-    "GAS": (GASES, "Medical Gases"),
-}
-STAFF = range(40)
-
-
-class Site:
-    """A catalogue that has been compared once, with everyone in each mapped course."""
-
-    def __init__(self, **old_courses):
-        rows = tuple(MappingRow(competence_id=key, certification=name) for name, (key, _) in MAPPED.items())
-        self.mappings = MappingSet(mappings=rows, for_esr=(GASES,))
-        self.listed, self.learners, self.unmappable, self.unsettled = {}, {}, [], []
-        self.memory, self.day = CatalogueMemory(), date(2026, 9, 1)
-        for key, (_, name) in MAPPED.items():
-            self.add(key, name, STAFF, untrained=0)
-        for key, name in old_courses.items():
-            self.add(key, name, STAFF, untrained=0)
-        self.check()
-
-    @property
-    def catalogue(self):
-        return Catalogue(DEFINITIONS, self.mappings, self.listed, unsettled=self.unsettled)
-
-    def add(self, key, name, people=(), *, untrained=None, is_hidden=False):
-        self.listed[key] = ListedCertification(
-            key, name, "completion", "2 year", "1 month", id=len(self.listed) + 1, is_hidden=is_hidden
-        )
-        self.learners[key] = Learners(list(people), untrained=len(people) if untrained is None else untrained)
-
-    def edit(self, key, **values):
-        self.listed[key] = replace(self.listed[key], **values)
-
-    def unassign(self, key, people=STAFF):
-        self.learners[key] = Learners([person for person in STAFF if person not in people], list(people))
-
-    def check(self, days=1):
-        """Return each change as the sorted keys of the entries that are asked about at once."""
-        self.day += timedelta(days=days)
-        observed = Observation(self.catalogue, self.unmappable, self.learners, self.day)
-        self.unsettled, self.memory, _ = compare_catalogue(observed, self.memory)
-        changes = {entry.change for entry in self.unsettled if entry.is_asked}
-        return sorted([entry.key for entry in self.unsettled if entry.change == change] for change in changes)
-
-    def find(self, key):
-        return find_entry(key, self.catalogue, self.day)
-
-    def answer(self, key, answer, *replaced, draft=None, competence=""):
-        given = Settlement(EntryAnswer(answer), replaced, competence)
-        settled = settle_entry(self.find(key), given, self.catalogue, draft or self.mappings, self.day)
-        findings = validate_mappings(Catalogue(DEFINITIONS, settled, self.listed, unsettled=self.unsettled), self.day)
-        assert [finding.message for finding in findings if finding.is_error] == []
-        return settled
-
-
-def describe_rows(mappings, key):
-    return [
-        (row.competence_id, row.direction, row.starts, row.until)
-        for row in mappings.mappings
-        if row.certification == key
-    ]
+from shared.events import UnmappableEntry
+from tests.support.competency.catalogue_site import (
+    CONFLICT,
+    DEFINITIONS,
+    FIRE,
+    GASES,
+    INFECTION,
+    SAFEGUARDING,
+    SAFEGUARDING_2,
+    STAFF,
+    Site,
+    describe_rows,
+)
 
 
 @pytest.mark.parametrize(
@@ -198,20 +128,6 @@ def test_course_that_was_built_before_go_live_becomes_a_change_when_it_takes_ove
     site.learners["NEXT"] = Learners(list(STAFF), untrained=len(STAFF))
     site.unassign("FIRE")
     assert site.check() == [["NEXT"]]
-
-
-def test_split_and_merger_are_each_one_change_and_unrelated_changes_are_two():
-    site = Site()
-    site.add("ACUTE", "Fire in Acute Wards", range(25))
-    site.add("HOME", "Staying Safe in Homes", range(25, 40))
-    site.unassign("FIRE")
-    site.add("CONF", "Conflict Resolution")
-    assert site.check() == [["ACUTE", "HOME"], ["CONF"]]
-    merged = Site()
-    merged.add("DAY", "Fire and Friends Day", STAFF)
-    for key in ("FIRE", "GAS"):
-        merged.unassign(key)
-    assert (merged.check(), merged.find("DAY").predecessors) == ([["DAY"]], ("FIRE", "GAS"))
 
 
 def test_people_who_change_jobs_take_over_nothing():
@@ -433,29 +349,6 @@ def test_course_keeps_its_predecessor_if_its_new_id_number_is_reported_before_it
     assert (site.check(), site.find("KYP").predecessors) == ([["KYP"]], ("FIRE",))
 
 
-@pytest.mark.parametrize("is_assigned_at_once", [True, False])
-def test_each_part_of_a_combined_course_takes_over_its_own_subject(is_assigned_at_once):
-    site = Site()
-    site.add("DAY", "Induction Day", STAFF)
-    for key in ("FIRE", "C0007"):
-        site.unassign(key)
-    site.check()
-    site.mappings = site.answer("DAY", "replaces")
-    site.check(days=100)
-
-    site.edit("DAY", is_hidden=True)
-    site.add("FIRE28", "Fire Safety 2028", STAFF)
-    site.add("BASICS", "Back to Basics", STAFF if is_assigned_at_once else ())
-    site.check()
-    site.mappings = site.answer("FIRE28", "new")
-    assert describe_rows(site.mappings, "FIRE28") == [(FIRE, "both", None, None)]
-    site.check()
-    site.learners["BASICS"] = Learners(list(STAFF), untrained=len(STAFF))
-    assert (site.check(days=5), site.find("BASICS").competence_ids) == ([["BASICS"]], (SAFEGUARDING,))
-    for answer in ("replaces", "new"):
-        assert describe_rows(site.answer("BASICS", answer), "BASICS") == [(SAFEGUARDING, "both", None, None)]
-
-
 def test_second_successor_is_presumed_to_take_training_although_it_has_no_id_number():
     site = Site()
     site.add("FIRE27", "Fire Safety 2027", STAFF)
@@ -468,31 +361,6 @@ def test_second_successor_is_presumed_to_take_training_although_it_has_no_id_num
     assert not presumed.is_hidden("course:9")
 
 
-def split_fire_by_staff(site):
-    """The bridge then records everyone's training in both parts."""
-    site.add("ACUTE", "Fire in Acute Wards", range(25))
-    site.add("HOME", "Staying Safe in Homes", range(25, 40))
-    site.unassign("FIRE")
-    site.check()
-    site.mappings = site.answer("HOME", "replaces", draft=site.answer("ACUTE", "replaces"))
-    site.learners["ACUTE"] = site.learners["HOME"] = Learners(list(STAFF))
-    assert site.check(days=100) == []
-
-
-@pytest.mark.parametrize("part", ["ACUTE", "HOME"])
-def test_one_part_of_a_split_is_not_the_successor_of_the_other(part):
-    site = Site()
-    split_fire_by_staff(site)
-    site.edit(part, is_hidden=True)
-    site.add("KYP", "Know Your Part", range(25, 40))
-    assert (site.check(), site.find("KYP").predecessors) == ([["KYP"]], (part,))
-
-    deleted = Site()
-    split_fire_by_staff(deleted)
-    del deleted.listed[part]
-    assert deleted.check() == [[part]]
-
-
 def test_courses_that_were_replaced_in_turn_while_in_use_can_all_be_deleted():
     site = Site()
     for key, name, replaced in (("FIRE27", "Fire Safety 2027", "FIRE"), ("FIRE28", "Fire Safety 2028", "FIRE27")):
@@ -501,70 +369,6 @@ def test_courses_that_were_replaced_in_turn_while_in_use_can_all_be_deleted():
         site.mappings = site.answer(key, "replaces", replaced)
     del site.listed["FIRE"], site.listed["FIRE27"]
     assert site.check() == []
-
-
-def merge_into_a_day(site, *, is_answered_first=False):
-    """If the answer comes first, the two courses keep their mappings."""
-    site.add("DAY", "Fire Safety and Safeguarding Adults Level 1", STAFF)
-    if is_answered_first:
-        site.check()
-        site.mappings = site.answer("DAY", "replaces")
-    for key in ("FIRE", "C0007"):
-        site.unassign(key)
-    site.check()
-    if not is_answered_first:
-        site.mappings = site.answer("DAY", "replaces")
-    assert site.check(days=20) == []
-
-
-def close(site, key, closing):
-    if closing == "hide":
-        site.edit(key, is_hidden=True)
-    else:
-        site.unassign(key)
-
-
-@pytest.mark.parametrize("is_answered_first", [True, False])
-@pytest.mark.parametrize("closing", ["hide", "unassign"])
-@pytest.mark.parametrize("answer", ["replaces", "new"])
-@pytest.mark.parametrize("order", [("FIRE28", "BASICS"), ("BASICS", "FIRE28")])
-def test_split_by_subject_is_one_change_and_either_answer_gives_a_part_its_own(
-    is_answered_first, closing, answer, order
-):
-    site = Site()
-    merge_into_a_day(site, is_answered_first=is_answered_first)
-    close(site, "DAY", closing)
-    site.add("FIRE28", "Fire Safety 2028", STAFF)
-    site.add("BASICS", "Back to Basics", STAFF)
-    assert site.check() == [["BASICS", "FIRE28"]]
-    for key in order:
-        competence = {"FIRE28": FIRE, "BASICS": SAFEGUARDING}[key]
-        assert (site.find(key).predecessors, site.find(key).competence_ids) == (("DAY",), (competence,))
-        site.mappings = site.answer(key, answer)
-        assert describe_rows(site.mappings, key) == [(competence, "both", None, None)]
-        site.check()
-    del site.listed["DAY"]
-    assert site.check() == []
-
-
-def test_parts_that_name_every_subject_leave_no_learners_for_a_local_course():
-    site = Site()
-    merge_into_a_day(site)
-    site.edit("DAY", is_hidden=True)
-    for key, name in (("FIRE28", "Fire Safety 2028"), ("SGA", "Safeguarding Adults Level 1"), ("PARK", "Parking")):
-        site.add(key, name, STAFF)
-    assert site.check() == [["FIRE28", "SGA"]]
-
-
-@pytest.mark.parametrize("is_answered_first", [True, False])
-@pytest.mark.parametrize("closing", ["hide", "unassign"])
-def test_combined_course_has_a_successor_which_replaces_nothing_older(is_answered_first, closing):
-    site = Site()
-    merge_into_a_day(site, is_answered_first=is_answered_first)
-    close(site, "DAY", closing)
-    site.add("BASICS", "Back to Basics", STAFF)
-    assert (site.check(), site.find("BASICS").predecessors) == ([["BASICS"]], ("DAY",))
-    assert [row.combined for row in site.answer("BASICS", "replaces").mappings[-2:]] == [True, True]
 
 
 @pytest.mark.parametrize("name", ["Keeping Adults Safe 2027", "Safeguarding Adults Level 2"])
@@ -629,7 +433,7 @@ def test_course_that_was_called_new_is_asked_about_when_it_is_the_only_one_left(
     site.check()
     site.mappings = site.answer("THEATRE", "new", draft=site.answer("FIRE27", "new"))
     assert site.check() == []
-    close(site, "FIRE", closing)
+    site.close("FIRE", closing)
     assert site.check() == site.check(90) == [["FIRE27"]]
     presumed = Presumption(site.catalogue, site.day).presume(["FIRE27"])
     assert "FIRE27" in [row.certification for row in presumed.certifications_for(DEFINITIONS[FIRE], site.day)]
@@ -654,17 +458,6 @@ def test_return_to_the_old_course_is_asked_about_and_it_can_be_replaced_again():
     site.add("FIRE28", "Fire Safety 2028")
     assert (site.check(days=100), site.find("FIRE28").predecessors) == ([["FIRE28"]], ("FIRE",))
     assert (FIRE, "to-lms", None, None) in describe_rows(site.answer("FIRE28", "replaces"), "FIRE28")
-
-
-@pytest.mark.parametrize("answer", ["replaces", "new"])
-def test_part_that_is_settled_before_the_combined_course_closes_takes_its_subject(answer):
-    site = Site()
-    merge_into_a_day(site)
-    site.add("FIRE28", "Fire Safety 2028")
-    site.check()
-    settled = site.answer("FIRE28", answer)
-    assert describe_rows(settled, "FIRE28") == [(FIRE, "both", None, None)]
-    assert describe_rows(settled, "DAY") == describe_rows(site.mappings, "DAY")
 
 
 def test_change_keeps_its_name_when_a_course_gets_an_id_number_and_another_is_deleted():
@@ -704,19 +497,6 @@ def test_courses_that_are_deleted_together_are_one_change():
     site = Site(OLD="Fire Safety 2019")
     del site.listed["FIRE"], site.listed["GAS"]
     assert site.check() == site.check() == [["FIRE", "GAS"]]
-
-
-@pytest.mark.parametrize("answer", ["ACUTE replaces", "FIRE ended"])
-def test_deleted_course_may_get_a_successor_after_its_answer(answer):
-    site = Site()
-    site.add("ACUTE", "Fire Safety (Hospital)", range(25))
-    site.unassign("FIRE")
-    del site.listed["FIRE"]
-    site.check()
-    site.mappings = site.answer(*answer.split())
-    site.add("HOME", "Staying Safe in Homes", range(25, 40))
-    site.check(days=10)
-    assert (site.find("HOME").predecessors, site.find("HOME").is_asked) == (("FIRE",), True)
 
 
 def test_deleting_a_successor_revives_nothing_that_it_replaced():
