@@ -143,6 +143,14 @@ def describe_outcome(outcome: Outcome, *, held: int, missed: int, earlier: int =
     return "; ".join(clauses)
 
 
+class OutcomeWeek(ResponseModel):
+    """An outcome's figures on the last day of a week on which they were verified."""
+
+    day: date
+    held: int
+    missed: int
+
+
 class OutcomeFigures(ResponseModel):
     """For how many people an outcome holds."""
 
@@ -155,6 +163,10 @@ class OutcomeFigures(ResponseModel):
     unverified: int = Field(default=0, description="Further people, of whom the LMS has not shown enough.")
     text: str
     judged_on: date | None = None
+    known_until: date | None = Field(
+        default=None, description="If it is not verified, the last day for which it was known, if there is one."
+    )
+    weeks: list[OutcomeWeek] = Field(default_factory=list, description="Up to eight weeks, the oldest first.")
     records: int | None = Field(
         default=None,
         description="With defaults 0.6, the employees' valid achievements in ESR, or all passes of staff in the LMS.",
