@@ -32,7 +32,7 @@ pytest_plugins = [
 ]
 # Otherwise a failed assertion in a helper module does not show its values.
 pytest.register_assert_rewrite(
-    "tests.browser", "tests.e2e", "tests.integration", "tests.service", "tests.support", "tests.unit"
+    "tests.advice", "tests.browser", "tests.e2e", "tests.integration", "tests.service", "tests.support", "tests.unit"
 )
 
 # Examples have no deadline, because a busy machine is not a bug. `make fuzz` runs many more examples, different ones
