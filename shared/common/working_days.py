@@ -13,6 +13,16 @@ def is_working_day(day: date) -> bool:
     return day.weekday() < _SATURDAY and day not in list_bank_holidays(day.year)
 
 
+def add_working_days(day: date, number: int) -> date:
+    """Return the working day that is so many after a day or, for a negative number, before it."""
+    step = _DAY if number > 0 else -_DAY
+    for _ in range(abs(number)):
+        day += step
+        while not is_working_day(day):
+            day += step
+    return day
+
+
 @cache
 def list_bank_holidays(year: int) -> frozenset[date]:
     """Return a year's eight bank holidays, with substitutes for those that fall in a weekend."""

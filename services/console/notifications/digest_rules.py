@@ -9,6 +9,7 @@ from typing import Final
 from services.console.notifications.recipients import HOSTING, Channel
 from shared.common.clock import LONDON
 from shared.common.counts import format_count
+from shared.common.working_days import add_working_days, is_working_day
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
 from shared.config.notifications import NotificationChannel
@@ -70,18 +71,29 @@ def plan_task_message(
     """Return the message that is due, if any. A ``one_shot`` run cannot wait for the digest's time."""
     local = now.astimezone(LONDON)
     time = local.strftime("%H:%M")
-    new = [task for task in tasks if task.key not in history.known]
-    due = [task for task in tasks if task.due <= local.date()]
+    today = local.date()
+    next_working_day = add_working_days(today, 1)
+    if not is_working_day(today):
+        tasks = [task for task in tasks if _cannot_wait(task, history, today, next_working_day)]
+    has_news = any(task.key not in history.known or task.due < next_working_day for task in tasks)
     is_quiet = settings.quiet is not None and settings.quiet.contains(time)
     is_digest_time = one_shot or (time >= (settings.summary or DIGEST_TIME) and not is_quiet)
-    if is_digest_time and not history.has_todays_digest and (new or due):
+    if is_digest_time and not history.has_todays_digest and has_news:
         return TaskMessage(tasks, is_digest=True)
     # A known task that merely falls due at midnight is in that morning's digest.
     already_told = history.known_as_due if is_digest_time else history.known
-    urgent = [task for task in due if task.key not in already_told]
+    urgent = [task for task in tasks if task.due <= today and task.key not in already_told]
     if urgent and not is_quiet:
         return TaskMessage(urgent, is_digest=False)
     return None
+
+
+def _cannot_wait(task: OperatorTask, history: DigestHistory, today: date, next_working_day: date) -> bool:
+    """Return whether someone is affected before the next working day, and the channel has yet to hear of it."""
+    # Days allowed never end on a day off, so a task that is due on one has a reason.
+    affects_someone = bool(task.consequence) or not is_working_day(task.due)
+    already_told = history.known_as_due if task.due <= today else history.known
+    return affects_someone and task.due < next_working_day and task.key not in already_told
 
 
 def describe_counts(tasks: Sequence[OperatorTask], history: DigestHistory, today: date) -> str:

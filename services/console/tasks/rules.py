@@ -4,18 +4,21 @@ import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from typing import Final
 
 from services.console.issues.acknowledgements import Acknowledgement
 from shared.common.clock import LONDON
+from shared.common.working_days import add_working_days, is_working_day
 from shared.contracts.attention.declaration import Category, Owner
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.outcomes import Outcome
 from shared.contracts.attention.tasks import OperatorTask, SetAside, TaskCause, TaskTotals
 
-TIME_ALLOWED: Final = timedelta(days=7)
+WORKING_DAYS_ALLOWED: Final = 5
 """For a task that is not urgent, and for which no first day or leaving day is waiting."""
+
+_COMING_SUSPENSIONS: Final = (IssueKind.UPCOMING_SUSPENSIONS, IssueKind.ANNOUNCED_LEAVERS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,8 +91,8 @@ def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
         if issue.category is not Category.TASK or issue.is_transient(now) or (issue.what, issue.code) in divided:
             continue
         cause = TaskCause(what=issue.what, code=issue.code, number=issue.number, since=issue.since)
-        if issue.what in (IssueKind.UPCOMING_SUSPENSIONS, IssueKind.ANNOUNCED_LEAVERS):
-            cause.due = date.fromisoformat(issue.code) - timedelta(days=1)
+        if issue.what in _COMING_SUSPENSIONS:
+            cause.due = add_working_days(date.fromisoformat(issue.code), -1)
             cause.page = f"guards/upcoming/{issue.code}"
         entries.append(_Entry(cause))
     return entries
@@ -156,12 +159,22 @@ def _build_task(entry: _Entry, key: str, mark: TaskMark, set_aside: SetAside | N
 
 
 def _find_due_day(entry: _Entry, kind: IssueKind, since: datetime) -> date:
-    """Return the day on which someone is first affected, but none before the task could have been known."""
+    """Return the day on which someone is first affected, or else the last of the working days allowed."""
     found_on = since.astimezone(LONDON).date()
+    deadlines = [_adjust_deadline(part, part.due, found_on) for part in (entry.cause, *entry.misses) if part.due]
     if kind.is_urgent:
-        return found_on
-    deadlines = [part.due for part in (entry.cause, *entry.misses) if part.due]
-    return max(found_on, min(deadlines, default=found_on + TIME_ALLOWED))
+        deadlines.append(found_on)
+    return min(deadlines, default=add_working_days(found_on, WORKING_DAYS_ALLOWED))
+
+
+def _adjust_deadline(cause: TaskCause, due: date, found_on: date) -> date:
+    if cause.code == Outcome.STARTERS_READY:
+        return due  # they have waited since their first day, however late the bridge heard of them
+    due = max(due, found_on)
+    is_fixed = bool(cause.consequence) or cause.what in _COMING_SUSPENSIONS
+    if is_fixed or is_working_day(due):
+        return due
+    return add_working_days(due, 1)
 
 
 def _describe_consequence(misses: Sequence[TaskCause], people: int) -> str:

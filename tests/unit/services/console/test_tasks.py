@@ -1,6 +1,6 @@
 """One cause is one task, and each team hears of its own."""
 
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 
 import pytest
 
@@ -33,6 +33,15 @@ def miss(person, explained_by="", days=2):
     return cause("outcome-missed", person, consequence="cannot sign in", explained_by=explained_by, due=due)
 
 
+def in_april(day):
+    """Good Friday is the 3rd, and the next working day is Tuesday the 7th."""
+    return datetime(2026, 4, day, 8, tzinfo=LONDON)
+
+
+def starter_miss(first_day):
+    return miss("1", "matches").model_copy(update={"code": "starters-ready", "due": date(2026, 4, first_day)})
+
+
 def test_every_task_kind_is_listed_and_no_incident_or_note():
     issues = [Issue("991", kind, 1, "2026-03-04") for kind in list_kinds()]
     expected = [issue.what for issue in issues if issue.category is Category.TASK]
@@ -57,6 +66,61 @@ def test_a_miss_without_a_cause_is_a_task_and_one_from_an_outage_is_not():
     outage = Issue("991", IssueKind.LMS_WAITS, 1, "LMS_MISCONFIGURED")
     (task,) = build(miss("1", days=-20), miss("2", "lms-waits"), issues=[outage])
     assert (task.person_id, task.due) == ("1", TODAY)
+
+
+@pytest.mark.parametrize(
+    ("found", "own_due", "expected"),
+    [(1, None, 10), (2, None, 13), (4, None, 13), (13, None, 20), (2, 3, 7), (10, 11, 13), (8, 9, 9), (4, 1, 7)],
+)
+def test_days_allowed_are_working_days(found, own_due, expected):
+    (task,) = build(cause("dead-letters", "1", due=own_due and date(2026, 4, own_due)), now=in_april(found))
+    assert task.due == date(2026, 4, expected)
+
+
+@pytest.mark.parametrize(("found", "suspended", "expected"), [(1, 7, 2), (1, 13, 10), (1, 9, 8), (4, 7, 4)])
+def test_coming_suspensions_are_due_on_the_last_working_day_before(found, suspended, expected):
+    issue = Issue("991", IssueKind.UPCOMING_SUSPENSIONS, 30, f"2026-04-{suspended:02}")
+    (task,) = build(issues=[issue], now=in_april(found))
+    assert task.due == date(2026, 4, expected)
+
+
+@pytest.mark.parametrize("first_day", [1, 4, 8, 12])
+def test_a_starters_task_is_due_on_their_first_day_whenever_it_was_found(first_day):
+    (task,) = build(cause("matches", "1"), starter_miss(first_day), now=in_april(8))
+    assert task.due == date(2026, 4, first_day)
+
+
+@pytest.mark.parametrize(
+    ("found", "first_day", "expected"),
+    [
+        (1, None, [1]),
+        (3, None, [7]),
+        (1, 7, [1, 7]),
+        (3, 7, [7]),
+        (1, 5, [1, 2, 5, 7]),
+        (3, 5, [3, 5, 7]),
+        (4, 2, [4, 7]),
+        (1, 1, [1, 2, 7]),
+    ],
+)
+def test_a_digest_waits_for_a_working_day_unless_a_person_is_affected_sooner(found, first_day, expected):
+    misses = [starter_miss(first_day)] if first_day else []
+    (task,) = build(cause("matches", "1"), *misses, now=in_april(found))
+    known, known_as_due, days = set(), set(), []
+    for day in range(found, 8):
+        history = DigestHistory(known, known_as_due)
+        if plan_task_message(NotificationChannel(**MAIL), [task], history, in_april(day)):
+            days.append(day)
+            known.add(task.key)
+            known_as_due.update([task.key] * (task.due.day <= day))
+    assert days == expected
+
+
+def test_a_message_on_a_holiday_leaves_out_what_can_wait():
+    (overdue,) = build(cause("dead-letters", "2", due=date(2026, 4, 2)), now=in_april(1))
+    (starter,) = build(cause("matches", "1"), starter_miss(3), now=in_april(3))
+    message = plan_task_message(NotificationChannel(**MAIL), [overdue, starter], DigestHistory(), in_april(3))
+    assert message.tasks == [starter]
 
 
 def test_a_task_keeps_its_age_and_stays_aside_until_it_grows():
