@@ -22,7 +22,7 @@ from services.console.notifications.recipients import list_channels
 from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
 from shared.config import load_config
-from shared.contracts.attention.issues import Issue
+from shared.contracts.attention.issues import Issue, end_grace_periods
 from shared.db.engine import autocommit
 from shared.errors import StorageUnavailableError
 from shared.settings.secrets import verify_secrets
@@ -70,7 +70,7 @@ async def _record_and_notify(
         async with autocommit(bridge.components["console"].work.engine) as connection:
             covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
             unacknowledged = [issue for issue in issues if issue.cause not in covered]
-            await history.record_night_issues(connection, unacknowledged, bridge.clock.now())
+            await history.record_night_issues(connection, end_grace_periods(unacknowledged), bridge.clock.now())
     if not list_channels(bridge.config):
         return False
     from esrbridge.notifications import create_notifier  # noqa: PLC0415 - imports FastAPI

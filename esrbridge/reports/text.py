@@ -158,7 +158,8 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     outcomes = trust.get("outcomes", ())  # older consoles omit this key
     for outcome in outcomes:
-        screen.print(f"  {outcome['text']}", style="yellow" if outcome.get("missed") else "")
+        is_clear = outcome["verified"] and not outcome.get("missed")
+        screen.print(f"  {outcome['text']}", style="" if is_clear else "yellow")
     if any(outcome.get("missed") for outcome in outcomes):
         _print_next_step(f"esrbridge reports outcomes {shlex.quote(target)} --trust {vpd}", screen)
     if outcomes:
@@ -276,4 +277,6 @@ def _state_table(trust: dict[str, Any]) -> Table:
         table.add_row(name, summary or "none")
     latest = trust.get("reconciliation")
     table.add_row("Last LMS check", latest["summary"] if latest else "not verified yet")
+    if latest and latest.get("repairs_text"):
+        table.add_row("Repairs", latest["repairs_text"])
     return table

@@ -60,8 +60,9 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
     client = context.share(create_peer_client)
     router.routes += make_notifications_router(context.share(_build_notifier)).routes
-    router.routes += make_attention_router(context, client, context.share(attention.build_issue_check)).routes
-    router.routes += make_tasks_router(context, client, context.share(attention.build_issue_check)).routes
+    read_own_issues = context.share(attention.build_issue_check)
+    router.routes += make_attention_router(context, client, read_own_issues, in_folder=context.embedded).routes
+    router.routes += make_tasks_router(context, client, read_own_issues).routes
 
 
 FEATURE: Final = Feature(

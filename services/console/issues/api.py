@@ -3,7 +3,7 @@
 from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
-from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes
+from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes, list_lasting
 from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
@@ -12,7 +12,9 @@ from shared.platform.service.component import Context, IssueReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
-def make_attention_router(context: Context, client: ServiceClient, read_own_issues: IssueReader) -> APIRouter:
+def make_attention_router(
+    context: Context, client: ServiceClient, read_own_issues: IssueReader, *, in_folder: bool = False
+) -> APIRouter:
     """Create the needs-attention router. ``read_own_issues`` returns the console's own issues."""
     router = APIRouter(tags=["attention"], dependencies=[Depends(reject_nul_characters)])
 
@@ -24,7 +26,7 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
         async with context.work.reading() as connection:
             own_issues = await read_own_issues(connection, trusts, now)
         async with context.reader.trust(vpd) as connection:
-            report = await collect_issues(client, own_issues, connection, trusts)
+            report = await collect_issues(client, own_issues, connection, trusts, in_folder=in_folder)
         if trust is None and not (report.of(vpd) or report.acknowledged_in(vpd)):
             raise HTTPException(404, "trust not found on this bridge")
         return report
@@ -35,7 +37,7 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
         return contract.TrustAttention(
             outcomes=outcomes,
             name=trust.name if trust else "",
-            needs_somebody=[_explain(issue) for issue in report.of(vpd) if not issue.is_transient(now)],
+            needs_somebody=[_explain(issue) for issue in list_lasting(report.of(vpd), now)],
             acknowledged=[_describe_acknowledged(item) for item in report.acknowledged_in(vpd)],
             unread=list(report.unread),
             incidents_only=trust is not None and trust.has_default(INCIDENTS_ONLY),
@@ -46,7 +48,7 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
         """List issues by VPD, including unserved trusts. Issues with no trust are listed under an empty key."""
         async with context.work.reading() as connection:
             own_issues = await read_own_issues(connection, context.config.trusts, context.work.clock.now())
-            report = await collect_issues(client, own_issues, connection, context.config.trusts)
+            report = await collect_issues(client, own_issues, connection, context.config.trusts, in_folder=in_folder)
         vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
         return {vpd: await describe(report, vpd) for vpd in sorted(vpds)}
 

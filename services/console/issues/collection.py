@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Final
 
 from sqlalchemy import func, select
@@ -15,8 +16,9 @@ from shared.config import TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import common
 from shared.contracts.attention.issue_kinds import list_kinds
-from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind, end_grace_periods, merge_issues
 from shared.contracts.attention.outcomes import GET_OUTCOMES, OutcomeFigures
+from shared.contracts.lms.reconciliation import GET_RECONCILIATION
 from shared.network.service_client import ServiceClient, ServiceError
 
 _CAUSE: Final = (ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
@@ -48,13 +50,23 @@ def rank_issue(issue: Issue) -> tuple[int, ...]:
     return (not issue.is_incident, not issue.what.is_urgent, list_kinds().index(issue.what))
 
 
+def list_lasting(issues: Sequence[Issue], now: datetime) -> list[Issue]:
+    """Return the issues that pages and summaries count: each cause once, unless it may yet resolve itself."""
+    return merge_issues(issue for issue in issues if not issue.is_transient(now))
+
+
 def select_alarms(trust: TrustConfig, issues: Sequence[Issue]) -> list[Issue]:
     """Return the issues that colour a trust's pages: all of them or, from defaults 0.5, its incidents."""
     return [issue for issue in issues if issue.is_incident or not trust.has_default(INCIDENTS_ONLY)]
 
 
 async def collect_issues(
-    client: ServiceClient, own_issues: Sequence[Issue], connection: AsyncConnection, trusts: Sequence[TrustConfig]
+    client: ServiceClient,
+    own_issues: Sequence[Issue],
+    connection: AsyncConnection,
+    trusts: Sequence[TrustConfig],
+    *,
+    in_folder: bool = False,
 ) -> AttentionReport:
     """Collect these trusts' issues from every service, and add the console's ``own_issues``."""
     vpd = trusts[0].vpd if len(trusts) == 1 else ""
@@ -62,15 +74,20 @@ async def collect_issues(
     served = {trust.vpd for trust in trusts}
     issues = [issue for reported in by_service.values() for issue in reported or () if issue.vpd in served]
     issues += [issue for issue in own_issues if issue.number]
-    first_seen = {(row.vpd, row.what, row.code): row.since for row in await connection.execute(_SINCE)}
-    current = [
-        issue if issue.since else replace(issue, since=first_seen.get((issue.vpd, issue.what.value, issue.code)))
-        for issue in issues
-    ]
+    current = end_grace_periods(issues) if in_folder else issues
+    current = await date_issues(connection, current)
     open_, acknowledged = split_acknowledged(current, await load_all(connection))
     return AttentionReport(
         open_, [service for service, reported in by_service.items() if reported is None], acknowledged
     )
+
+
+async def date_issues(connection: AsyncConnection, issues: Sequence[Issue]) -> list[Issue]:
+    """Give the issues whose service does not know their age the time at which the console first saw them."""
+    if all(issue.since for issue in issues):
+        return list(issues)
+    first_seen = {(row.vpd, row.what, row.code): row.since for row in await connection.execute(_SINCE)}
+    return [replace(issue, since=issue.since or first_seen.get(issue.cause)) for issue in issues]
 
 
 async def fetch_service_issues(client: ServiceClient, vpd: str = "") -> dict[str, list[Issue] | None]:
@@ -96,3 +113,12 @@ async def fetch_outcomes(client: ServiceClient, vpd: str) -> list[OutcomeFigures
         return await client.call(GET_OUTCOMES.at(vpd))
     except ServiceError:
         return []
+
+
+async def fetch_repairs(client: ServiceClient, vpd: str) -> str:
+    """Return what the last check of the LMS repaired, or nothing if ``outbound`` does not respond."""
+    try:
+        status = await client.call(GET_RECONCILIATION.at(vpd))
+    except ServiceError:
+        return ""
+    return status.latest.repairs_text if status.latest else ""

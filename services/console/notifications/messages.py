@@ -1,17 +1,22 @@
 """The text of notifications. It never includes a person's name or number; the link leads to those."""
 
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import NamedTuple
 
+from services.console.night_figures import SENT_PERIOD, FileStats, select_last_sent
 from services.console.notifications.recipients import HOSTING
 from services.console.notifications.rules import Notification
+from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.config import BridgeConfig
 from shared.contracts.attention.issues import Issue, IssueCause
+from shared.contracts.attention.outcomes import OutcomeFigures
 from shared.contracts.attention.task_wording import describe_totals
 from shared.contracts.attention.tasks import TaskTotals
+from shared.contracts.completions.confirmations import NightTotals
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,35 +32,17 @@ class NotificationText:
         return "\n\n".join(self.lines)
 
 
-@dataclass(frozen=True, slots=True)
-class FileStats:
-    """Files received in the last 24 hours, and their records."""
-
-    files: int
-    complete: int
-    records: int
-    applied: int
-    failed: int
-
-
-@dataclass(frozen=True, slots=True)
-class SentStats:
-    """Completions sent to ESR since yesterday."""
-
-    sent: int
-    confirmed: int
-    refused: int
-
-
 class NightStats(NamedTuple):
     """Nightly statistics for one trust or all trusts. A field is None if its service did not respond."""
 
     files: FileStats | None = None
-    sent: SentStats | None = None
+    sent: Sequence[NightTotals] | None = None
+    """The last day on which completions were sent, with an entry for each trust that sent some."""
     tasks: TaskTotals | None = None
     """Only from defaults 0.5. Before that, tasks are among the issues."""
-    outcomes: Sequence[str] = ()
-    """A sentence for each."""
+    outcomes: Sequence[OutcomeFigures] = ()
+    repairs: str = ""
+    """What the last check of the LMS repaired."""
 
 
 def name_trust(config: BridgeConfig, vpd: str, *, with_vpd: bool = False) -> str:
@@ -131,8 +118,8 @@ class MessageWriter:
         elif not lines:
             lines.append("Nothing needs attention.")
         activity = [_describe_files(total.files), _describe_sent(total.sent)]
-        outcomes = list(total.outcomes)
-        if outcomes and self._config.console.address:
+        outcomes = _list_findings(total)
+        if total.outcomes and self._config.console.address:
             outcomes.append(f"See who misses out: {self._config.console.address}/trusts/{self._vpd}/outcomes")
         if total.tasks:
             lines = [*outcomes, *activity, *lines, self._describe_tasks(self._vpd, total.tasks)]
@@ -142,11 +129,11 @@ class MessageWriter:
             for vpd, night in zip(vpds, nights, strict=True):
                 issue_count = sum(issue.vpd == vpd for issue in notification.issues)
                 state = _state_result(issue_count, notification.unread, night)
-                sentences = [f"{self._name(vpd)}: {state}{_outline_stats(night)}.", *night.outcomes]
+                sentences = [f"{self._name(vpd)}: {state}{_outline_stats(night)}.", *_list_findings(night)]
                 if night.tasks:
                     sentences.append(describe_totals(night.tasks.to_json()))
                 lines.append(" ".join(sentences))
-        result = _state_result(len(notification.issues), notification.unread, total)
+        result = _state_result(len(notification.issues), notification.unread, total) + _warn_unverified(nights)
         return NotificationText(
             f"{self._heading}, {day.day} {day:%b %Y}: {result}{_outline_stats(total)}", tuple(lines)
         )
@@ -203,23 +190,29 @@ def _has_no_file(night: NightStats) -> bool:
 def _add_stats(nights: Sequence[NightStats]) -> NightStats:
     """Sum the statistics, omitting any total with missing data because a partial sum would be misleading."""
     files = [night.files for night in nights if night.files]
-    sent = [night.sent for night in nights if night.sent]
     total_files = total_sent = None
     if 0 < len(files) == len(nights):
         total_files = FileStats(
             files=sum(stats.files for stats in files),
             complete=sum(stats.complete for stats in files),
             records=sum(stats.records for stats in files),
-            applied=sum(stats.applied for stats in files),
-            failed=sum(stats.failed for stats in files),
+            by_result=sum((Counter(stats.by_result) for stats in files), Counter()),
         )
-    if 0 < len(sent) == len(nights):
-        total_sent = SentStats(
-            sent=sum(stats.sent for stats in sent),
-            confirmed=sum(stats.confirmed for stats in sent),
-            refused=sum(stats.refused for stats in sent),
-        )
+    if nights and all(night.sent is not None for night in nights):
+        total_sent = select_last_sent([totals for night in nights for totals in night.sent or ()])
     return NightStats(files=total_files, sent=total_sent)
+
+
+def _warn_unverified(nights: Sequence[NightStats]) -> str:
+    """Return words for the subject, where "no incidents" alone would read as all clear."""
+    number = sum(not outcome.verified for night in nights for outcome in night.outcomes)
+    return f", {format_count(number, 'outcome')} not verified" if number else ""
+
+
+def _list_findings(night: NightStats) -> list[str]:
+    """Return a sentence for each outcome, and one for any repairs."""
+    sentences = [f"{outcome.text}." for outcome in night.outcomes]
+    return [*sentences, night.repairs] if night.repairs else sentences
 
 
 def _outline_stats(night: NightStats) -> str:
@@ -227,23 +220,34 @@ def _outline_stats(night: NightStats) -> str:
     if night.files:
         parts += [format_count(night.files.files, "file"), format_count(night.files.records, "record")]
     if night.sent:
-        parts.append(f"{format_count(night.sent.sent, 'completion')} sent")
+        day = night.sent[0].day
+        number = sum(totals.sent for totals in night.sent)
+        parts.append(f"{format_count(number, 'completion')} sent on {day.day} {day:%b}")
+    elif night.sent is not None:
+        parts.append("0 completions sent")
     return f" ({', '.join(parts)})" if parts else ""
 
 
 def _describe_files(files: FileStats | None) -> str:
     if files is None:
         return "File statistics are not available."
+    applied = files.by_result.get("applied", 0)
+    failed = files.by_result.get("dead_lettered", 0)
     return (
         f"Files in the last 24 hours: {files.files:,} received, {files.complete:,} complete. "
-        f"Records: {files.records:,}, of which {files.applied:,} applied and {files.failed:,} failed."
+        f"Records: {files.records:,}, of which {applied:,} applied and {failed:,} failed."
     )
 
 
-def _describe_sent(sent: SentStats | None) -> str:
-    if sent is None:
+def _describe_sent(nights: Sequence[NightTotals] | None) -> str:
+    if nights is None:
         return "Completion statistics are not available."
+    if not nights:
+        return f"No completions have been sent to ESR in the last {SENT_PERIOD.days} days."
+    sent = sum(night.sent for night in nights)
+    confirmed = sum(night.confirmed for night in nights)
+    refused = sum(night.refused for night in nights)
     return (
-        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, "
-        f"{sent.refused:,} rejected."
+        f"Completions on {format_day(nights[0].day)}: {sent:,} sent to ESR, {confirmed:,} confirmed, "
+        f"{refused:,} rejected."
     )

@@ -2,17 +2,17 @@
 
 import asyncio
 from collections.abc import Collection, Iterable
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final
 
-from services.console.issues.collection import fetch_outcomes
-from services.console.notifications.messages import FileStats, NightStats, SentStats
+from services.console.issues.collection import fetch_outcomes, fetch_repairs
+from services.console.night_figures import FILE_PERIOD, SENT_PERIOD, FileStats, count_recent_files, select_last_sent
+from services.console.notifications.messages import NightStats
 from shared.common.clock import LONDON
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
 from shared.network.service_client import ServiceClient, ServiceError
 
-PERIOD: Final = timedelta(days=1)
 PAGE_SIZE: Final = 200
 MAX_PARALLEL_TRUSTS: Final = 8
 
@@ -27,8 +27,10 @@ async def read_night_stats(
         async with semaphore:
             files = None if "ingest" in unavailable else await _read_files(client, vpd, now)
             sent = None if "confirmations" in unavailable else await _read_sent(client, vpd, now)
-            outcomes = [] if "outbound" in unavailable else await fetch_outcomes(client, vpd)
-        return vpd, NightStats(files, sent, outcomes=[f"{outcome.text}." for outcome in outcomes])
+            if "outbound" in unavailable:
+                return vpd, NightStats(files, sent)
+            outcomes = await fetch_outcomes(client, vpd)
+            return vpd, NightStats(files, sent, outcomes=outcomes, repairs=await fetch_repairs(client, vpd))
 
     return dict(await asyncio.gather(*map(read_trust, vpds)))
 
@@ -41,27 +43,16 @@ async def _read_files(client: ServiceClient, vpd: str, now: datetime) -> FileSta
             page = await client.call(ingest.LIST_FILES.at(vpd), limit=PAGE_SIZE, after=cursor, requests=False)
         except ServiceError:
             return None
-        recent = [file for file in page if file.received_at > now - PERIOD]
-        files += recent
-        if len(recent) < PAGE_SIZE:
-            break
-        last = recent[-1]
+        files += page
+        if len(page) < PAGE_SIZE or page[-1].received_at <= now - FILE_PERIOD:
+            return count_recent_files(files, now)
+        last = page[-1]
         cursor = f"{last.received_at.isoformat()}~{last.name}~{last.sha256}"
-    return FileStats(
-        files=len(files),
-        complete=sum(file.status == "complete" for file in files),
-        records=sum(file.records for file in files if file.accounted),
-        applied=sum(file.accounted.get("applied", 0) for file in files),
-        failed=sum(file.accounted.get("dead_lettered", 0) for file in files),
-    )
 
 
-async def _read_sent(client: ServiceClient, vpd: str, now: datetime) -> SentStats | None:
-    yesterday = now.astimezone(LONDON).date() - PERIOD
+async def _read_sent(client: ServiceClient, vpd: str, now: datetime) -> list[confirmations.NightTotals] | None:
+    since = now.astimezone(LONDON).date() - SENT_PERIOD
     try:
-        days = await client.call(confirmations.LIST_NIGHTS.at(vpd), since=yesterday)
+        return select_last_sent(await client.call(confirmations.LIST_NIGHTS.at(vpd), since=since))
     except ServiceError:
         return None
-    return SentStats(
-        sum(day.sent for day in days), sum(day.confirmed for day in days), sum(day.refused for day in days)
-    )

@@ -10,7 +10,13 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.issues import acknowledgements, history
-from services.console.issues.collection import AttentionReport, fetch_service_issues, rank_issue
+from services.console.issues.collection import (
+    AttentionReport,
+    date_issues,
+    fetch_service_issues,
+    list_lasting,
+    rank_issue,
+)
 from services.console.notifications import health, rules, store
 from services.console.notifications.delivery import Dispatcher
 from services.console.notifications.digests import TaskWatcher
@@ -22,7 +28,7 @@ from services.console.tasks.rules import count_tasks
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.defaults import INCIDENTS_ONLY
-from shared.contracts.attention.issues import IssueCause
+from shared.contracts.attention.issues import IssueCause, end_grace_periods
 from shared.db.conditions import ALWAYS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
@@ -109,6 +115,7 @@ class Notifier:
             served = [issue.issue for issue in issues if issue.issue.vpd in vpds]
             await history.record_night_issues(connection, served, now)
             stored = await acknowledgements.load_all(connection) if covered else {}
+            current = end_grace_periods(current) if one_shot else await date_issues(connection, current)
             unacknowledged, acknowledged = acknowledgements.split_acknowledged(current, stored)
             report = AttentionReport(unacknowledged, unavailable, acknowledged)
             await self._queue_due(
@@ -134,6 +141,7 @@ class Notifier:
         unavailable = report.unread
         today = now.astimezone(LONDON).date()
         worst_first = sorted(issues, key=lambda issue: rank_issue(issue.issue))
+        on_page = {issue.cause for issue in list_lasting(report.issues, now)}
         stats: dict[str, NightStats] = {}
         for channel in self._channels:
             relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.issue.vpd)]
@@ -151,6 +159,7 @@ class Notifier:
                 is_after_pause=is_after_pause,
                 new_months=months,
                 incidents_only=self._incidents_only,
+                not_in_summary={issue.cause for issue in relevant} - on_page,
             )
             if any(notice.kind == "summary" for notice in due.notifications):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}

@@ -69,13 +69,15 @@ def plan_notifications(
     is_after_pause: bool = False,
     new_months: Iterable[StoredMonth] = (),
     incidents_only: Collection[str] = (),
+    not_in_summary: Collection[IssueCause] = (),
 ) -> DueNotifications:
     """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
 
     A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
     if that was missed. Otherwise a run scheduled for six o'clock would never send one. A run at night that
     ``is_after_pause`` of some hours is the nightly one, and sends a summary whatever was sent by day.
-    ``incidents_only`` has the trusts whose tasks and notes are not reported here.
+    ``incidents_only`` has the trusts whose tasks and notes are not reported here. ``not_in_summary`` has the causes
+    that the console does not show, because they may yet resolve themselves or their service did not respond.
     """
     local = now.astimezone(LONDON)
     time = local.strftime("%H:%M")
@@ -83,7 +85,7 @@ def plan_notifications(
     notifications: list[Notification] = []
     day = _find_summary_day(channel.summary, last_summary, local, one_shot=one_shot, is_after_pause=is_after_pause)
     if day:
-        current = [entry.issue for entry in issues.values()]
+        current = [entry.issue for entry in issues.values() if entry.cause not in not_in_summary]
         reported = [issue for issue in current if issue.is_incident or issue.vpd not in incidents_only]
         notifications.append(Notification("summary", reported, unread, day))
     if channel.quiet is not None and channel.quiet.contains(time):

@@ -84,7 +84,7 @@ class ConsoleContext:
         """Query every service for the issues that currently need attention at these trusts."""
         async with self.work.reading() as connection:
             own_issues = await create_issue_check(self.faults)(connection, trusts, self.clock.now())
-            return await collect_issues(self.client, own_issues, connection, trusts)
+            return await collect_issues(self.client, own_issues, connection, trusts, in_folder=self.is_embedded)
 
     @property
     def is_embedded(self) -> bool:

@@ -19,6 +19,7 @@ __all__ = [
     "Issue",
     "IssueCause",
     "IssueKind",
+    "end_grace_periods",
     "is_advance_notice",
     "list_alarms",
     "merge_issues",
@@ -59,6 +60,8 @@ class Issue:
     """When the oldest of them arose, if known."""
     latest: datetime | None = None
     """When the newest of them arose, if known."""
+    has_grace_period: bool = True
+    """False in a folder, where nothing resolves itself before the next run."""
 
     @property
     def cause(self) -> IssueCause:
@@ -89,7 +92,8 @@ class Issue:
             usually_resolves = self.code not in OPERATOR_DECISION_CODES
         else:
             usually_resolves = self.what is IssueKind.LMS_WAITS and self.code == LmsUnavailableError.code
-        return usually_resolves and (self.since is None or now - self.since < GRACE_PERIOD)
+        is_recent = self.since is None or now - self.since < GRACE_PERIOD
+        return self.has_grace_period and usually_resolves and is_recent
 
 
 def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
@@ -102,6 +106,11 @@ def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
         other = merged.get(issue.cause)
         merged[issue.cause] = replace(other, number=other.number + issue.number) if other else issue
     return list(merged.values())
+
+
+def end_grace_periods(issues: Iterable[Issue]) -> list[Issue]:
+    """Return a folder's issues as its exit code counts them, which is at once."""
+    return [replace(issue, has_grace_period=False) for issue in issues]
 
 
 def list_alarms(trust: Mapping[str, Any]) -> list[Mapping[str, Any]]:

@@ -118,6 +118,7 @@ class ReconciliationRun(ResponseModel):
     needs_attention: int
     limit: int
     repairs: Counts
+    repairs_text: str = Field(default="", description="Sentences about the repairs. Empty for a dry run, or none.")
 
 
 class ReconciliationStatus(ResponseModel):
@@ -281,6 +282,7 @@ COMMANDS: Final = (
         "Show the latest reconciliation, the repairs on hold and the number of differences that need attention.",
         text=(
             "[Run {latest.number}, requested {latest.requested_at}: {latest.summary}][ (dry run){latest.dry_run!x}]",
+            "[{latest.repairs_text}]",
             "[Accounts were not verified: {latest.accounts.reason}]",
             "[Training was not verified: {latest.training.reason}]",
             "[Run {running.number} is in progress][, and waits for the LMS ({running.error})]",

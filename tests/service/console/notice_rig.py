@@ -14,6 +14,7 @@ from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.contracts.completions.confirmations import NightTotals
 from shared.contracts.feeds.ingest import FileSummary
+from shared.contracts.lms.reconciliation import ReconciliationStatus
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
@@ -38,6 +39,8 @@ class NotifierRig:
     own_issues: list = field(default_factory=list)
     files: dict = field(default_factory=dict)
     sent: dict = field(default_factory=dict)
+    outcomes: list = field(default_factory=list)
+    repairs: str = ""
     month_ends: dict = field(default_factory=dict)
 
     def configure(self, *notify, name="Example Hospital", others=({"vpd": "992"},), defaults=NEWEST_VERSION, **console):
@@ -80,6 +83,14 @@ class NotifierRig:
         @app.get("/v1/trusts/{vpd}/completions/nights")
         async def list_sent(vpd: str, since: str):
             return [fill(NightTotals, day) for day in self.sent.get(vpd, []) if day["day"] >= since]
+
+        @app.get("/v1/trusts/{vpd}/outcomes")
+        async def list_outcomes(vpd: str):
+            return self.outcomes
+
+        @app.get("/v1/trusts/{vpd}/reconciliation")
+        async def get_reconciliation(vpd: str):
+            return fill(ReconciliationStatus, {"latest": {"repairs_text": self.repairs}})
 
         @app.get("/v1/trusts/{vpd}/compliance/month-ends")
         async def list_month_ends(vpd: str):

@@ -240,23 +240,52 @@ def make_file(age_hours, records, failed=0):
 async def test_the_summary_has_date_result_and_figures_in_its_subject(rig, mailbox):
     rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings)
     rig.files["991"] = [make_file(2, 1200, failed=3), make_file(5, 34), make_file(26, 999)]
-    rig.sent["991"] = [{"day": day, "sent": 12, "confirmed": 11, "refused": 1} for day in ("2026-03-03", "2026-03-02")]
+    rig.sent["991"] = [{"day": day, "sent": 12, "confirmed": 11, "refused": 1} for day in ("2026-03-04", "2026-03-03")]
     await rig.advance()
     rig.issues["outbound"] = [issue("lms-waits", 212)]
     await rig.advance(days=1)
     rig.issues |= {"outbound": [], "ingest": None}
     await rig.advance(days=1)
     assert mailbox.subjects(GOOD) == [
-        "ESR Bridge, Example Hospital, 4 Mar 2026: no incidents (2 files, 1,234 records, 12 completions sent)",
-        "ESR Bridge, Example Hospital, 5 Mar 2026: 1 incident (0 files, 0 records, 0 completions sent)",
-        "ESR Bridge, Example Hospital, 6 Mar 2026: status unknown (0 completions sent)",
+        "ESR Bridge, Example Hospital, 4 Mar 2026: no incidents (2 files, 1,234 records, 12 completions sent on 4 Mar)",
+        "ESR Bridge, Example Hospital, 5 Mar 2026: 1 incident (0 files, 0 records, 12 completions sent on 4 Mar)",
+        "ESR Bridge, Example Hospital, 6 Mar 2026: status unknown (12 completions sent on 4 Mar)",
     ]
     without_issues, with_issue, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
     assert "Records: 1,234, of which 1,231 applied and 3 failed." in without_issues
-    assert "12 sent to ESR, 11 confirmed, 1 rejected." in without_issues
+    assert "Completions on 4 March 2026: 12 sent to ESR, 11 confirmed, 1 rejected." in without_issues
     assert "(212 affected)" in with_issue
     assert "ingest did not respond" in unknown
     assert "Nothing needs attention" not in with_issue + unknown
+
+
+async def test_the_summary_says_what_was_repaired_and_what_is_not_verified(rig, mailbox):
+    rig.configure({"mail": [GOOD]}, others=(), mail=mailbox.settings, notify=[{"mail": [HOST]}])
+    rig.outcomes = [{"outcome": "starters-ready", "verified": False, "text": "Starters: not verified"}]
+    rig.repairs = "The check of the LMS found 140 differences: 140 repaired."
+    await rig.advance()
+    for recipient in (GOOD, HOST):
+        (summary,) = mailbox.received_by(recipient)
+        assert ", 1 outcome not verified (" in summary["Subject"]
+        assert rig.repairs in summary.get_content()
+
+
+@pytest.mark.parametrize(
+    ("what", "code", "minutes", "one_shot", "expected"),
+    [
+        ("lms-waits", "LMS_UNAVAILABLE", 30, False, "no incidents"),
+        ("file-held", "F006", 30, False, "no incidents"),
+        ("lms-waits", "LMS_UNAVAILABLE", 90, False, "1 incident"),
+        ("lms-waits", "LMS_UNAVAILABLE", 0, True, "1 incident"),
+    ],
+)
+async def test_the_summary_counts_the_incidents_of_the_page(rig, mailbox, what, code, minutes, one_shot, expected):
+    rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings)
+    since = MORNING - timedelta(minutes=minutes)
+    rig.issues["outbound"] = [issue(what, code=code) | {"since": since.isoformat()}]
+    await (rig.notifier.run_one_shot() if one_shot else rig.advance())
+    (subject,) = mailbox.subjects(GOOD)
+    assert f": {expected} (" in subject
 
 
 async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(rig, mailbox):

@@ -1,11 +1,13 @@
 """Summarises a run of reconciliation."""
 
+from collections import Counter
 from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.drift import Run, RunResult
+from services.outbound.model.drift import DifferenceCode, Run, RunResult
 from services.outbound.store.reconciliation import run_store
+from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 
@@ -51,12 +53,29 @@ def describe_run(run: Run, needs_attention: int) -> Json:
         "needs_attention": needs_attention,
         "limit": result.limit,
         "repairs": result.codes,
+        "repairs_text": _describe_repairs(run),
     }
+
+
+def _describe_repairs(run: Run) -> str:
+    """Return the words in which the console, the morning summary and the status say what was repaired."""
+    codes, states = run.result.codes, run.result.states
+    if run.is_dry_run or not codes:
+        return ""
+    day = format_day((run.finished_at or run.requested_at).astimezone(LONDON).date())
+    results = [f"{states.get('repaired', 0):,} repaired"]
+    results += [f"{states[state]:,} {_STATE_WORDS[state]}" for state in _UNREPAIRED_STATES if state in states]
+    meanings = {code.value: code.meaning for code in DifferenceCode}
+    kinds = [f"{meanings.get(code, code)} ({number:,})" for code, number in Counter(codes).most_common()]
+    differences = format_count(sum(codes.values()), "difference")
+    return f"The check of the LMS on {day} found {differences}: {', '.join(results)}. Found: {'; '.join(kinds)}."
 
 
 def _describe_part(checked: int | None, reason: str) -> Json:
     return {"verified": checked is not None, "checked": checked or 0, "reason": reason}
 
+
+_UNREPAIRED_STATES: Final = ("found", "held", "rejected", "queued")
 
 _STATE_WORDS: Final = {
     "found": "to repair",

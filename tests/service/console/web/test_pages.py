@@ -148,7 +148,7 @@ async def test_tonight_includes_old_held_files_and_counts_past_one_page(site: Co
     last = f"{file['received_at']}~LMS_20260304_199.csv~{file['sha256']}"
     site.responses |= {"ingest/files?unsettled=true": [], "ingest/files": todays_files[:200]}
     site.responses[f"ingest/files?{urlencode({'after': last, 'requests': 'false'})}"] = todays_files[200:]
-    assert "<dt>Files on the latest day</dt><dd>250</dd>" in await get_text(site, "/trusts/991/tonight")
+    assert "<dt>Files in the last 24 hours</dt><dd>250</dd>" in await get_text(site, "/trusts/991/tonight")
     site.responses["ingest/files?unsettled=true"] = 503
     assert "the ingest service did not respond" in await get_text(site, "/trusts/991/tonight")
 

@@ -38,6 +38,7 @@ async def test_copies_lost_in_a_restore_are_written_again(outbound) -> None:
     outbound.site.restore(backup)
     run = await outbound.next_night()
     assert run.summary == "1 account and 2 training records checked; 2 repaired; 0 need attention"
+    assert run.repairs_text.endswith("2 differences: 2 repaired. Found: training from ESR is not in the LMS (2).")
     assert (days(outbound), len(outbound.site.evidence(IDNUMBER))) == ({JANUARY}, 1)
 
 

@@ -13,6 +13,7 @@ from datetime import date, datetime
 from typing import Final, Literal
 
 from services.console.issues.acknowledgements import Acknowledgement
+from services.console.night_figures import SENT_PERIOD, FileStats, count_recent_files, select_last_sent
 from services.console.web import formatting
 from shared.common.clock import LONDON
 from shared.contracts.attention.declaration import Category
@@ -68,6 +69,8 @@ class NightData:
     guards: list[GuardDay] | None = None
     matches: list[OpenMatch] | None = None
     site: LmsStatus | None = None
+    repairs: str = ""
+    """What the last check of the LMS repaired."""
     letters: Mapping[str, int] = field(default_factory=dict)
     """Counts of open dead letters by code."""
     uncounted: frozenset[str] = frozenset()
@@ -97,7 +100,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
         summarise_accounts(data, today),
         *_part_if_needed("stopped", "Stopped work", data, "settings"),
-        *_part_if_needed("reconciliation", "Reconciliation", data, "reconciliation"),
+        *_summarise_repairs(data),
         *_part_if_needed("mappings", "Mappings", data, "mappings"),
         *_part_if_needed("requirements", "Requirements", data, "requirements"),
         *_part_if_needed("notifications", "Notifications", data, "settings"),
@@ -162,7 +165,17 @@ def _summarise_arrivals(data: NightData, today: date) -> list[SummarySection]:
             _unavailable_section("files", "Files from ESR and the LMS", "ingest"),
             _unavailable_section("accounted", "Lines received", "ingest"),
         ]
-    return [summarise_files(data.files, data.of("files"), today), summarise_lines(data.files, today)]
+    recent = count_recent_files(data.files, data.now)
+    return [summarise_files(data.files, recent, data.of("files"), today), summarise_lines(data.files, recent, today)]
+
+
+def _summarise_repairs(data: NightData) -> list[SummarySection]:
+    parts = _part_if_needed("reconciliation", "Reconciliation", data, "reconciliation")
+    if not data.repairs:
+        return parts
+    if parts:
+        return [replace(parts[0], notes=[data.repairs])]
+    return [SummarySection("reconciliation", "Reconciliation", "good", data.repairs, page="reconciliation")]
 
 
 def _summarise_sent(data: NightData) -> SummarySection:
@@ -183,7 +196,9 @@ def _list_days(files: Sequence[FileSummary]) -> list[date]:
     return [day for day in days if day]
 
 
-def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today: date) -> SummarySection:
+def summarise_files(
+    files: Sequence[FileSummary], recent: FileStats, issues: Sequence[Issue], today: date
+) -> SummarySection:
     """Summarise whether the files arrived."""
     title = "Files from ESR and the LMS"
     if not files:
@@ -192,7 +207,7 @@ def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today
     running = _list_progress([file for file in tonight if file.status in RUNNING_STATUSES])
     held = [file for file in tonight if file.status == "held"]
     notes = [f"{formatting.format_file_name(file.name)} is on hold ({file.code})." for file in held]
-    facts = [("Files on the latest day", len(tonight)), ("In progress", len(running)), ("On hold", len(held))]
+    facts = [("Files in the last 24 hours", recent.files), ("In progress", len(running)), ("On hold", len(held))]
     if issues:
         return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
     if running or held:
@@ -202,7 +217,7 @@ def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today
     return SummarySection("files", title, "good", f"All files received were accepted. {last}", facts, "files")
 
 
-def summarise_lines(files: Sequence[FileSummary], today: date) -> SummarySection:
+def summarise_lines(files: Sequence[FileSummary], recent: FileStats, today: date) -> SummarySection:
     """Summarise whether every line has a result."""
     title = "Lines received"
     tonight = [file for file in latest_files(files, today) if file.accounted]
@@ -210,14 +225,10 @@ def summarise_lines(files: Sequence[FileSummary], today: date) -> SummarySection
         return SummarySection(
             "accounted", title, "wait", "None of the latest day's files have been applied yet.", page="files"
         )
-    groups: dict[str, int] = {}
-    for file in tonight:
-        for group, number in file.accounted.items():
-            groups[group] = groups.get(group, 0) + number
     records = sum(file.records for file in tonight)
     settled = sum(count_finished_lines(file) for file in tonight)
-    names = [(formatting.result_label(group), number) for group, number in groups.items() if number]
-    facts: list[tuple[str, int | str]] = [("Lines", records), *names]
+    names = [(formatting.result_label(group), number) for group, number in recent.by_result.items() if number]
+    facts: list[tuple[str, int | str]] = [("Lines in the last 24 hours", recent.records), *names]
     if all(file.adds_up for file in tonight):
         return SummarySection("accounted", title, "good", "Every line is accounted for.", facts, "files")
     rest = records - settled
@@ -238,10 +249,10 @@ def summarise_completions(
     ]
     page = _choose_page(issues) or "completions"
     if not nights:
-        message = "Nothing has been sent in the last 7 days."
+        message = f"Nothing has been sent in the last {SENT_PERIOD.days} days."
         state: State = "act" if issues else "good"
         return SummarySection("sent", title, state, describe_issues(issues) or message, page=page, notes=notes)
-    newest = nights[0]
+    newest = select_last_sent(nights)[0]
     facts: list[tuple[str, int | str]] = [
         ("Sent", newest.sent),
         ("Confirmed", newest.confirmed),

@@ -10,8 +10,16 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters import grouping
 from services.console.issues import history
-from services.console.issues.collection import AttentionReport, fetch_outcomes, rank_issue, select_alarms
+from services.console.issues.collection import (
+    AttentionReport,
+    fetch_outcomes,
+    fetch_repairs,
+    list_lasting,
+    rank_issue,
+    select_alarms,
+)
 from services.console.issues.history import Night
+from services.console.night_figures import SENT_PERIOD
 from services.console.tasks.collection import collect_tasks
 from services.console.tasks.rules import count_tasks
 from services.console.web.access.rights import OpenAccess
@@ -85,7 +93,7 @@ async def home(context: PageRequest) -> Response:
     needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
     lines = []
     for trust in trusts:
-        lasting = [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)]
+        lasting = list_lasting(needs.of(trust.vpd), now)
         has_tasks = any(issue.category is Category.TASK for issue in lasting)
         lines.append(TrustRow(trust, select_alarms(trust, lasting), nights[trust.vpd], has_tasks))
     lines.sort(key=_rank_trust)
@@ -133,7 +141,7 @@ async def tonight(context: PageRequest) -> Response:
         parts=sort_by_state(parts),
         problems=[part for part in parts if part.state == "act" and not data.of(part.key)],
         state=worst_state(parts),
-        issues=[issue for issue in select_alarms(context.trust, data.issues) if not issue.is_transient(data.now)],
+        issues=select_alarms(context.trust, list_lasting(data.issues, data.now)),
         acknowledged=data.acknowledged,
         nights=nights[context.vpd],
         now=data.now,
@@ -168,7 +176,7 @@ async def _describe_tasks(context: PageRequest, needs: AttentionReport) -> str:
 
 
 async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> NightData:
-    since = context.site.clock.today() - timedelta(days=7)
+    since = context.site.clock.today() - SENT_PERIOD
     files, nights, refused, guards, matches, site = await asyncio.gather(
         _fetch_files(context),
         fetch_optional(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
@@ -190,6 +198,7 @@ async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> Nig
         guards=guards,
         matches=matches,
         site=site,
+        repairs=await fetch_repairs(context.site.client, context.vpd),
         letters=letters,
         uncounted=uncounted,
         settings=context.settings_faults,

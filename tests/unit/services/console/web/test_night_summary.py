@@ -155,9 +155,18 @@ def test_running_file_shows_its_progress() -> None:
     assert (progress.done, progress.of) == (3, 10)
 
 
-def test_only_the_files_of_the_newest_day_and_open_ones_are_tonights() -> None:
-    files = [file("CS_999_CST_CSC_20260303_00000002.DAT"), file()]
-    assert dict(sections(files=files)["accounted"].facts)["Lines"] == 10
+def test_files_and_lines_are_those_of_the_last_24_hours_as_in_the_metrics() -> None:
+    earlier = file("CS_999_CST_CSC_20260303_00000002.DAT", received_at="2026-03-03T06:00:00+00:00")
+    evening = file("completions-20260303T1730.csv", received_at="2026-03-03T17:30:00+00:00")
+    by_key = sections(files=[earlier, evening, file(), file(status="held"), file(status="quarantined")])
+    assert dict(by_key["files"].facts)["Files in the last 24 hours"] == 4
+    assert dict(by_key["accounted"].facts) == {"Lines in the last 24 hours": 30, "Applied": 20}
+
+
+def test_repairs_are_mentioned_with_or_without_an_issue() -> None:
+    assert sections(repairs="140 repaired.")["reconciliation"].sentence == "140 repaired."
+    held = sections(repairs="140 repaired.", issues=[Issue("999", IssueKind.REPAIRS, 3)])["reconciliation"]
+    assert (held.state, held.notes) == ("act", ["140 repaired."])
 
 
 def test_the_day_of_a_file_is_read_from_its_name() -> None:
