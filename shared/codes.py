@@ -74,6 +74,11 @@ class LmsCode(Code):
         "dates have the month before the day",
         "Write dates as 31/01/2026 or 2026-01-31, or add their format to the profile (docs/reference/lms-files.md).",
     )
+    L010 = (
+        "L010",
+        "the file is cut off",
+        "Fetch or export it again, and put it into the same folder.",
+    )
     L101 = (
         "L101",
         "a mandatory column is empty",

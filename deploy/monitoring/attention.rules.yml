@@ -102,7 +102,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file was rejected and has been quarantined ({{ $value }} in total; {{ $labels.code }})"
-          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it. If it came too late (F015), get a full file. A staff list belongs in from-posts; check its columns."
+          description: "{{ if eq $labels.code \"F013\" \"F025\" \"L010\" }}It is cut off. Fetch it again, and put it into the same folder.{{ else if eq $labels.code \"F001\" }}Ask its sender for it under its original name, and discard this one. A staff list belongs in from-posts.{{ else if eq $labels.code \"F014\" }}Another file of this name has been applied. Discard this one. If it is the right one, also request a full file.{{ else if eq $labels.code \"F015\" }}It came after newer files. Discard it, and request a full file.{{ else if eq $labels.code \"F022\" }}Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge people staff-list columns`.{{ else }}`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. Otherwise ask its sender for a corrected file.{{ end }}"
           runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-

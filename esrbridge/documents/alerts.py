@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from inspect import cleandoc
 from typing import Final
@@ -100,9 +101,20 @@ def _render_rule(kind: IssueKind, alert: Alert) -> str:
         after=alert.after,
         severity="critical" if alert.critical else "warning",
         summary=json.dumps("Trust {{ $labels.vpd }}: " + summary),
-        advice=json.dumps(alert.advice or kind.advice),
+        advice=json.dumps(alert.advice or _render_advice(kind, alert)),
         anchor=alert.name.lower(),
     )
+
+
+def _render_advice(kind: IssueKind, alert: Alert) -> str:
+    """Return a template that chooses the advice by the alert's code, if it has one."""
+    codes_by_advice = defaultdict(list)
+    for code, advice in kind.declaration.advice_by_code.items() if alert.by_code else ():
+        codes_by_advice[advice].append(json.dumps(code))
+    branches = [f"if eq $labels.code {' '.join(codes)} }}}}{advice}" for advice, codes in codes_by_advice.items()]
+    if not branches:
+        return kind.advice
+    return "{{ " + "{{ else ".join(branches) + "{{ else }}" + kind.advice + "{{ end }}"
 
 
 def _render_entry(kind: IssueKind, alert: Alert) -> str:

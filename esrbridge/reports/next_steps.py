@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.topics.files import CUT_OFF_CODES
 
 FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     IssueKind.FILE_HELD: ("held",),
@@ -33,6 +34,9 @@ def format_file_steps(
     file: Mapping[str, Any], files: Sequence[Mapping[str, Any]], target: str, vpd: str
 ) -> Iterator[str]:
     """Yield a line for each command that deals with one of ``files``. A file is never checked again by itself."""
+    if file["status"] == "quarantined" and file["code"] in CUT_OFF_CODES:
+        yield "    next: fetch the whole file again, and put it into the same folder"
+        return
     if file["status"] == "quarantined" and file.get("kind") == "staff_list":
         yield f"    next: {shlex.join(['esrbridge', 'staff-list', 'columns', target, '--trust', vpd])}"
         return

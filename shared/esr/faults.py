@@ -157,6 +157,14 @@ class FileCode(Code):
         "The profile now reads ESR's archived files differently, and this file would correct the stored records",
         "Check what it changes. If the profile is right now, release it. Otherwise correct the profile.",
     )
+    F025 = (
+        "F025",
+        "The file is cut off",
+        (
+            "Fetch it again, or ask its sender for it, and put it into the same folder. If ESR's files never have a "
+            "trailer, remove that from the profile."
+        ),
+    )
 
 
 class RecordCode(Code):

@@ -71,6 +71,7 @@ class Content:
         self._digest = hashlib.sha256()
         self._on_read = on_read
         self.size = 0
+        self.ends_with_line_break = False
 
     def __enter__(self) -> Self:
         return self
@@ -90,6 +91,8 @@ class Content:
         block = self._file.read(size)
         self._digest.update(block)
         self.size += len(block)
+        if block:
+            self.ends_with_line_break = block.endswith((b"\r", b"\n"))
         if self._on_read is not None:
             self._on_read(self.size)
         return block

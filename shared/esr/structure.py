@@ -116,6 +116,10 @@ def _check_vpd_and_flow(name: FileName, kind: Kind, vpd: str | None, flow: Flow 
         faults.add(Fault(FileCode.F011, 0, None, text))
 
 
+_MAX_ROW_FAULTS = 100
+_CONTROL_LINES = 2
+"""A header's count may be wrong by this many because the profile counts the header and trailer differently."""
+
 _DIRECTIONS = {"esr_to_lms": "from ESR to the LMS", "lms_to_esr": "from the LMS to ESR"}
 
 
@@ -127,6 +131,8 @@ class _StructureScanner:
         self._name = name
         self._kind = kind
         self._faults = faults
+        self._row_faults = FaultList(_MAX_ROW_FAULTS)
+        """The errors of the last unusual row. They wait, because a cut in that row would explain them."""
         self._frame = Frame(profile, kind)
         self._started = not kind.header
         self._trailer_line = 0
@@ -145,16 +151,72 @@ class _StructureScanner:
 
     def run(self, source: Content) -> None:
         counts, ordinary = self._counts, Form.RECORD
+        row: Row | None = None
         for row in read_rows(source, self._frame):
             if row[0] is not ordinary or not self._started or self._trailer_line:
                 self._handle_row(row)
             else:
                 code = row[1]
                 counts[code] = counts.get(code, 0) + 1
-        self._finish()
+        if row and self._is_cut_off(row, is_ended=source.ends_with_line_break):
+            self._report_cut(row[3], is_ended=source.ends_with_line_break)
+        else:
+            self._finish()
+            self._report_row_faults()
+
+    def _is_cut_off(self, last: Row, *, is_ended: bool) -> bool:
+        """Whether the file stops early. A last line that is whole but does not fit points to the profile instead."""
+        form, code, body, line, _, _ = last
+        if not is_ended and self._is_unfinished(form, code, body):
+            return self._trailer_line in (0, line)
+        is_unknown = form is Form.OTHER and code not in self._frame.starts  # perhaps another kind of trailer
+        if is_unknown or self._trailer_line or any(fault.line == line for fault in self._row_faults.listed):
+            return False
+        if self._kind.trailer is not None:
+            return True
+        stated = int(self.header.values.get("record_count", 0)) if self.header else 0
+        missing = stated - self._profile.count_lines(self._kind, self.data_records)
+        return missing > _CONTROL_LINES and self._profile.trailer_count != "ignore"
+
+    def _is_unfinished(self, form: Form, code: bytes, body: bytes) -> bool:
+        """Whether a last line without a line break is only the beginning of a line."""
+        columns = body.count(self._frame.delimiter) + 1
+        if form is Form.HEADER:
+            width = len(self._profile.records[self._kind.header].columns)
+            return columns < width or (columns == width and self._kind.trailer is not None)
+        if form is Form.TRAILER:
+            return self._is_trailer_unfinished(body, columns)
+        if form is Form.MISCOUNTED:
+            # Without a trailer, a profile may let such a record fail alone.
+            is_required = self._kind.trailer is not None or not self._frame.by_record
+            return columns < self._frame.widths[code] and is_required
+        return form is Form.UNTYPED and any(start.startswith(body.lstrip(b'"')) for start in self._frame.starts)
+
+    def _is_trailer_unfinished(self, body: bytes, columns: int) -> bool:
+        if self._trailer_count is None:
+            width = len(self._profile.records[self._kind.trailer or ""].columns)
+            is_short = columns < width or (columns == width and body.endswith(self._frame.delimiter))
+            return is_short and bool(self._row_faults.listed)
+        expected = self._profile.count_lines(self._kind, self.data_records)
+        is_wrong = self._trailer_count != expected and self._profile.trailer_count != "ignore"
+        return is_wrong and str(expected).startswith(str(self._trailer_count).lstrip("0"))
+
+    def _report_cut(self, line: int, *, is_ended: bool) -> None:
+        for fault in self._row_faults.listed:
+            if fault.line != line:
+                self._faults.add(fault)
+        self._faults.add(
+            Fault(FileCode.F025, line, None, f"The file is cut off {'after' if is_ended else 'in'} line {line}")
+        )
+
+    def _report_row_faults(self) -> None:
+        for fault in self._row_faults.listed:
+            self._faults.add(fault)
+        self._row_faults.listed.clear()
 
     def _handle_row(self, row: Row) -> None:
         """Handle any row that is not an ordinary record between header and trailer."""
+        self._report_row_faults()
         form, _, body, line, _, _ = row
         first, self._started = not self._started, True
         if form is Form.HEADER:
@@ -172,7 +234,7 @@ class _StructureScanner:
 
     def _handle_header(self, line: int, body: bytes, *, first: bool) -> None:
         if first:
-            self.header = read_header(self._profile, self._name, self._kind, body, line, self._faults)
+            self.header = read_header(self._profile, self._name, self._kind, body, line, self._row_faults)
         else:
             self._add_error(FileCode.F002, line, f"Line {line} is a second header")
 
@@ -218,7 +280,7 @@ class _StructureScanner:
             )
 
     def _add_error(self, code: FileCode, line: int, text: str, column: str | None = None) -> None:
-        self._faults.add(Fault(code, line, column, text))
+        self._row_faults.add(Fault(code, line, column, text))
 
 
 def miscounted(frame: Frame, code: bytes, body: bytes, line: int) -> str:

@@ -90,7 +90,7 @@ async def test_quarantined_file_is_confirmed_with_fail_and_its_code_each_time(tr
     os.utime(stray, (stray.stat().st_atime, stray.stat().st_mtime + 60))
     await trust.run_night()
 
-    assert file_status(report, cut_short.name) == ("quarantined", "F005")
+    assert file_status(report, cut_short.name) == ("quarantined", "F025")
     assert file_status(report, stray.name) == ("quarantined", "F001")
     _, *confirmations = trust.sent("CTC")
     assert sorted((summary[:9], trailer) for _, summary, trailer in confirmations) == [

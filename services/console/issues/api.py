@@ -85,7 +85,7 @@ def _explain(issue: Issue | acknowledgements.Acknowledgement) -> contract.Explai
     return contract.ExplainedIssue(
         what=what.value,
         meaning=what.meaning,
-        advice=what.advice,
+        advice=what.get_advice(issue.code),
         number=issue.number,
         code=issue.code,
         category=what.get_category(issue.code),

@@ -160,7 +160,7 @@ class MessageWriter:
         return f"{text}."
 
     def _advise(self, issue: Issue) -> str:
-        line = f"{self._describe(issue)} {issue.what.advice}"
+        line = f"{self._describe(issue)} {issue.what.get_advice(issue.code)}"
         url = self._config.console.address
         if not url:
             return line

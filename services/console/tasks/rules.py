@@ -152,7 +152,7 @@ def _build_task(entry: _Entry, key: str, mark: TaskMark, set_aside: SetAside | N
         due=_find_due_day(entry, kind, since),
         consequence=_describe_consequence(entry.misses, len(people)),
         text=f"{meaning[:1].upper()}{meaning[1:]}.",
-        advice=cause.advice or kind.advice,
+        advice=cause.advice or kind.get_advice(cause.code),
         page=cause.page or kind.page,
         set_aside=set_aside,
     )

@@ -207,7 +207,8 @@ class ConfirmationWriter:
     ) -> tuple[FileSummary, Iterator[tuple[RecordResult, dict[str, str]]]]:
         """Return the file's summary and the details of its records."""
         if row.status in _FAILED:  # applies to repeats too
-            return FileSummary("FAIL", kind="ERROR", code=row.code, text=row.reason), iter(())
+            reason = FileCode.F005 if row.code == FileCode.F025 else row.code  # ESR knows no other for incomplete files
+            return FileSummary("FAIL", kind="ERROR", code=reason, text=row.reason), iter(())
         if repeat:
             code = FileCode.F007
             return FileSummary("DUPLICATE", kind="WARNING", code=code, text=code.meaning), iter(())

@@ -109,6 +109,8 @@ class Declaration:
     category: Category = field(kw_only=True)
     category_by_code: Mapping[str, Category] = field(default_factory=dict)
     """The codes that have another category."""
+    advice_by_code: Mapping[str, str] = field(default_factory=dict)
+    """The codes that have another remedy."""
     owner: Owner = Owner.LEARNING
     """Who does it if it is a task."""
     owner_by_code: Mapping[str, Owner] = field(default_factory=dict)

@@ -76,6 +76,10 @@ class IssueKind(StrEnum):
         """Whether it cannot wait until the next morning."""
         return self.declaration.severity is Severity.URGENT
 
+    def get_advice(self, code: str) -> str:
+        """Return the remedy when it has this code."""
+        return self.declaration.advice_by_code.get(code, self.advice)
+
     def get_category(self, code: str) -> Category:
         """Return whether it is an incident, a task or a note when it has this code."""
         return self.declaration.category_by_code.get(code, self.declaration.category)

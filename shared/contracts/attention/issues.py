@@ -82,7 +82,7 @@ class Issue:
     def as_json(self) -> dict[str, str | int]:
         """The issue as JSON, with its advice."""
         what = self.what
-        description = {"what": what.value, "meaning": what.meaning, "advice": what.advice}
+        description = {"what": what.value, "meaning": what.meaning, "advice": what.get_advice(self.code)}
         routing = {"category": self.category.value, "owner": what.get_owner(self.code).value}
         return {**description, "number": self.number, "code": self.code, **routing}
 

@@ -22,7 +22,8 @@ from shared.esr.specification.layout import Kind
 from shared.esr.structure import Structure
 
 _LAYOUT_CODES: Final = VALUE_CODES | {
-    FileCode.F001, FileCode.F002, FileCode.F005, FileCode.F009, FileCode.F010, RecordCode.R105, RecordCode.R111,
+    FileCode.F001, FileCode.F002, FileCode.F005, FileCode.F009, FileCode.F010, FileCode.F025, RecordCode.R105,
+    RecordCode.R111,
 }  # fmt: skip
 _DELIMITERS: Final = "~|,;^\t"
 _START_BYTES: Final = 16

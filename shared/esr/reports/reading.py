@@ -73,7 +73,7 @@ class ReportReader:
                 f"the file seems to be cut off in the middle of row {last.line}. Export it again, or if that row is "
                 "complete, open the file in Excel and save it"
             )
-            raise UnreadableFileError(LmsCode.L003, last.line, message)
+            raise UnreadableFileError(LmsCode.L010, last.line, message)
         if not last or not self._row_count:
             message = f"the {self._report.label} has headings but no rows. Check its filters and export it again"
             raise UnreadableFileError(LmsCode.L006, self._table.line, message)

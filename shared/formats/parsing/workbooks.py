@@ -37,6 +37,10 @@ _CACHE_BYTES: Final = 32 * 1024 * 1024
 _CACHE_WORKBOOKS: Final = 16
 _BLOCK_BYTES: Final = 64 * 1024
 _ZIP_SIGNATURE: Final = b"PK\x03\x04"
+_ZIP_END: Final = b"PK\x05\x06"
+"""Begins the last part of a ZIP file, which has 18 more bytes and a comment of up to 64 KiB."""
+_MIN_ZIP_END_BYTES: Final = 18
+_MAX_ZIP_END_BYTES: Final = 66 * 1024
 _OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0"
 """File signatures: current workbooks, and legacy or password-protected ones."""
 _DAMAGED: Final = (zipfile.BadZipFile, zlib.error, ExpatError, RuntimeError, EOFError, ValueError, LookupError, OSError)
@@ -175,6 +179,8 @@ def _read_book(content: bytes, top_rows: int = 0) -> tuple[Sheet, ...]:
     if content.startswith(_OLE_SIGNATURE):
         message = "the workbook is in the old .xls format or has a password. Save it as .xlsx without a password"
         raise UnreadableFileError(LmsCode.L007, 1, message)
+    if _ZIP_END not in content[-_MAX_ZIP_END_BYTES:-_MIN_ZIP_END_BYTES]:
+        raise UnreadableFileError(LmsCode.L010, 1, "the workbook is cut off. Fetch or export it again")
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
             package = Package(archive, MAX_UNPACKED_BYTES)

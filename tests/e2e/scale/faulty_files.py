@@ -270,7 +270,7 @@ QUARANTINED = {
     "header of another trust": "F004",
     "header missing": "F002",
     "version not known": "F009",
-    "trailer missing": "F005",
+    "trailer missing": "F025",
     "wrong count": "F005",
     "empty": "F013",
     "line too long": "F012",

@@ -5,6 +5,9 @@ from typing import Final
 
 from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
 
+CUT_OFF_CODES: Final = ("F013", "F025", "L010")
+"""The codes of files that did not arrive whole. No change to a profile can make them readable."""
+
 FILE_LATE: Final = Declaration(
     "file-late",
     meaning="an expected file has not arrived",
@@ -105,8 +108,17 @@ FILE_HELD: Final = Declaration(
 FILE_QUARANTINED: Final = Declaration(
     "file-quarantined",
     meaning="a file was rejected and has been quarantined",
-    advice="Ask for the file to be sent again, correct the profile and recheck the file, or discard it. "
-    "If it came too late (F015), get a full file. A staff list belongs in from-posts; check its columns.",
+    advice="`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. "
+    "Otherwise ask its sender for a corrected file.",
+    advice_by_code={
+        **dict.fromkeys(CUT_OFF_CODES, "It is cut off. Fetch it again, and put it into the same folder."),
+        "F001": "Ask its sender for it under its original name, and discard this one. A staff list belongs in "
+        "from-posts.",
+        "F014": "Another file of this name has been applied. Discard this one. If it is the right one, also request a "
+        "full file.",
+        "F015": "It came after newer files. Discard it, and request a full file.",
+        "F022": "Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge people staff-list columns`.",
+    },
     severity=Severity.URGENT,
     page="files",
     section="files",
@@ -118,9 +130,13 @@ FILE_QUARANTINED: Final = Declaration(
     alert=Alert("FileRefused", after="5m", by_code=True),
     topic=Topic.FILES,
     runbook="""
-    A file was rejected as a whole. `esrbridge files show TARGET NAME` gives the code and line. If the profile is
-    wrong, correct it and run `esrbridge files recheck TARGET NAME --why REASON`. Otherwise ask the sender for a
-    corrected file.
+    A file was rejected as a whole. `esrbridge files show TARGET NAME` gives the code and line.
+
+    * **F013, F025 or L010:** it is cut off. Fetch it again, or ask its sender for it, and put it into the same folder.
+      Do not discard it, because its changes would be missing.
+    * **F015:** it came after newer files. Discard it, and request a full file.
+    * **[Any other code](reference/codes.md):** if the profile is wrong, correct it and run
+      `esrbridge files recheck TARGET NAME --why REASON`. Otherwise ask the sender for a corrected file.
 
     The issue ends with a valid file of the same name, a later full file, or `files discard`. An export of
     completions counts as the replacement only if it comes within 12 hours and has at least as many rows. Otherwise

@@ -50,7 +50,7 @@ def test_file_on_disk_is_verified_under_its_final_name(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("content", "code"),
     [
-        (GOOD[:-8], "F005"),
+        (GOOD[:-8], "F025"),
         (GOOD.replace(b"~999~2026", b"~998~2026"), "F004"),
         (GOOD.replace(b"TCD~L1", b"TCD~L1~x"), "F010"),
         (GOOD.replace(b"TCD~L1", b"TCD~"), "R101"),

@@ -75,7 +75,7 @@ def test_its_header_may_name_it_as_a_full_file(profile: Profile) -> None:
 
 def test_a_full_file_cut_off_after_its_header_is_no_request(profile: Profile) -> None:
     name = name_of(profile)
-    assert [error.code for error in check(profile, name, header(name)).faults] == ["F005"]
+    assert [error.code for error in check(profile, name, header(name)).faults] == ["F025"]
 
 
 def test_records_behind_the_header_of_a_request_make_a_full_file_with_a_wrong_header(profile: Profile) -> None:

@@ -132,8 +132,8 @@ def test_another_vpd_in_the_header_is_f004_and_shown_only_as_a_number(tmp_path: 
     assert "Fern" not in error.text
 
 
-def test_a_file_without_trailer_is_refused_with_f005(tmp_path: Path) -> None:
-    assert only(check(tmp_path, HEADER, *RECORDS)).text == "Trailer is missing after 3 records"
+def test_a_file_without_trailer_says_where_it_ends(tmp_path: Path) -> None:
+    assert only(check(tmp_path, HEADER, *RECORDS)).text == "The file is cut off after line 4"
 
 
 @pytest.mark.parametrize("trailer", ["TRL~4", "TRL~2"])
@@ -274,3 +274,27 @@ def test_offsets_are_right_after_a_line_too_long() -> None:
     lines = list(read_lines(io.BytesIO(content)))
     assert [body for body, _ in lines] == [b"a", None, b"b", None]
     assert [offset for _, offset in lines] == [2, content.index(b"b"), content.index(b"y"), len(content)]
+
+
+@pytest.mark.parametrize("end", ["\r\n", "\n"])
+def test_a_file_that_is_cut_at_any_byte_is_reported_as_cut_off_and_nothing_else(end: str) -> None:
+    whole = end.join([HEADER, *RECORDS * 4, "TRL~12"]).encode()
+    for size in range(1, len(whole)):
+        assert codes(check_structure(whole[:size], PROFILE, name=NAME)) == ["F025"], whole[:size]
+
+
+@pytest.mark.parametrize("end", ["", "\r\n"])
+@pytest.mark.parametrize(
+    ("lines", "first"),
+    [
+        ([HEADER, "PRD~1~2", "PRD~2~2", "PRD~3~2", "TRL~3"], "F010"),
+        ([HEADER, "PRD", "PRD", "PRD"], "F010"),
+        ([HEADER, *RECORDS, "END~3"], "F005"),
+        ([HEADER, *RECORDS, "TRL~5"], "F005"),
+        ([HEADER, *RECORDS, "TRL~3~20260303"], "F005"),
+        ([HEADER.rpartition("~")[0], *RECORDS, TRAILER], "F002"),
+        ([line.replace("~", "|") for line in (HEADER, *RECORDS, TRAILER)], "F002"),
+    ],
+)
+def test_a_file_that_does_not_fit_the_profile_is_not_taken_for_cut_off(lines: list[str], first: str, end: str) -> None:
+    assert codes(check_structure(("\r\n".join(lines) + end).encode(), PROFILE, name=NAME))[0] == first

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from shared.contracts.attention.topics.files import CUT_OFF_CODES
 from shared.contracts.feeds.ingest import FileDetail, FileSummary
 
 RELEASE_LABELS: Final = {
@@ -17,6 +18,10 @@ DECISION_LABELS: Final = {
     "release": "Release it: the file will be applied as normal",
     "discard": "Discard it: none of the file will be applied",
     "recheck": "Check it again: for example, after you have corrected its profile",
+}
+CUT_OFF_LABELS: Final = {
+    "discard": "Discard it, only if nobody can send the whole file: everything in it will be missing",
+    "recheck": "Check it again, only if it is whole and you have corrected its profile",
 }
 SUCCESS_MESSAGES: Final = {
     "release": "The file has been released.",
@@ -35,7 +40,8 @@ def available_decisions(file: FileDetail) -> list[tuple[str, str]]:
     """Return the actions available for a received file, each with its label."""
     if awaits_admission(file):
         return []
-    choices = {name: label for name, label in DECISION_LABELS.items() if name in file.offers}
+    labels = CUT_OFF_LABELS if file.code in CUT_OFF_CODES else DECISION_LABELS
+    choices = {name: label for name, label in labels.items() if name in file.offers}
     if "release" in choices:
         choices["release"] = RELEASE_LABELS.get(file.code, choices["release"])
     return list(choices.items())

@@ -187,7 +187,7 @@ def test_a_line_that_is_no_utf_8_among_others_that_are_is_damaged(tmp_path: Path
     ("content", "code", "said"),
     [
         (b"\xd0\xcf\x11\xe0" + bytes(600), "L007", ".xls"),
-        (b"PK\x03\x04 and no more", "L007", "cannot be read"),
+        (b"PK\x03\x04 and no more", "L010", "cut off"),
         (None, "L007", "not an Excel workbook"),
     ],
 )
