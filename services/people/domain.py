@@ -89,7 +89,30 @@ def derive_person(
         returns_on = _forecast_return(person, people, assignments, day, rules.short_break_days)
         person = msgspec.structs.replace(person, returns_on=returns_on)
     cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, [*assignments, *posts], day)
-    return DerivedPerson(person, cause, due, needs_details)
+    upcoming = None
+    if rules.merges_returners and person.state in ("unknown", "out_of_scope"):
+        upcoming = _forecast_hire(people, assignments, day, places, rules)
+    return DerivedPerson(person, cause, due, needs_details, upcoming)
+
+
+def _forecast_hire(
+    people: Sequence[PersonSlice],
+    assignments: Sequence[AssignmentSlice],
+    today: date,
+    places: OrgUnits,
+    rules: DerivationRules,
+) -> events.Person | None:
+    """Return someone who is hired from a later day, as they would be with an offer."""
+    hires = [record for record in people if record.effective_start > today and record.employed]
+    if not hires:
+        return None
+    hire = min(hires, key=lambda record: record.effective_start)
+    first_day = hire.effective_start
+    inputs = _PersonInputs(hire, current_assignments(assignments, first_day), assignments, places, first_day)
+    employee = _build_person(inputs, rules)
+    if employee.state != "employee" or hire.is_minimised or employee.hire_date <= today.isoformat():
+        return None
+    return msgspec.structs.replace(employee, state="applicant", jobs=(), other_posts=())
 
 
 def _lacks_details(people: Sequence[PersonSlice], assignments: Sequence[AssignmentSlice], day: date) -> bool:

@@ -45,6 +45,8 @@ class DerivedPerson(msgspec.Struct, frozen=True, gc=False):
     due: date | None = None
     needs_details: bool = False
     """Whether they have moved into scope, but their details were removed and ESR has not sent them again."""
+    upcoming: events.Person | None = None
+    """The person as an applicant, if ESR shows only a future hire. A returner's record is published like this."""
 
 
 def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events.Cause:

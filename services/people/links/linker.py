@@ -31,8 +31,10 @@ async def add_links(
     states = locked.pairs | {pair.key: pair.state for pair in changed_pairs}
     for_the_rule = {key: state for key, state in states.items() if rules[key[0]].merges_returners}
     if for_the_rule:
-        states |= await merge_returners(uow, for_the_rule, _list_records(locked, derived), now)
+        expected = {key: _bring_forward(result) for key, result in derived.items()}
+        states |= await merge_returners(uow, for_the_rule, _list_records(locked, expected), now)
     groups = within_trust.build_groups(within_trust.select_pairs(states, "same"))
+    derived |= {key: _bring_forward(derived[key]) for key in groups}
     within_trust.mark_duplicates(derived, groups)
     records = _list_records(locked, derived)
     published = {
@@ -52,6 +54,11 @@ async def add_links(
         if own_links:
             derived[key] = replace(derived[key], person=replace(derived[key].person, links=tuple(sorted(own_links))))
     return [pair for pair in changed_pairs if states[pair.key] == pair.state]
+
+
+def _bring_forward(result: DerivedPerson) -> DerivedPerson:
+    """A returner's future hire keeps their account open, as an offer does."""
+    return replace(result, person=result.upcoming) if result.upcoming else result
 
 
 def _list_records(locked: LockedRecords, derived: Mapping[RecordKey, DerivedPerson]) -> dict[RecordKey, LinkableRecord]:
