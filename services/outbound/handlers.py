@@ -7,6 +7,7 @@ from typing import Final, TypeVar
 from services.outbound.holds.corrections import announce_withdrawn
 from services.outbound.model.copies import DeliveryEvent
 from services.outbound.store import desired_store
+from services.outbound.store.accounts import account_store
 from services.outbound.store.outcomes import news
 from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import SCHEMA
@@ -25,6 +26,8 @@ from shared.messaging.message import Message
 
 QUEUE: Final = "outbound.events"
 BARRIER_JOB: Final = "gates"
+
+_STREAMS_OF_PEOPLE: Final = ("feed", "trust")
 
 EventT = TypeVar("EventT", bound=events.Event)
 
@@ -116,6 +119,9 @@ class OutboundHandlers:
         """Open the barrier of each file whose last event any replica has received, and return their number."""
         async with autocommit(self._work.engine) as connection:
             opened, closed = await self.barrier.open_ready(connection, self._work.metrics)
+            for vpd in sorted({file.vpd for file in opened if file.stream in _STREAMS_OF_PEOPLE}):
+                await account_store.remember_shared_addresses(connection, vpd)
+                await news.note_news(connection, vpd, self._work.clock.today())
         waiting = Counter(file.vpd for file in closed)
         for vpd in self._policies:
             self._work.metrics.gates_waiting.labels(vpd).set(waiting[vpd])

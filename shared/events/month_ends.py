@@ -23,6 +23,8 @@ class SourceMark(msgspec.Struct, frozen=True, kw_only=True):
     """Files that are held, or were rejected and have not been replaced."""
     failed_records: dict[str, int] = {}
     """The dead letters of recent files, by the ISO day that each file reports on."""
+    delay: str = ""
+    """Why later data is missing: a file is ``late``, or one has come and is ``unapplied``. There may be others."""
 
 
 class SourcesApplied(Event, frozen=True, kw_only=True):

@@ -160,6 +160,7 @@ QUEUES: Final = (
             "ingest.FilesRead",
             "ingest.CertificationsListed",
             "ingest.AssignmentsRead",
+            "ingest.SourcesApplied",
         ),
     ),
     Queue(

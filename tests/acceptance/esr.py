@@ -100,6 +100,10 @@ class ScriptedEsr(SandboxEsr):
         with self._department() as department:
             department.hire(person, self._clock.today())
 
+    def withdraw(self, applicant: str) -> None:
+        with self._department() as department:
+            department.withdraw_application(applicant)
+
     def terminate(self, person: str, last_day: date) -> None:
         with self._department() as department:
             department.terminate(person, last_day)

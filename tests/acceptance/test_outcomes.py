@@ -66,7 +66,8 @@ def test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier
     assert list_misses(trust) == misses
     assert (list_sentences(trust)[0], list_issues(trust)) == ("1 of 5 starters are ready", {})
     trust.run_nights(lms_is_up=False)
-    assert list_sentences(trust)[0] == "Starters: not verified (the latest check of the LMS failed)"
+    known = f"known up to {trust.clock.today() - timedelta(days=1)}"
+    assert list_sentences(trust)[0] == f"Starters: not verified (the latest check of the LMS failed; {known})"
     assert list_misses(trust) == misses
 
 

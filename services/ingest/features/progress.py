@@ -15,7 +15,8 @@ def _build_parts(context: Context) -> Parts:
     from services.ingest.progress.reporter import MarkReporter
 
     has_unread = context.share(build_unread_check)
-    applied = MarkReporter(context.work, context.share(build_policies), context.share(build_pollers), has_unread)
+    policies = context.share(build_policies)
+    applied = MarkReporter(context.work, context.config.trusts, policies, context.share(build_pollers), has_unread)
     if has_unread is None:  # a folder's run, which reports when it has read everything
         task = BackgroundTask(
             MARKS_JOB, applied.report_all, phase=Phase.ANNOUNCE, gives_way=True, when=applied.get_change_condition

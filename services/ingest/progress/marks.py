@@ -9,11 +9,14 @@ from msgspec.structs import replace
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.ingest import issue_store
+from services.ingest.backlogs import SILENT_LMS
 from services.ingest.domain import FEED_STREAMS, FeedKind
 from services.ingest.issue_store import IS_REJECTED, IS_REPLACED, LEAVES_GAP, list_unrelated_kinds
 from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
 from shared.accounting import Fate
 from shared.common.clock import LONDON
+from shared.config import TrustConfig
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import ANSWER_STREAM
 from shared.events.month_ends import Source, SourceMark, SourcesApplied
@@ -29,7 +32,7 @@ _SOURCES: Final[dict[str, Source]] = {"esr": "esr", "posts": "posts", "trust": "
 class TrustSources:
     """What the table of files does not say about a trust's sources."""
 
-    vpd: str
+    trust: TrustConfig
     kinds: Mapping[str, FeedKind]
     polled_at: Sequence[datetime | None]
     """For each LMS feed of training, when its last complete read began."""
@@ -40,12 +43,14 @@ class TrustSources:
 
 async def load_marks(connection: AsyncConnection, sources: TrustSources, now: datetime) -> SourcesApplied:
     """Return the marks of the sources that a trust uses, as an event without a revision."""
-    position = await load_position(connection, sources.vpd, sources.kinds)
+    vpd = sources.trust.vpd
+    position = await load_position(connection, vpd, sources.kinds)
+    late = await _list_late_origins(connection, sources.trust, now)
     params = {
-        "vpd": sources.vpd,
+        "vpd": vpd,
         "since": now - RECENT,
         "newest_on": position.newest_on if position else date.max,
-        "unrelated": list_unrelated_kinds(sources.vpd, sources.kinds),
+        "unrelated": list_unrelated_kinds(vpd, sources.kinds),
     }
     marks: dict[Source, SourceMark] = {}
     feed_file_no = 0
@@ -58,16 +63,17 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
             is_busy=row.is_busy or (is_sent_by_lms and row.first_of_day > sources.settled_before),
             rejected_files=row.rejected,
             failed_records=row.failed or {},
+            delay=_name_delay(has_unapplied=row.has_unapplied, is_late=row.origin in late),
         )
         feed_file_no = max(feed_file_no, row.feed_file_no or 0)
     if position or sources.has_unread or "esr" in marks:
-        feed = marks.get("esr", SourceMark(source="esr"))
+        feed = marks.get("esr", SourceMark(source="esr", delay=_name_delay(has_unapplied=False, is_late="esr" in late)))
         feed = replace(feed, up_to=_format_time(position.up_to if position else None))
         marks["esr"] = replace(feed, is_busy=feed.is_busy or sources.has_unread)
     if sources.polled_at:
         marks["lms"] = SourceMark(source="lms", up_to=min(map(_format_time, sources.polled_at)))
     return SourcesApplied(
-        vpd=sources.vpd,
+        vpd=vpd,
         cause=NO_CAUSE,
         at=now.isoformat(),
         revision=0,
@@ -77,9 +83,33 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
     )
 
 
+async def _list_late_origins(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> set[str]:
+    """Ask the issues' own queries, so that a source is late exactly while an issue says so."""
+    params = {"vpds": [trust.vpd], "incidents_only": [], "now": now}
+    late = set(await connection.scalars(_LATE_ORIGINS, params))
+    if await issue_store.find_silent_parts(connection, [trust], now):
+        late.add("esr")
+    return late
+
+
+def _name_delay(*, has_unapplied: bool, is_late: bool) -> str:
+    if has_unapplied:
+        return "unapplied"
+    return "late" if is_late else ""
+
+
 def _format_time(moment: datetime | None) -> str:
     return moment.astimezone(LONDON).isoformat() if moment else ""
 
+
+_LATE_ORIGINS: Final = text(f"""
+SELECT 'esr' FROM ({issue_store.FILE_LATE}) late UNION ALL SELECT 'esr' FROM ({issue_store.FEED_SILENT}) silent
+UNION ALL SELECT 'lms' FROM ({SILENT_LMS.query}) silent
+""")  # noqa: S608 - made of constants
+
+_IS_UNAPPLIED: Final = (
+    f"(f.status = 'held' AND f.code <> '{FileCode.F017}' OR ({IS_REJECTED} OR {LEAVES_GAP}) AND NOT {IS_REPLACED})"
+)
 
 _IS_DATED: Final = f"f.stream IN {FEED_STREAMS}"
 
@@ -101,8 +131,8 @@ WITH recent AS (
         CAST(COALESCE(f.extracted_at - interval '1 day', f.received_at AT TIME ZONE 'Europe/London') AS date) AS day,
         bool_or(f.status IN ('received', 'ready', 'splitting', 'split') OR f.status = 'checked' AND NOT f.is_later)
             AS is_busy,
-        count(*) FILTER (WHERE NOT f.is_later AND (f.status = 'held' AND f.code <> '{FileCode.F017}'
-            OR ({IS_REJECTED} OR {LEAVES_GAP}) AND NOT {IS_REPLACED})) AS rejected,
+        count(*) FILTER (WHERE NOT f.is_later AND {_IS_UNAPPLIED}) AS rejected,
+        bool_or({_IS_UNAPPLIED}) AS has_unapplied,
         sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)) AS failed,
         min(f.received_at) AS first_of_day,
         max({_WRITTEN_AT}) FILTER (WHERE f.status = 'complete') AS last_applied,
@@ -110,6 +140,7 @@ WITH recent AS (
     FROM files f GROUP BY 1, 2
 )
 SELECT origin, bool_or(is_busy) AS is_busy, CAST(sum(rejected) AS integer) AS rejected,
+    bool_or(has_unapplied) AS has_unapplied,
     jsonb_object_agg(day, failed) FILTER (WHERE failed > 0) AS failed, max(first_of_day) AS first_of_day,
     max(last_applied) AS last_applied, max(feed_file_no) AS feed_file_no
 FROM days GROUP BY origin

@@ -14,6 +14,7 @@ from services.ingest.domain import AdmissionPolicy
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.progress.marks import TrustSources, load_marks
 from shared import events
+from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, NEVER, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 
@@ -40,12 +41,14 @@ class MarkReporter:
     def __init__(
         self,
         work: UnitOfWorkFactory,
+        trusts: Sequence[TrustConfig],
         policies: Mapping[str, AdmissionPolicy],
         pollers: Sequence[FeedPoller],
         has_unread: UnreadCheck | None,
     ) -> None:
         self._work = work
-        self._policies = policies
+        self._trusts = {trust.vpd: trust for trust in trusts}
+        self._policies = {vpd: policy for vpd, policy in policies.items() if vpd in self._trusts}
         self._pollers = pollers
         self._has_unread = has_unread
         self._busy: set[str] = set()
@@ -96,7 +99,7 @@ class MarkReporter:
 
     async def _describe_sources(self, vpd: str, now: datetime) -> TrustSources:
         return TrustSources(
-            vpd,
+            self._trusts[vpd],
             self._policies[vpd].kinds,
             polled_at=[poller.training_read_at[vpd] for poller in self._pollers if vpd in poller.training_read_at],
             has_unread=self._has_unread is not None and await self._has_unread(vpd),

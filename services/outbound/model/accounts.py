@@ -77,7 +77,7 @@ class AccountRow:
     taken: Mapping[str, str] = field(default_factory=dict)
     """See ``unique_values``."""
     has_shared_address: bool = False
-    """Whether several people have the person's e-mail address."""
+    """Whether several people have, or have had, the person's e-mail address."""
     has_been_grouped: bool = False
     """Whether the account may have been written from another of the person's records."""
     borrowed_emails: Sequence[str] = ()

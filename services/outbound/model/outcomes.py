@@ -11,7 +11,8 @@ import msgspec
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import PersonRecords
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.outcomes import ON_ITS_WAY, MissReason, Outcome
+from shared.contracts.attention.outcomes import ON_ITS_WAY, MissDetail, MissReason, Outcome
+from shared.lms.writer_port import ObservedTraining
 
 RECENT_DAYS: Final = 30
 """For how long a start, a departure or a completion is counted although nothing is wrong."""
@@ -38,6 +39,7 @@ class Miss(msgspec.Struct, frozen=True, gc=False):
     is_upcoming: bool = False
     is_ordinary: bool = False
     """Whether any number of these can occur while everything works, so that they make no incident."""
+    detail: str = ""
 
     @property
     def key(self) -> MissKey:
@@ -48,6 +50,11 @@ class Miss(msgspec.Struct, frozen=True, gc=False):
     def is_from_feed(self) -> bool:
         """Whether only the LMS's feed tells of it, so that reading the person's training again would not end it."""
         return self.cause in (IssueKind.RENEWAL_UNCOUNTED, IssueKind.CATALOGUE_CHANGED, ON_ITS_WAY)
+
+    @property
+    def is_doubtful(self) -> bool:
+        """Whether the person may be ready after all. It is listed, and counted as not verified."""
+        return self.detail == MissDetail.UNLINKED and self.outcome is Outcome.STARTERS_READY
 
 
 class Verdict(msgspec.Struct, frozen=True, gc=False):
@@ -76,7 +83,11 @@ class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
     is_in_esr: bool = False
     """Whether ESR has shown or confirmed this training, or newer training of the same competence."""
     is_on_worklist: bool = False
+    is_case: bool = False
+    """Whether it is in a task of the kind ``completions``."""
     written_on: date | None = None
+    is_outranked: bool = False
+    """Whether ESR has declined it for a record that is dated in the future, and so does not count."""
 
 
 class KeptBack(msgspec.Struct, frozen=True, gc=False):
@@ -88,6 +99,23 @@ class KeptBack(msgspec.Struct, frozen=True, gc=False):
     rule: str
 
 
+class Repair(msgspec.Struct, frozen=True, gc=False):
+    """A repair by the latest reconciliation. The LMS's feeds have not shown its effects yet."""
+
+    person_id: str
+    code: str
+    reference: str
+
+
+class UnlinkedAccounts(NamedTuple):
+    """What is known of the accounts that an open question offers for a person."""
+
+    is_in_use: bool
+    training: Sequence[ObservedTraining] = ()
+    has_unread_training: bool = False
+    """Whether one of them has completions that could not be read."""
+
+
 class PersonFacts(NamedTuple):
     """What ESR says of a person, what the LMS was seen to hold, and what they missed last time."""
 
@@ -96,6 +124,8 @@ class PersonFacts(NamedTuple):
     completions: Sequence[CompletionProgress] = ()
     earlier_misses: Sequence[Miss] = ()
     kept_back: Sequence[KeptBack] = ()
+    unlinked: UnlinkedAccounts | None = None
+    repairs: Sequence[Repair] = ()
 
 
 @dataclass(frozen=True)
@@ -122,6 +152,8 @@ class SiteFacts:
     withholds_leavers: bool = False
     """Whether the trust sends ESR no training of people who have left."""
     counts_fates: bool = False
+    has_lost_accounts: bool = False
+    """Whether some have just been created again. A restored site gives their user IDs to others."""
 
     @cached_property
     def iso_day(self) -> str:
@@ -165,6 +197,27 @@ class Figures(msgspec.Struct, frozen=True):
     fates: dict[str, int] | None = None
 
 
+class Week(msgspec.Struct, frozen=True):
+    """An outcome's figures on the last day of a week on which they were verified."""
+
+    outcome: Outcome
+    day: date
+    held: int
+    missed: int
+
+
+class Sources(msgspec.Struct, frozen=True):
+    """What the latest ``SourcesApplied`` says about the inputs of the outcomes. A delay is as in ``SourceMark``."""
+
+    reported_at: datetime | None = None
+    feed_file_no: int = 0
+    esr_up_to: date | None = None
+    esr_delay: str = ""
+    lms_up_to: date | None = None
+    lms_delay: str = ""
+    is_lms_polled: bool = False
+
+
 class Memory(msgspec.Struct, frozen=True):
     """What one judgement leaves for the next."""
 
@@ -176,6 +229,7 @@ class Memory(msgspec.Struct, frozen=True):
     settled: frozenset[str] = frozenset()
     opened: frozenset[str] = frozenset()
     """The employees' accounts that are open and not yet ``settled``."""
+    weeks: tuple[Week, ...] = ()
 
 
 class StoredInputs(msgspec.Struct, frozen=True):
@@ -189,3 +243,22 @@ class StoredInputs(msgspec.Struct, frozen=True):
     completions: Sequence[CompletionProgress] = ()
     for_esr: frozenset[str] = frozenset()
     kept_back: Sequence[KeptBack] = ()
+    sources: Sources = Sources()
+    has_questions: bool = False
+    repairs: Sequence[Repair] = ()
+
+
+class CheckState(msgspec.Struct, frozen=True):
+    """A trust's last judgement, and what has happened since."""
+
+    judged_at: datetime
+    figures: Sequence[Figures] = ()
+    weeks: Sequence[Week] = ()
+    sources: Sources = Sources()
+    has_failed: bool = False
+    """Whether the latest reconciliation has failed, or waits for the LMS."""
+    has_news: bool = False
+    is_lms_failing: bool = False
+    pending_since: datetime | None = None
+    applied_file_no: int = 0
+    """The newest of ESR's files whose events have all arrived."""

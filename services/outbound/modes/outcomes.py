@@ -7,10 +7,12 @@ from services.outbound.model.drift import RunResult
 from services.outbound.model.outcomes import StoredInputs
 from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.store.accounts import people_store
-from services.outbound.store.outcomes import judgements
+from services.outbound.store.outcomes import judgements, news
 from services.outbound.sync.observer import SiteObserver
+from services.outbound.sync.unlinked_accounts import UnlinkedAccountReader
 from shared.contracts.attention.outcomes import Outcome
 from shared.db.engine import autocommit
+from shared.errors import LmsMisconfiguredError, TransientError
 from shared.lms.writer_port import SupportsDeferredResults
 
 
@@ -19,7 +21,7 @@ class OutcomeJudge(SiteObserver):
 
     async def begin(self, read: RunResult) -> OutcomeTally:
         """Return the tally to which the caller adds everyone."""
-        return self._build_tally(await self._load_inputs(), read)
+        return await self._build_tally(await self._load_inputs(), read)
 
     async def finish(self, tally: OutcomeTally) -> None:
         """Store the result."""
@@ -35,13 +37,22 @@ class OutcomeJudge(SiteObserver):
             has_news = await judgements.take_news(connection, self._vpd)
         if not has_news or self._trust.is_planning:
             return 0
+        try:
+            return await self._judge_everyone()
+        except (TransientError, LmsMisconfiguredError):
+            # The LMS's backoff delays the next attempt. Any other error would repeat at once, so it drops the news.
+            async with autocommit(self._work.engine) as connection:
+                await news.note_news(connection, self._vpd, self._work.clock.today())
+            raise
+
+    async def _judge_everyone(self) -> int:
         stored = await self._load_inputs()
         unreadable = {figures.outcome: figures.unreadable for figures in stored.figures}
         if not unreadable:  # no reconciliation has finished
             return 0
         accounts_reason = await self._read_accounts()
         read = RunResult(accounts_reason=accounts_reason, training_reason=unreadable[Outcome.ESR_TRAINING_COUNTS])
-        tally = self._build_tally(stored, read)
+        tally = await self._build_tally(stored, read)
         async for rows in people_store.iter_accounts(self._work, self._trust):
             doubtful = await self._add_people(tally, rows)
             if doubtful and not read.training_reason:
@@ -66,6 +77,10 @@ class OutcomeJudge(SiteObserver):
         async with autocommit(self._work.engine) as connection:
             return await judgements.begin(connection, self._vpd, self._work.clock.today())
 
-    def _build_tally(self, stored: StoredInputs, read: RunResult) -> OutcomeTally:
+    async def _build_tally(self, stored: StoredInputs, read: RunResult) -> OutcomeTally:
         now = self._work.clock.now()
-        return OutcomeTally(self._trust, stored, read, now, has_own_completions=self._lists_own_completions)
+        tally = OutcomeTally(self._trust, stored, read, now, has_own_completions=self._lists_own_completions)
+        if stored.has_questions and not read.accounts_reason:
+            reader = UnlinkedAccountReader(self._context)
+            tally.note_unlinked(await reader.read(has_training=not read.training_reason))
+        return tally

@@ -113,6 +113,7 @@ ACCOUNTS: Final = _define_table(
     Column("reviewed_until", Date, comment="a stage or a link has approved its pending updates"),
     Column("notice", JSONB, comment="the leaving date that was known in good time"),
     _flag("has_failed_update", comment="an import refused it"),
+    Column("shared_address", Text, comment="the last address that they shared with someone else, in lower case"),
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
@@ -124,6 +125,7 @@ ACCOUNTS: Final = _define_table(
     Index("accounts_jobs", "jobs", postgresql_using="gin"),
     Index("accounts_same_as", "vpd", text("(person->>'same_as')"), postgresql_where=text("person->>'same_as' <> ''")),
     Index("accounts_address", "vpd", text("lower(btrim(person->>'email'))"), postgresql_where=text(USES_ADDRESS)),
+    Index("accounts_shared_address", "vpd", "shared_address", postgresql_where=text("shared_address IS NOT NULL")),
     Index("accounts_cannot_sign_in", "vpd", postgresql_where=text(CANNOT_SIGN_IN)),
     Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
     Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
@@ -486,6 +488,7 @@ OUTCOME_MISSES: Final = _define_table(
     Column("since", DateTime(timezone=True), nullable=False),
     Column("due", Date, nullable=False),
     Column("is_upcoming", Boolean, nullable=False),
+    _defaulted("detail", Text, ""),
 )
 """The current misses. ``OutcomeMiss`` describes the columns."""
 
@@ -499,6 +502,7 @@ OUTCOME_CHECKS: Final = _define_table(
     Column("assigned_at", DateTime(timezone=True)),
     _flag("has_news"),
     Column("rests_until", DateTime(timezone=True)),
+    _defaulted("sources", JSONB, "{}", comment="how far ingest has applied each source"),
 )
 """Each trust's last judgement of the outcomes, and the LMS's user IDs from the last ``AssignmentsRead``.
 

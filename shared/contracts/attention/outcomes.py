@@ -57,6 +57,17 @@ class MissReason(StrEnum):
         return _PHRASES[self]
 
 
+class MissDetail(StrEnum):
+    """The unusual state of a person who misses. A later release may add others."""
+
+    NOT_HIRED = "not-hired"
+    """Their first day has come, and ESR still has them as an applicant."""
+    UNLINKED = "unlinked"
+    """An account that is in use may be theirs, and a question about it is open."""
+    FUTURE_RECORD = "future-record"
+    """ESR has declined the training, because it has a record that is dated in the future."""
+
+
 ON_ITS_WAY: Final = "on-its-way"
 """The cause of a miss that ends by itself within days, and so is no issue."""
 
@@ -76,11 +87,21 @@ _PHRASES: Final = {
 }
 
 
-def describe_miss(reason: MissReason, cause: str) -> str:
+_PHRASES_BY_DETAIL: Final[dict[tuple[MissReason, str], str]] = {
+    (MissReason.NO_ACCOUNT, MissDetail.UNLINKED): "may be using an account that is not linked to them",
+    (
+        MissReason.NOT_SENT,
+        MissDetail.UNLINKED,
+    ): "has an unlinked account, if it is theirs, with training that ESR lacks",
+    (MissReason.REJECTED, MissDetail.FUTURE_RECORD): "has training that ESR declined for a record dated in the future",
+}
+
+
+def describe_miss(reason: MissReason, cause: str, detail: str = "") -> str:
     """Return the words that follow a person's name. Uncounted work is not known to be training."""
     if cause == IssueKind.RENEWAL_UNCOUNTED:
         return "did work that may have been a renewal, and renewed nothing"
-    return reason.phrase
+    return _PHRASES_BY_DETAIL.get((reason, detail), reason.phrase)
 
 
 class _Wording(NamedTuple):
@@ -190,6 +211,10 @@ class OutcomeMiss(ResponseModel):
     since: Timestamp = Field(description="When it was first seen.")
     due: date = Field(description="The first day, the day on which the account should close, or that of the training.")
     is_upcoming: bool = Field(description="Whether the person has yet to start. The figures leave them out.")
+    detail: str = Field(
+        default="",
+        description="not-hired, unlinked or future-record. The figures count an unlinked starter as not verified.",
+    )
     cursor: str
 
 

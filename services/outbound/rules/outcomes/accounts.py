@@ -6,13 +6,17 @@ from typing import Final
 from msgspec.structs import replace
 
 from services.outbound.model.accounts import AccountRow
+from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.keys import is_stand_in_address, make_idnumber
 from services.outbound.model.outcomes import RECENT_DAYS, Miss, PersonFacts, SiteFacts, Verdict
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.outcomes import MissReason, Outcome
+from shared.contracts.attention.outcomes import MissDetail, MissReason, Outcome
+from shared.events import Person
 from shared.lms.writer_port import Candidate
 
 UPCOMING_DAYS: Final = 14
+
+_JOB_REPAIRS: Final = (DifferenceCode.JOB_MISSING, DifferenceCode.JOB_CHANGED)
 
 
 def has_other_holder(row: AccountRow, vpd: str) -> bool:
@@ -21,7 +25,7 @@ def has_other_holder(row: AccountRow, vpd: str) -> bool:
 
 
 def judge_starter(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
-    """Judge an employee, or an applicant who is about to start."""
+    """Judge an employee, or an applicant whose first day is near or has come."""
     person = facts.row.person
     if person.state == "applicant":
         return _judge_applicant(facts, site)
@@ -58,15 +62,32 @@ def is_recent(day: date | None, today: date) -> bool:
     return day is not None and (today - day).days < RECENT_DAYS
 
 
-def _judge_applicant(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
-    person = facts.row.person
+def has_started(person: Person, today: date) -> bool:
+    """Whether someone is at work. An offer that is neither taken up nor withdrawn lapses with the days of a starter."""
+    if person.state != "applicant":
+        return person.state == "employee"
+    first_day = _find_expected_start(person, today)
+    return first_day is not None and first_day <= today and is_recent(first_day, today)
+
+
+def _find_expected_start(applicant: Person, today: date) -> date | None:
     # A former employee who applies again still has the old hire date.
-    is_hired = person.hire_date > site.iso_day
-    first_day = _parse_day(person.hire_date if is_hired else person.projected_hire_date)
-    if first_day is None or not 0 <= (first_day - site.day).days <= UPCOMING_DAYS:
+    is_hired = applicant.hire_date > today.isoformat()
+    return _parse_day(applicant.hire_date if is_hired else applicant.projected_hire_date)
+
+
+def _judge_applicant(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
+    first_day = _find_expected_start(facts.row.person, site.day)
+    if first_day is None:
         return None
     miss = _find_sign_in_miss(facts, site, first_day)
-    if miss is None:
+    if has_started(facts.row.person, site.day):
+        verdict = Verdict(miss.outcome, first_day, [miss]) if miss else _judge_assignments(facts, site, first_day)
+        misses = [
+            replace(miss, is_ordinary=True, detail=miss.detail or MissDetail.NOT_HIRED) for miss in verdict.misses
+        ]
+        return replace(verdict, misses=misses)
+    if miss is None or not 0 < (first_day - site.day).days <= UPCOMING_DAYS:
         return None
     return Verdict(Outcome.STARTERS_READY, first_day, [replace(miss, is_upcoming=True)])
 
@@ -78,7 +99,8 @@ def _find_sign_in_miss(facts: PersonFacts, site: SiteFacts, first_day: date) -> 
     if account is None:
         if row.person.same_as:
             return replace(miss, cause=IssueKind.DUPLICATES, is_ordinary=True)
-        return miss
+        may_have_one = facts.unlinked is not None and facts.unlinked.is_in_use
+        return replace(miss, detail=MissDetail.UNLINKED if may_have_one else "")
     if account.suspended:
         # It was suspended before they came: a rehire whom the trust reopens itself, or a former student.
         was_suspended = row.closed_on is not None or (row.seen is not None and row.seen.suspended)
@@ -103,12 +125,14 @@ def _lacks_password(row: AccountRow, account: Candidate) -> bool:
 def _judge_assignments(facts: PersonFacts, site: SiteFacts, first_day: date | None) -> Verdict:
     verdict = Verdict(Outcome.STARTERS_READY, first_day)
     account = facts.records.observed_account
+    known = [miss for miss in facts.earlier_misses if miss.reason is MissReason.NOTHING_ASSIGNED]
     if site.assigned is None or account is None:
-        known = [miss for miss in facts.earlier_misses if miss.reason is MissReason.NOTHING_ASSIGNED]
-        return replace(verdict, misses=[replace(miss, cause="") for miss in known], is_verified=False)
+        return replace(verdict, misses=[replace(miss, cause="", detail="") for miss in known], is_verified=False)
     if account.lms_id in site.assigned or site.assigns_training is False:
         return verdict
-    if site.assigns_training is None or account.lms_id not in site.settled:
+    # The LMS assigns an account or a job that has been put back as late as a new one.
+    is_rebuilt = site.has_lost_accounts or any(repair.code in _JOB_REPAIRS for repair in facts.repairs)
+    if site.assigns_training is None or account.lms_id not in site.settled or (is_rebuilt and not known):
         return replace(verdict, is_verified=False)
     miss = Miss(facts.row.person_id, verdict.outcome, MissReason.NOTHING_ASSIGNED, first_day or site.day, site.now)
     return replace(verdict, misses=[miss])

@@ -26,7 +26,9 @@ def count_verdicts(outcome: Outcome, verdicts: Sequence[Verdict], today: date, b
     current = [verdict for verdict in verdicts if not (verdict.misses and verdict.misses[0].is_upcoming)]
     for verdict in current:
         is_counted = counts_everyone or is_recent(verdict.day, today)
-        if verdict.misses:
+        if verdict.misses and verdict.misses[0].is_doubtful:
+            counts["unverified"] += 1
+        elif verdict.misses:
             counts["missed"] += 1
             counts["earlier"] += not is_counted
         elif is_counted:

@@ -3,12 +3,12 @@
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
 from services.outbound.model.accounts import AccountRow
-from services.outbound.model.drift import PersonRecords, RunResult
+from services.outbound.model.drift import DifferenceCode, PersonRecords, RunResult
 from services.outbound.model.outcomes import (
     CompletionProgress,
     Figures,
@@ -17,18 +17,25 @@ from services.outbound.model.outcomes import (
     Miss,
     Obstacles,
     PersonFacts,
+    Repair,
     SiteFacts,
     StoredInputs,
+    UnlinkedAccounts,
     Verdict,
 )
+from services.outbound.rules.outcomes.accounts import has_started
 from services.outbound.rules.outcomes.causes import explain
+from services.outbound.rules.outcomes.doubts import list_source_doubts
 from services.outbound.rules.outcomes.figures import count_verdicts
 from services.outbound.rules.outcomes.judge import judge_person
+from services.outbound.rules.outcomes.weeks import add_week
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.defaults import EVERY_FATE, LEAVERS_WORKLIST
 from shared.contracts.attention.outcomes import Outcome
 from shared.lms.product import Capability
+
+_Item = TypeVar("_Item", CompletionProgress, KeptBack, Miss, Repair)
 
 
 class Judgement(NamedTuple):
@@ -48,27 +55,34 @@ class OutcomeTally:
         self._site = _describe_site(trust, stored, read, now, has_own_completions=has_own_completions)
         self._read = read
         self._memory = stored.memory
-        self._completions: dict[str, list[CompletionProgress]] = defaultdict(list)
-        for completion in stored.completions:
-            self._completions[completion.person_id].append(completion)
-        self._earlier: dict[str, list[Miss]] = defaultdict(list)
-        for miss in stored.misses:
-            self._earlier[miss.person_id].append(miss)
-        self._kept_back: dict[str, list[KeptBack]] = defaultdict(list)
-        for kept in stored.kept_back:
-            self._kept_back[kept.person_id].append(kept)
+        self._sources = stored.sources
+        self._unlinked: Mapping[str, UnlinkedAccounts] = {}
+        self._completions = _group_by_person(stored.completions)
+        self._earlier = _group_by_person(stored.misses)
+        self._kept_back = _group_by_person(stored.kept_back)
+        self._repairs = _group_by_person(stored.repairs)
         self._verdicts: dict[str, list[Verdict]] = {}
         self._open_accounts: set[str] = set()
+
+    def note_unlinked(self, unlinked: Mapping[str, UnlinkedAccounts]) -> None:
+        """Take the accounts that open questions offer, by person ID. Call it before ``add``."""
+        self._unlinked = unlinked
 
     def add(self, row: AccountRow, records: PersonRecords) -> list[Verdict]:
         """Judge a person, in place of any earlier verdicts."""
         person_id = row.person_id
-        completions = self._completions.get(person_id, ())
-        earlier = self._earlier.get(person_id, ())
-        facts = PersonFacts(row, records, completions, earlier, self._kept_back.get(person_id, ()))
+        facts = PersonFacts(
+            row,
+            records,
+            self._completions.get(person_id, ()),
+            self._earlier.get(person_id, ()),
+            self._kept_back.get(person_id, ()),
+            None if records.observed_account else self._unlinked.get(person_id),
+            self._repairs.get(person_id, ()),
+        )
         self._verdicts[person_id] = judge_person(facts, self._site)
         account = records.observed_account
-        if account and not account.suspended and row.person.state == "employee":
+        if account and not account.suspended and has_started(row.person, self._site.day):
             self._open_accounts.add(account.lms_id)
         return self._verdicts[person_id]
 
@@ -97,7 +111,11 @@ class OutcomeTally:
                 misses += explained
         memory = self._build_memory()
         figures = [self._count(outcome, verdicts, memory) for outcome, verdicts in by_outcome.items()]
-        return Judgement(figures, misses, memory)
+        weeks = add_week(self._memory.weeks, filter(self._is_verified, figures), self._site.day)
+        return Judgement(figures, misses, replace(memory, weeks=weeks))
+
+    def _is_verified(self, figures: Figures) -> bool:
+        return not (figures.unreadable or any(list_source_doubts(figures.outcome, self._sources, self._site.now)))
 
     def _keep_age(self, miss: Miss) -> Miss:
         for earlier in self._earlier.get(miss.person_id, ()):
@@ -143,6 +161,13 @@ class OutcomeTally:
         )
 
 
+def _group_by_person(items: Sequence[_Item]) -> Mapping[str, Sequence[_Item]]:
+    groups: dict[str, list[_Item]] = defaultdict(list)
+    for item in items:
+        groups[item.person_id].append(item)
+    return groups
+
+
 def _describe_site(
     trust: TrustConfig, stored: StoredInputs, read: RunResult, now: datetime, *, has_own_completions: bool
 ) -> SiteFacts:
@@ -174,6 +199,7 @@ def _describe_site(
         lists_leavers=trust.has_default(LEAVERS_WORKLIST),
         withholds_leavers=trust.completions.leavers == "withhold",
         counts_fates=trust.has_default(EVERY_FATE),
+        has_lost_accounts=any(repair.code == DifferenceCode.ACCOUNT_MISSING for repair in stored.repairs),
     )
 
 

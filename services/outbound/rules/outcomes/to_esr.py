@@ -10,14 +10,15 @@ from services.outbound.model.outcomes import CompletionProgress, Miss, PersonFac
 from services.outbound.rules.outcomes.fates import count_passes
 from services.outbound.rules.outcomes.to_lms import find_newest_shown
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.outcomes import MissReason, Outcome
-from shared.events import NON_STAFF_PREFIX, Person
+from shared.contracts.attention.outcomes import ON_ITS_WAY, MissDetail, MissReason, Outcome
+from shared.events import NON_STAFF_PREFIX, ConflictCode, Person
 from shared.events.fates import TrainingGap
 
 TRANSIT_DAYS: Final = 2
 """A completion has been read from the LMS, and a file delivered to ESR, within this time."""
 
 _OUTCOME: Final = Outcome.LMS_TRAINING_REACHES_ESR
+_NOTHING_TO_REPLACE: Final = "B213"
 _NOT_EMPLOYED_CODES: Final = ("B203", "B211")
 """A whole rotation's training may be from before their first day, or arrive after their last."""
 
@@ -38,10 +39,11 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     misses += _find_unread(facts, site)
     gaps = [gap for gap in facts.records.coverage.gaps if gap.is_for_esr and site.is_valid(gap.until)]
     unmapped = [_describe_gap(gap, facts, site) for gap in gaps if not gap.is_doubtful and _is_staff(facts.row.person)]
+    unlinked = list(_find_unlinked(facts, site))
     fates: Mapping[str, int] = {}
     if site.counts_fates:
         fates = count_passes(facts, site, {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped)})
-    waiting = [*_find_uncounted(facts, site), *unmapped]
+    waiting = [*_find_uncounted(facts, site), *unmapped, *unlinked]
     if misses or waiting:
         # Training that has failed to arrive may make an incident, so what only waits neither hides nor re-dates it.
         by_subject = {miss.subject: miss for miss in (*waiting, *misses)}
@@ -61,32 +63,50 @@ def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss
 def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:
     miss = _build_unsent(facts, site, completion.certification, completion.achieved_on)
     miss = replace(miss, cause=_name_cause(completion, site))
+    if completion.is_outranked:
+        return _describe_outranked(miss, facts)
     if completion.state == "rejected" or completion.code.startswith("B"):
         return replace(miss, reason=MissReason.REJECTED, is_ordinary=completion.code in _NOT_EMPLOYED_CODES)
     if completion.state == "overdue":
         return replace(miss, reason=MissReason.UNANSWERED, is_ordinary=True)
     if completion.state in ("withheld", "worklist") or completion.waits_for in ("approval", "person"):
         return replace(miss, is_ordinary=True)
-    days_in_file = (site.day - (completion.written_on or site.day)).days
-    if completion.state == "unsendable" or (completion.state == "written" and days_in_file >= TRANSIT_DAYS):
+    if completion.state == "unsendable":
         return miss
+    return _find_delay(completion, miss, facts, site)
+
+
+def _find_delay(completion: CompletionProgress, miss: Miss, facts: PersonFacts, site: SiteFacts) -> Miss | None:
+    days_in_file = (site.day - (completion.written_on or site.day)).days
+    if completion.state == "written" and days_in_file >= TRANSIT_DAYS:
+        return replace(miss, cause=IssueKind.WORK_STOPPED, is_ordinary=True)  # the file's wait is an incident already
     for earlier in facts.earlier_misses:
         # Sending the same again puts nothing right until ESR has answered.
         if earlier.key == miss.key and earlier.due == miss.due and earlier.reason is not MissReason.NOT_SENT:
-            return replace(earlier, is_ordinary=True)
+            return replace(earlier, cause=ON_ITS_WAY, is_ordinary=True, detail="")
     return None
 
 
+def _describe_outranked(miss: Miss, facts: PersonFacts) -> Miss:
+    """A date that is far ahead is a task already."""
+    conflicts = [conflict for conflict in facts.records.conflicts if conflict.code == ConflictCode.IMPOSSIBLE_DATE]
+    has_task = any(conflict.certification == miss.subject for conflict in conflicts)
+    cause = IssueKind.DIFFERENCES if has_task else ""
+    return replace(miss, reason=MissReason.REJECTED, cause=cause, is_ordinary=True, detail=MissDetail.FUTURE_RECORD)
+
+
 def _name_cause(completion: CompletionProgress, site: SiteFacts) -> str:
-    if completion.is_on_worklist or (site.lists_leavers and completion.code in _NOT_EMPLOYED_CODES):
+    is_not_employed = completion.state == "rejected" and completion.code in _NOT_EMPLOYED_CODES
+    if completion.is_on_worklist or (is_not_employed and site.lists_leavers):
         return IssueKind.ESR_WORKLIST
     if completion.waits_for == "approval":
         return IssueKind.ESR_COMPLETIONS
-    if completion.waits_for == "operator" or completion.state in ("rejected", "unsendable"):
+    if completion.is_case or is_not_employed:
         return IssueKind.COMPLETIONS
     if completion.state == "overdue":
         return IssueKind.ANSWERS_OVERDUE
-    return ""
+    is_sent_again = completion.code.startswith("B") and completion.code != _NOTHING_TO_REPLACE
+    return ON_ITS_WAY if is_sent_again else ""
 
 
 def _find_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:
@@ -114,6 +134,22 @@ def _find_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:
             yield replace(miss, cause=IssueKind.DEAD_LETTERS, is_ordinary=True)
         elif (site.day - day).days >= TRANSIT_DAYS:
             yield miss
+
+
+def _find_unlinked(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:
+    """Yield the passes that ESR lacks in the accounts about which a question is open. The feed leaves those out."""
+    if facts.unlinked is None or not _is_staff(facts.row.person):
+        return
+    unsent = {"": site.day} if facts.unlinked.has_unread_training else {}
+    for record in sorted(facts.unlinked.training, key=lambda record: record.completed_on):
+        is_pass = record.kind == "certification" and record.origin != "bridge" and not record.is_removed
+        is_due = record.reference in site.for_esr and site.is_valid(record.expires_on)
+        in_esr = [item.completed_on for item in facts.records.deliveries if item.certification == record.reference]
+        if is_pass and is_due and max(in_esr, default="") < record.completed_on <= site.iso_day:
+            unsent[record.reference] = date.fromisoformat(record.completed_on)
+    for certification, day in unsent.items():
+        miss = _build_unsent(facts, site, certification, day)
+        yield replace(miss, cause=IssueKind.MATCHES, is_ordinary=True, detail=MissDetail.UNLINKED)
 
 
 def _find_uncounted(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:

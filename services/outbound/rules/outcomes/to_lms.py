@@ -1,5 +1,6 @@
 """Whether the LMS shows an employee as valid for as long as ESR's training says."""
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta
 from typing import Final, NamedTuple
@@ -7,8 +8,9 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from services.outbound.model.drift import ExpectedTraining, PersonRecords
-from services.outbound.model.outcomes import Miss, PersonFacts, SiteFacts, Verdict
+from services.outbound.model.outcomes import Miss, PersonFacts, SiteFacts, UnlinkedAccounts, Verdict
 from services.outbound.rules.outcomes.fates import count_achievements
+from shared.contracts.attention.fates import Fate
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import ON_ITS_WAY, MissReason, Outcome
 from shared.events import ConflictCode, LmsCompletion
@@ -33,13 +35,16 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     """Judge an employee who has valid training, or whom the LMS wrongly shows as valid."""
     if facts.row.person.state != "employee":
         return None
+    if facts.unlinked:
+        return _judge_unlinked(facts, facts.unlinked, site)
     records = facts.records
     valid = _list_valid(records, site)
     shown = find_newest_shown(records)
     faults = list(_compare_valid(valid, shown))
     faults += _find_removed(records, valid, shown, site.iso_day)
+    repaired = {repair.reference for repair in facts.repairs}
     for conflict in records.conflicts:
-        if conflict.code in _VALIDITY_CONFLICTS:
+        if conflict.code in _VALIDITY_CONFLICTS and conflict.certification not in repaired:
             faults.append(_Fault(MissReason.WRONG_VALIDITY, conflict.certification, conflict.achieved_on))
     misses: dict[str, Miss] = {}
     for fault in faults:
@@ -55,6 +60,21 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     if not (is_judged or fates):
         return None
     return Verdict(Outcome.ESR_TRAINING_COUNTS, None, list(misses.values()), is_verified, is_judged, fates)
+
+
+def _judge_unlinked(facts: PersonFacts, unlinked: UnlinkedAccounts, site: SiteFacts) -> Verdict | None:
+    """Training that none of the offered accounts has is a miss, whatever the answer. The rest is not verified."""
+    records = replace(facts.records, observed_training=list(unlinked.training))
+    verdict = judge_esr_training(facts._replace(records=records, unlinked=None), site)
+    if verdict is None:
+        return None
+    doubtful: set[str] = {Fate.COUNTS, Fate.MISS} if unlinked.has_unread_training else {Fate.COUNTS}
+    fates: Counter[str] = Counter()
+    for fate, number in verdict.fates.items():
+        fates[FateRule.UNKNOWN if fate in doubtful else fate] += number
+    return replace(
+        verdict, misses=[] if unlinked.has_unread_training else verdict.misses, is_verified=False, fates=fates
+    )
 
 
 def judge_unread_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:

@@ -178,6 +178,11 @@ async def requeue_changed_addresses(connection: AsyncConnection, vpd: str) -> in
     return (await connection.execute(_REQUEUE_CHANGED, {"vpd": vpd})).rowcount
 
 
+async def remember_shared_addresses(connection: AsyncConnection, vpd: str) -> None:
+    """Note the addresses that different people have after a file. Whoever is left with one does not own it."""
+    await connection.execute(_REMEMBER_SHARED, {"vpd": vpd})
+
+
 async def remember_erased_suspensions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> None:
     """Record which of these people's accounts the bridge has suspended. Call it before deleting their rows."""
     await connection.execute(_REMEMBER, {"vpd": vpd, "people": person_ids})
@@ -278,10 +283,37 @@ _IS_FILE_ARRIVING: Final = (
     f"EXISTS (SELECT FROM outbound.accounts a WHERE a.vpd = :vpd AND a.dirty AND NOT {ACCOUNT_BARRIER})"
 )
 
+_LETTERS: Final = "regexp_replace(lower(COALESCE({}, '')), '[^a-z]', '', 'g')"
+_MAILBOX: Final = _LETTERS.format("split_part(a.person->>'email', '@', 1)")
+_INITIAL: Final = _LETTERS.format("left(a.person->>'first_name', 1)")
+_LAST_NAME: Final = _LETTERS.format("a.person->>'last_name'")
+
+_SPELLS_NAME: Final = f"""(length({_LAST_NAME}) > 1 AND
+    ({_MAILBOX} LIKE {_INITIAL} || '%' || {_LAST_NAME} OR {_MAILBOX} LIKE {_LAST_NAME} || {_INITIAL} || '%'))"""
+
+_WAS_SHARED: Final = f"""CASE WHEN (SELECT true FROM outbound.accounts
+    WHERE vpd = a.vpd AND shared_address = {_ADDRESS} LIMIT 1) THEN NOT {_SPELLS_NAME} ELSE false END"""
+"""An address with the person's own name in it was typed on the other record by mistake, so it stays theirs."""
+
+_REMEMBER_SHARED: Final = text(f"""
+WITH sharing AS MATERIALIZED (
+    SELECT a.person_id FROM outbound.accounts a
+    WHERE a.vpd = :vpd AND {USES_ADDRESS} AND NOT {_IS_FILE_ARRIVING} AND a.shared_address IS DISTINCT FROM {_ADDRESS}
+        AND {_ADDRESS} = ANY(ARRAY(
+            SELECT lower(btrim(person->>'email')) FROM outbound.accounts WHERE vpd = :vpd AND {USES_ADDRESS} GROUP BY 1
+            HAVING min(lower(concat(person->>'first_name', person->>'last_name')))
+                <> max(lower(concat(person->>'first_name', person->>'last_name')))))
+    ORDER BY a.person_id FOR UPDATE OF a
+)
+UPDATE outbound.accounts a SET shared_address = {_ADDRESS}
+WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM sharing))
+""")
+"""Records with the same name are left out, because they are probably one person's."""
+
 HAS_SHARED_ADDRESS: Final = f"""((SELECT true FROM outbound.accounts
     WHERE vpd = a.vpd AND lower(btrim(person->>'email')) = {_ADDRESS} AND {USES_ADDRESS} OFFSET 1 LIMIT 1) IS NOT NULL
-    OR {_IS_LISTED} AND {_IS_FILE_ARRIVING})"""
-"""SQL condition on the account ``a``: at least two people use its person's address.
+    OR {_WAS_SHARED} OR {_IS_LISTED} AND {_IS_FILE_ARRIVING})"""
+"""SQL condition on the account ``a``: at least two people use its person's address, or have used it.
 
 A shared address stays shared while a file is arriving, because the rest of the file may give it to someone else.
 """
@@ -291,7 +323,7 @@ WITH changed AS MATERIALIZED (
     SELECT a.person_id FROM outbound.accounts a
     WHERE a.vpd = :vpd AND NOT a.dirty AND a.refused = '' AND a.matched <> 'asked'
         AND NOT CAST(a.seen->>'suspended' AS boolean) AND NOT {_IS_FILE_ARRIVING}
-        AND ({_IS_LISTED}) <> ({_ADDRESS} IN (
+        AND ({_IS_LISTED}) <> ({_WAS_SHARED} OR {_ADDRESS} IN (
             SELECT lower(btrim(person->>'email')) FROM outbound.accounts WHERE vpd = :vpd AND {USES_ADDRESS}
             GROUP BY 1 HAVING count(*) > 1))
     ORDER BY a.person_id FOR UPDATE OF a

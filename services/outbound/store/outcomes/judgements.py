@@ -12,7 +12,7 @@ from services.outbound.model.outcomes import RECENT_DAYS, Obstacles, StoredInput
 from services.outbound.rules.outcomes.tally import Judgement
 from services.outbound.store.conditions import HAS_WAY_IN, IS_ON_ANOTHER_RECORD
 from services.outbound.store.outcomes.news import IS_DUE
-from services.outbound.store.schema import CANNOT_SIGN_IN, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
+from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
 from shared.db.bulk import to_json
 from shared.events.fates import FateRule
 
@@ -21,14 +21,15 @@ REST_MINUTES: Final = 10
 
 
 async def take_news(connection: AsyncConnection, vpd: str) -> bool:
-    """Return whether the outcomes are to be judged again. A failed attempt is not repeated."""
+    """Return whether the outcomes are to be judged again."""
     return bool(await connection.scalar(_TAKE_NEWS, {"vpd": vpd}))
 
 
 async def begin(connection: AsyncConnection, vpd: str, day: date) -> StoredInputs:
     """Return the inputs. Whatever changes from now on is news."""
     too_old = day - timedelta(days=RECENT_DAYS)
-    inputs = await connection.scalar(_BEGIN, {"vpd": vpd, "day": day, "too_old": too_old.isoformat()})
+    params = {"vpd": vpd, "day": day, "today": day.isoformat(), "too_old": too_old.isoformat()}
+    inputs = await connection.scalar(_BEGIN, params)
     return msgspec.json.decode(inputs, type=StoredInputs)
 
 
@@ -67,19 +68,28 @@ _IS_SUPERSEDED_IN_ESR: Final = """(EXISTS (SELECT FROM outbound.mirrors m
         AND m.completed_on >= c.content->>'achieved_on' AND NOT m.ended
 ) OR EXISTS (SELECT FROM outbound.completions n
     WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id) AND n.state = 'confirmed' AND NOT n.withdrawn
-        AND n.content->>'competence_id' = c.content->>'competence_id'
+        AND n.code <> 'B209' AND n.content->>'competence_id' = c.content->>'competence_id'
         AND n.content->>'achieved_on' >= c.content->>'achieved_on'))"""
 """SQL condition: ESR has shown or confirmed the same or newer training than the completion ``c``."""
+
+_ESR_RECORDS: Final = """SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (c.vpd, c.person_id)
+    AND d.content->>'competence_name' = c.content->>'competence_name' AND d.ended IN ('', 'superseded')"""
+
+_IS_OUTRANKED: Final = f"""(code = 'B209' AND EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' > :today)
+    AND NOT EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' BETWEEN c.content->>'achieved_on' AND :today))"""
+"""SQL condition: the only newer record for which ESR declined the completion ``c`` is dated in the future."""
 
 _COMPLETIONS: Final = f"""
 SELECT * FROM (
     SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
-        waits_for, {HAS_TASKS} AS is_on_worklist,
-        {_IS_CONFIRMED} OR {_IS_SUPERSEDED_IN_ESR} OR (state = 'rejected' AND {IS_ON_ANOTHER_RECORD}) AS is_in_esr,
+        waits_for, {HAS_TASKS} AS is_on_worklist, {_IS_OUTRANKED} AS is_outranked,
+        {COMPLETION_CASES} AS is_case,
+        {_IS_CONFIRMED} AND NOT {_IS_OUTRANKED} OR {_IS_SUPERSEDED_IN_ESR}
+            OR (state = 'rejected' AND {IS_ON_ANOTHER_RECORD}) AS is_in_esr,
         CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
             FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
     FROM outbound.completions c WHERE vpd = :vpd AND {_IS_MEANT_FOR_ESR} AND content->>'certification' IS NOT NULL
-        AND (NOT {_IS_CONFIRMED} OR content->>'achieved_on' > :too_old) OFFSET 0
+        AND (NOT {_IS_CONFIRMED} OR content->>'achieved_on' > :too_old OR {_IS_OUTRANKED}) OFFSET 0
 ) progress WHERE CASE WHEN is_in_esr THEN achieved_on > :too_old ELSE NOT {_IS_FROM_EARLIER_RECORD} END
 ORDER BY achieved_on, state, code"""
 
@@ -93,14 +103,21 @@ SELECT person_id, certification, achieved_on AS day, rule FROM (
 ) progress WHERE rule <> '{FateRule.OTHER_RECORD}' OR {_IS_FROM_EARLIER_RECORD}"""
 """The completions that ESR lacks, and that ``_COMPLETIONS`` leaves out."""
 
+_REPAIRED: Final = """
+SELECT person_id, code, COALESCE(change->>'reference', '') AS reference FROM outbound.differences
+WHERE vpd = :vpd AND state IN ('queued', 'repaired')
+    AND run = (SELECT max(number) FROM outbound.reconciliations WHERE vpd = :vpd AND NOT is_dry_run)"""
+
 _BEGIN: Final = text(f"""
 INSERT INTO outbound.outcome_checks (vpd, begun_on) VALUES (:vpd, :day)
 ON CONFLICT (vpd) DO UPDATE SET begun_on = :day, has_news = false
 RETURNING CAST(json_build_object(
-    'memory', memory, 'figures', figures, 'assigned', assigned,
+    'memory', memory, 'figures', figures, 'assigned', assigned, 'sources', sources,
+    'has_questions', EXISTS (SELECT FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'),
     'assigned_on', date(assigned_at AT TIME ZONE 'Europe/London'),
     'misses', ARRAY(SELECT to_json(m) FROM outbound.outcome_misses m WHERE m.vpd = :vpd),
     'completions', ARRAY(SELECT to_json(c) FROM ({_COMPLETIONS}) c),
+    'repairs', ARRAY(SELECT to_json(r) FROM ({_REPAIRED}) r),
     'kept_back', ARRAY(SELECT to_json(k) FROM ({_KEPT_BACK}) k),
     'for_esr', ARRAY(SELECT DISTINCT COALESCE(content->>'certification', '') FROM outbound.completions WHERE vpd = :vpd)
 ) AS text)
@@ -140,10 +157,11 @@ WITH found AS (
         EXCEPT SELECT person_id, outcome, subject FROM found)
 ), saved AS (
     INSERT INTO outbound.outcome_misses AS held
-        (vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming)
-    SELECT :vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming FROM found
+        (vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming, detail)
+    SELECT :vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming, detail FROM found
     ON CONFLICT (vpd, person_id, outcome, subject) DO UPDATE
-    SET reason = excluded.reason, cause = excluded.cause, due = excluded.due, is_upcoming = excluded.is_upcoming
+    SET reason = excluded.reason, cause = excluded.cause, due = excluded.due, is_upcoming = excluded.is_upcoming,
+        detail = excluded.detail
     WHERE held IS DISTINCT FROM excluded
 )
 UPDATE outbound.outcome_checks SET judged_at = :now, figures = CAST(CAST(:figures AS text) AS jsonb),

@@ -5,11 +5,12 @@ from datetime import date
 from typing import Final
 
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared import events
 from shared.db.bulk import to_json
 from shared.db.engine import autocommit
+from shared.events.month_ends import SourceMark
 
 IS_DUE: Final = "has_news AND (rests_until IS NULL OR rests_until <= clock_timestamp())"
 """SQL condition: a row of ``outcome_checks`` is to be judged again."""
@@ -20,7 +21,10 @@ NOTE_NEWS: Final = (
 
 
 async def note_events(engine: AsyncEngine, received: Sequence[events.Event], today: date) -> None:
-    """Store who is assigned anything, and note ESR's answers and the training of people who miss or now do."""
+    """Store who is assigned anything and how far the sources are applied.
+
+    Note ESR's answers and the training of people who miss or now do.
+    """
     answered = set()
     learners: dict[str, list[str]] = {}
     for event in received:
@@ -28,6 +32,10 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
             values = {"vpd": event.vpd, "day": today, "assigned": to_json(event.assigned), "read_at": event.read_at}
             async with autocommit(engine) as connection:
                 await connection.execute(_SAVE_ASSIGNED, values)
+        elif isinstance(event, events.SourcesApplied):
+            values = {"vpd": event.vpd, "revision": event.revision, "sources": to_json(_describe_sources(event))}
+            async with autocommit(engine) as connection:
+                await connection.execute(_SAVE_SOURCES, values)
         elif isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue):
             answered.add(event.vpd)
         elif isinstance(event, events.TrainingHistoryChanged):
@@ -39,6 +47,37 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
         async with autocommit(engine) as connection:
             await connection.execute(_NOTE_TRAINING, params)
 
+
+async def note_news(connection: AsyncConnection, vpd: str, today: date) -> None:
+    """Have today's judgement made again, if there is one."""
+    await connection.execute(text(NOTE_NEWS), {"vpd": vpd, "day": today})
+
+
+def _describe_sources(event: events.SourcesApplied) -> dict[str, object]:
+    """Return the fields of ``Sources``. Ingest forgets its last poll when it restarts, so that day is kept here."""
+    marks = {mark.source: mark for mark in event.marks}
+    esr = marks.get("esr", SourceMark(source="esr"))
+    files = marks.get("lms-files", SourceMark(source="lms-files"))
+    lms = marks.get("lms", files)
+    sources: dict[str, object] = {
+        "revision": event.revision,
+        "reported_at": event.at,
+        "feed_file_no": event.feed_file_no,
+        "esr_up_to": esr.up_to.partition("T")[0] or None,
+        "esr_delay": esr.delay,
+        "lms_delay": files.delay,
+        "is_lms_polled": "lms" in marks,
+    }
+    if lms.up_to:
+        sources["lms_up_to"] = lms.up_to.partition("T")[0]
+    return sources
+
+
+_SAVE_SOURCES: Final = text("""
+INSERT INTO outbound.outcome_checks AS held (vpd, sources) VALUES (:vpd, CAST(CAST(:sources AS text) AS jsonb))
+ON CONFLICT (vpd) DO UPDATE SET sources = held.sources || excluded.sources
+WHERE COALESCE(CAST(held.sources->>'revision' AS bigint), 0) < :revision
+""")
 
 _SAVE_ASSIGNED: Final = text("""
 INSERT INTO outbound.outcome_checks AS held (vpd, assigned, assigned_at)

@@ -1,14 +1,15 @@
 """Reads the outcomes' figures, misses and issues."""
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
-from typing import Any, Final
+from datetime import datetime
+from typing import Final
 
 import msgspec
-from sqlalchemy import Row, text
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.outcomes import Figures
+from services.outbound.model.outcomes import CheckState, Figures
+from services.outbound.rules.outcomes.doubts import Doubt, find_doubt
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
@@ -19,12 +20,10 @@ from shared.contracts.attention.outcomes import (
     Outcome,
     OutcomeFigures,
     OutcomeMiss,
+    OutcomeWeek,
     describe_miss,
     describe_outcome,
 )
-
-MAX_AGE: Final = timedelta(hours=30)
-"""Allows for a night's check that ends later than the one before."""
 
 
 async def load_figures(
@@ -32,7 +31,7 @@ async def load_figures(
 ) -> dict[str, list[OutcomeFigures]]:
     """Return the four outcomes of each trust."""
     rows = await connection.execute(_CHECKS, {"vpds": [trust.vpd for trust in trusts]})
-    checks = {row.vpd: row for row in rows}
+    checks = {row.vpd: msgspec.convert(row._asdict(), CheckState) for row in rows}
     return {trust.vpd: _describe_check(trust, checks.get(trust.vpd), now) for trust in trusts}
 
 
@@ -40,7 +39,9 @@ async def list_misses(connection: AsyncConnection, vpd: str, query: MissQuery) -
     """Return a page of misses by outcome, those with the latest due date first."""
     params = {"vpd": vpd, "outcomes": list(Outcome), "outcome": query.outcome or ""}
     rows = await connection.execute(_MISSES, params | query.model_dump(include={"after", "limit", "reveal"}))
-    return [OutcomeMiss(text=describe_miss(MissReason(row.reason), row.cause), **row._asdict()) for row in rows]
+    return [
+        OutcomeMiss(text=describe_miss(MissReason(row.reason), row.cause, row.detail), **row._asdict()) for row in rows
+    ]
 
 
 def select_trusts(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
@@ -49,23 +50,21 @@ def select_trusts(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, objec
     return {"with_outcome_issues": vpds}
 
 
-def _describe_check(trust: TrustConfig, check: Row[Any] | None, now: datetime) -> list[OutcomeFigures]:
-    if trust.is_planning:
-        reason = "the trust is in plan mode"
-    elif check is None:
-        reason = "the LMS has not been checked yet"
-    elif check.has_failed:
-        reason = "the latest check of the LMS failed"
-    elif now - check.judged_at > MAX_AGE:
-        reason = f"the LMS was last checked on {check.judged_at.astimezone(LONDON).date()}"
-    else:
-        return [_describe(figures, check.judged_at) for figures in msgspec.convert(check.figures, list[Figures])]
-    return [_describe_unverified(outcome, reason) for outcome in Outcome]
+def _describe_check(trust: TrustConfig, check: CheckState | None, now: datetime) -> list[OutcomeFigures]:
+    if trust.is_planning or check is None:
+        reason = "the trust is in plan mode" if trust.is_planning else "the LMS has not been checked yet"
+        return [_describe_unverified(outcome, Doubt(reason, None)) for outcome in Outcome]
+    described = []
+    for figures in check.figures:
+        doubt = Doubt(figures.unreadable, None) if figures.unreadable else find_doubt(figures.outcome, check, now)
+        outcome = _describe_unverified(figures.outcome, doubt) if doubt else _describe(figures, check.judged_at)
+        weeks = [week for week in check.weeks if week.outcome is figures.outcome]
+        outcome.weeks = [OutcomeWeek(day=week.day, held=week.held, missed=week.missed) for week in weeks]
+        described.append(outcome)
+    return described
 
 
 def _describe(figures: Figures, judged_at: datetime) -> OutcomeFigures:
-    if figures.unreadable:
-        return _describe_unverified(figures.outcome, figures.unreadable)
     numbers = {name: getattr(figures, name) for name in ("held", "missed", "earlier", "unverified")}
     fates = None
     if figures.fates is not None:
@@ -82,16 +81,21 @@ def _describe(figures: Figures, judged_at: datetime) -> OutcomeFigures:
     )
 
 
-def _describe_unverified(outcome: Outcome, reason: str) -> OutcomeFigures:
-    return OutcomeFigures(outcome=outcome, verified=False, text=f"{outcome.label}: not verified ({reason.rstrip('.')})")
+def _describe_unverified(outcome: Outcome, doubt: Doubt) -> OutcomeFigures:
+    known = f"; known up to {doubt.known_until}" if doubt.known_until else ""
+    sentence = f"{outcome.label}: not verified ({doubt.reason.rstrip('.')}{known})"
+    return OutcomeFigures(outcome=outcome, verified=False, text=sentence, known_until=doubt.known_until)
 
 
 _CHECKS: Final = text("""
-SELECT c.vpd, c.judged_at, c.figures, (
-    SELECT r.state = 'failed' OR r.state <> 'done' AND (r.code <> '' OR s.code <> '')
-    FROM outbound.reconciliations r JOIN outbound.sites s USING (vpd)
-    WHERE r.vpd = c.vpd AND NOT r.is_dry_run ORDER BY r.number DESC LIMIT 1) AS has_failed
-FROM outbound.outcome_checks c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND c.judged_at IS NOT NULL
+SELECT c.vpd, c.judged_at, c.figures, COALESCE(c.memory->'weeks', '[]') AS weeks, c.sources, c.has_news,
+    s.pending_since, (s.code <> '') IS TRUE AS is_lms_failing,
+    (SELECT r.state = 'failed' OR r.state <> 'done' AND (r.code <> '' OR s.code <> '') FROM outbound.reconciliations r
+        WHERE r.vpd = c.vpd AND NOT r.is_dry_run ORDER BY r.number DESC LIMIT 1) IS TRUE AS has_failed,
+    (SELECT COALESCE(max(g.upto), 0) FROM outbound.gates g WHERE g.vpd = c.vpd AND g.stream IN ('feed', 'posts'))
+        AS applied_file_no
+FROM outbound.outcome_checks c LEFT JOIN outbound.sites s USING (vpd)
+WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND c.judged_at IS NOT NULL
 """)
 
 # A cursor goes into URLs, so it has a digest in place of the person's ID.
@@ -99,7 +103,7 @@ _MISSES: Final = text("""
 SELECT m.*, COALESCE((SELECT concat_ws(' ', a.person->>'first_name', a.person->>'last_name')
     FROM outbound.accounts a WHERE :reveal AND (a.vpd, a.person_id) = (:vpd, m.person_id)), '') AS name
 FROM (
-    SELECT person_id, outcome, subject, reason, cause, since, due, is_upcoming, concat(
+    SELECT person_id, outcome, subject, reason, cause, since, due, is_upcoming, detail, concat(
         array_position(CAST(:outcomes AS text[]), outcome), to_char(date '9999-12-31' - due, 'FM0000000'),
         md5(person_id || '/' || subject)) COLLATE "C" AS cursor
     FROM outbound.outcome_misses WHERE vpd = :vpd AND :outcome IN ('', outcome)

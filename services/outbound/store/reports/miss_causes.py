@@ -9,8 +9,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.store.outcomes.reports import UNCOUNTED_WORK
 from services.outbound.store.schema import OUTCOME_MISSES
 from shared.config import TrustConfig
+from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.outcomes import MissReason, Outcome
+from shared.contracts.attention.outcomes import MissDetail, MissReason, Outcome, describe_miss
 from shared.contracts.attention.tasks import TaskCause
 
 _WEEK: Final = timedelta(days=7)
@@ -23,6 +24,20 @@ _ADVICE: Final = {
     MissReason.NOT_CARRIED_OVER: "ESR has not shown the pass. Record it in the new course by hand, with its own date.",
     MissReason.STILL_OPEN: "Suspend the account in the LMS, or have the leaving date corrected in ESR.",
 }
+
+_BY_DETAIL: Final[dict[str, dict[str, str]]] = {
+    MissDetail.NOT_HIRED: {
+        "owner": Owner.HR,
+        "meaning": "their first day has come, and ESR still has them as an applicant",
+        "advice": "Hire them in ESR. If they have not started, change the projected hire date or withdraw the offer.",
+    },
+    MissDetail.FUTURE_RECORD: {
+        "owner": Owner.ESR,
+        "meaning": "ESR has a record of this competence that is dated in the future",
+        "advice": "Correct that record's Date From in ESR, or delete it. The bridge then sends the training again.",
+    },
+}
+"""The tasks that are not the learning team's."""
 
 _QUESTIONS: Final = {
     "mark": "Where the same mark was saved again, ask the assessor whether it was a new assessment.",
@@ -65,6 +80,7 @@ def _describe_uncounted(course: Row[*tuple[Any, ...]]) -> TaskCause:
 
 def _describe(row: Row[*tuple[Any, ...]], today: date) -> TaskCause:
     reason = MissReason(row.reason)
+    phrase = describe_miss(reason, row.cause, row.detail)
     subject = f" ({row.subject})" if row.subject else ""
     miss = TaskCause(
         what=IssueKind.OUTCOME_MISSED,
@@ -73,16 +89,19 @@ def _describe(row: Row[*tuple[Any, ...]], today: date) -> TaskCause:
         person_ids=[row.person_id],
         meaning="the bridge knows of no cause",
         advice=_ADVICE.get(reason, ""),
-        consequence=reason.phrase + subject,
+        consequence=phrase + subject,
         explained_by=row.cause,
     )
     if row.outcome == Outcome.LEAVERS_CLOSED:
-        miss.consequence = f"has left, and {reason.phrase}"
+        miss.consequence = f"has left, and {phrase}"
         miss.due = row.due
     elif row.outcome == Outcome.STARTERS_READY and row.due > today - _RECENT:
-        miss.consequence = f"{describe_start(row.due, today)}, and {reason.phrase}"
+        miss.consequence = f"{describe_start(row.due, today)}, and {phrase}"
         miss.due = row.due
-    return miss
+    # An account that is suspended or has no password needs the same work, hired or not.
+    if row.detail == MissDetail.NOT_HIRED and reason in (MissReason.SUSPENDED, MissReason.CANNOT_SIGN_IN):
+        return miss
+    return miss.model_copy(update=_BY_DETAIL.get(row.detail))
 
 
 def describe_start(first_day: date, today: date) -> str:

@@ -194,3 +194,18 @@ def test_year_of_neglect_is_no_incident_but_one_bad_day_is(staff):
 def test_sentence_keeps_starters_apart_from_other_employees():
     sentence = describe_outcome(STARTERS, held=41, missed=14, earlier=12, unverified=3)
     assert sentence == "41 of 43 starters are ready; 3 more not verified; 12 other employees are not ready"
+
+
+@pytest.mark.parametrize(("days_ago", "listed"), [(-15, None), (-1, "upcoming"), (0, "miss"), (29, "miss"), (30, None)])
+def test_applicant_is_a_starter_for_30_days_from_the_projected_start(days_ago, listed):
+    person = Person("1", "applicant", hire_date="2010-01-01", projected_hire_date=str(TODAY - days_ago * DAY))
+    verdicts = judge_person(PersonFacts(replace(ROW, person=person), build_records(None)), SITE)
+    found = ["upcoming" if miss.is_upcoming else "miss" for verdict in verdicts for miss in verdict.misses]
+    assert found == [listed] * bool(listed)
+
+
+def test_file_that_cannot_be_uploaded_is_the_incidents_matter():
+    written = CompletionProgress("1", "FIRE", TODAY - 3 * DAY, "written", written_on=TODAY - 2 * DAY)
+    assert [(miss.cause, miss.is_ordinary) for miss in find_misses(build_records(), written)] == [
+        ("work-stopped", True)
+    ]

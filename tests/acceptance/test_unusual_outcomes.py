@@ -1,0 +1,149 @@
+"""People in an unusual state stay in the outcomes, and are described as they are."""
+
+from datetime import date, timedelta
+
+from tests.acceptance.trust import FIRE
+
+AGENCY = "bookings@agency.example"
+
+
+def read_figures(trust, outcome):
+    (figures,) = (item for item in trust.report["trusts"][trust.vpd]["outcomes"] if item["outcome"] == outcome)
+    return figures
+
+
+def list_misses(trust):
+    misses = trust.run("outcomes", "--json")
+    return {(miss["person_id"], miss["reason"], miss["cause"], miss["detail"]) for miss in misses}
+
+
+def list_tasks(trust):
+    tasks = trust.run("tasks list", "--json", code=None)["tasks"]
+    return {(task["person_id"], task["what"], task["owner"], task["due"]) for task in tasks}
+
+
+def list_recipients(trust):
+    return {email.address for email in trust.lms.emails()}
+
+
+def test_applicant_whose_first_day_has_come_is_a_starter_until_hired_or_withdrawn(trust):
+    trust.settings["compliance"] = {"source": "lms"}
+    colleague = trust.employ()
+    first_day = trust.first_day + timedelta(days=2)
+    unreachable, unassigned, absent = (trust.esr.add_applicant(first_day) for _ in range(3))
+    trust.esr.edit_person(unreachable, office_email="", contact_email="")
+    trust.run_nights()
+    trust.lms.assign(trust.account(colleague), "FIRE")
+    trust.run_nights(2)
+
+    assert read_figures(trust, "starters-ready")["text"] == "0 of 3 starters are ready"
+    assert list_tasks(trust) == {
+        (unreachable, "cannot-sign-in", "hr", str(first_day)),
+        (unassigned, "outcome-missed", "hr", str(trust.clock.today())),
+        (absent, "outcome-missed", "hr", str(trust.clock.today())),
+    }
+    assert trust.report["exit"] == 0
+
+    trust.esr.hire(unassigned)
+    trust.lms.assign(trust.account(unassigned), "FIRE")
+    trust.esr.withdraw(absent)
+    trust.run_nights()
+    assert list_misses(trust) == {(unreachable, "cannot-sign-in", "cannot-sign-in", "not-hired")}
+    assert read_figures(trust, "starters-ready")["text"] == "1 of 2 starters are ready"
+
+
+def test_address_that_was_shared_gets_no_password(trust):
+    corrected, left_with_it, mistyped, owner = (trust.esr.add_employee(trust.ago(1)) for _ in range(4))
+    for person in (corrected, left_with_it):
+        trust.esr.edit_person(person, office_email=AGENCY)
+    trust.esr.edit_person(owner, first_name="Tamsin", last_name="Vosper", office_email="t.vosper@trust.example")
+    trust.esr.edit_person(mistyped, office_email="t.vosper@trust.example")
+    trust.run_nights()
+    trust.esr.edit_person(corrected, office_email="one@trust.example")
+    trust.esr.edit_person(mistyped, office_email="two@trust.example")
+    trust.run_nights()
+    assert list_misses(trust) == {(left_with_it, "cannot-sign-in", "cannot-sign-in", "")}
+
+    trust.esr.edit_person(left_with_it, office_email="three@trust.example")
+    newcomer = trust.esr.add_employee(trust.clock.today())
+    trust.esr.edit_person(newcomer, office_email=AGENCY.upper())
+    trust.run_nights()
+    assert list_misses(trust) == {(newcomer, "cannot-sign-in", "cannot-sign-in", "")}
+    assert list_recipients(trust) == {f"{name}@trust.example" for name in ("one", "two", "three", "t.vosper")}
+
+
+def test_starter_still_misses_if_his_password_went_to_an_address_that_turned_out_to_be_shared(trust):
+    first = trust.esr.add_employee(trust.ago(1))
+    trust.esr.edit_person(first, office_email=AGENCY)
+    trust.run_nights()
+    second = trust.esr.add_employee(trust.ago(1))
+    trust.esr.edit_person(second, office_email=AGENCY)
+    trust.run_nights()
+    trust.esr.edit_person(second, office_email="own@trust.example")
+    trust.run_nights()
+    assert list_misses(trust) == {(first, "cannot-sign-in", "cannot-sign-in", "")}
+    assert [email.address for email in trust.lms.emails()].count(AGENCY) == 1
+
+
+def test_person_with_an_open_question_is_described_by_the_account_that_may_be_his(trust):
+    trust.employ()
+    trust.run_nights()
+    person = trust.esr.add_employee(trust.ago(1))
+    details = trust.esr.details(person)
+    names = (details["first_name"], details["last_name"])
+    account = trust.lms.add_account("old-7", "old7", *names, email="old7@trust.example", last_login=trust.ago(1))
+    trust.lms.complete(account, "FIRE", trust.ago(50))
+    trust.esr.add(person, FIRE, trust.ago(50))
+    trust.run_nights()
+    assert list_misses(trust) == {(person, "no-account", "matches", "unlinked")}
+    assert read_figures(trust, "starters-ready")["text"] == "Starters: 1 person not verified"
+    assert read_figures(trust, "esr-training-counts")["unverified"] == 1
+
+    trust.lms.complete(account, "SGA", trust.clock.today())
+    trust.run_nights()
+    texts = [miss["text"] for miss in trust.run("outcomes", "--json")]
+    assert texts == [
+        "may be using an account that is not linked to them",
+        "has an unlinked account, if it is theirs, with training that ESR lacks",
+    ]
+    assert read_figures(trust, "lms-training-reaches-esr")["missed"] == 1
+    assert {what for _, what, _, _ in list_tasks(trust)} == {"matches"}
+
+
+def test_renewal_that_esr_declines_for_a_record_in_the_future_misses_until_that_is_corrected(trust):
+    far, near, newer = (trust.employ() for _ in range(3))
+    days = {far: date(2062, 1, 5), near: trust.ago(-20), newer: trust.ago(1)}
+    trust.run_nights()
+    for person in days:
+        trust.lms.complete(trust.account(person), "FIRE", trust.ago(2))
+    trust.run_nights()
+    elements = {person: trust.esr.add(person, FIRE, day) for person, day in days.items()}
+    trust.run_nights()
+    assert list_misses(trust) == {
+        (far, "rejected", "differences", "future-record"),
+        (near, "rejected", "", "future-record"),
+    }
+    assert {(person, owner) for person, _, owner, _ in list_tasks(trust)} == {(far, "esr"), (near, "esr")}
+
+    trust.esr.edit(elements[far], date_from=trust.ago(400), date_to=trust.ago(-330))
+    trust.esr.delete(elements[near])
+    trust.run_nights(2)
+    assert (list_misses(trust), list_tasks(trust)) == (set(), set())
+    assert [max(trust.esr.days(person, FIRE)) for person in (far, near)] == [trust.ago(2)] * 2
+
+
+def test_returner_who_is_hired_without_an_offer_keeps_her_account(trust):
+    retired, stranger = trust.employ(), trust.employ()
+    trust.run_nights()
+    trust.esr.terminate(retired, trust.clock.today())
+    returned = trust.esr.add_employee(trust.ago(-4), same_person_as=retired)
+    trust.esr.add_employee(trust.ago(-4))
+    for _ in range(2):
+        trust.run_nights()
+        assert not trust.lms.account(trust.account(retired)).suspended
+        assert list_tasks(trust) == set()
+    assert trust.lms.account(trust.account(returned)) is None
+    assert trust.lms.account(trust.account(stranger))
+    trust.run_nights()
+    assert not trust.lms.account(trust.account(retired)).suspended
+    assert (list_misses(trust), read_figures(trust, "starters-ready")["missed"]) == (set(), 0)
