@@ -57,6 +57,14 @@ class Bridge:
             return False
         return True
 
+    def link(self, vpd: str, person_id: str, lms_id: int) -> bool:
+        """Return whether the question was there to answer."""
+        try:
+            self._run("accounts link", person_id, str(lms_id), "--confirm", "--trust", vpd, *WHY)
+        except AssertionError:
+            return False
+        return True
+
     def settle(self, vpd: str, answers: list[tuple[str, ...]]) -> str:
         """Put answers into the draft and apply it. Return the refusal, if there is one."""
         try:

@@ -32,28 +32,17 @@ class Fault:
     """Whether its days count from the first file for ESR. A small trust has days without any training to send."""
     has_parts: bool = False
     """A small part looks like an ordinary day. The parts must be held before twice the daily limit has gone through."""
+    is_drawn: bool = False
+    """It may be too short to be an incident, and others may hide it."""
 
 
-def revoke_secret(hospital, dice):
-    totara = hospital.lms.site.totara
-    totara.settings.client_disabled = True
-    yield from _cut_off(hospital, days=1)
-    totara.settings.client_disabled = False
-
-
-def take_moodle_down(hospital, dice, days):
-    faults = hospital.lms.site.moodle.faults
-    faults.state = "sitemaintenance"
-    hospital.can_learn = False
-    yield from _cut_off(hospital, days)
-    hospital.can_learn = True
-    faults.state = ""
-
-
-def _cut_off(hospital, days):
-    hospital.is_lms_reachable = False
+def interrupt(hospital, dice, outage, days):
+    """Outages may overlap, so they are counted."""
+    hospital.outages[outage] += 1
+    hospital.lms.set_reachable(is_reachable=hospital.is_lms_reachable)
     yield from range(days)
-    hospital.is_lms_reachable = True
+    hospital.outages[outage] -= 1
+    hospital.lms.set_reachable(is_reachable=hospital.is_lms_reachable)
 
 
 def stop_cron(hospital, dice):
@@ -61,18 +50,6 @@ def stop_cron(hospital, dice):
     settings.cron_stopped = True
     yield from range(3)
     settings.cron_stopped = False
-
-
-def silence_feed(hospital, dice):
-    hospital.sends_files = False
-    yield from range(4)
-    hospital.sends_files = True
-
-
-def stop_loading(hospital, dice):
-    hospital.loads_files = False
-    yield from range(6)
-    hospital.loads_files = True
 
 
 def assign_nothing(hospital, dice, days):
@@ -166,6 +143,11 @@ def _build_termination(name: str, vpd: str, day: date, share: float, *, parts: i
     stage = partial(terminate_wrongly, share=share, parts=parts, notice=notice)
     return Fault(name, vpd, day, stage, "suspensions", shows_after=notice + parts - 1, has_parts=parts > 1)
 
+
+revoke_secret = partial(interrupt, outage="secret", days=1)
+take_moodle_down = partial(interrupt, outage="maintenance")
+silence_feed = partial(interrupt, outage="feed", days=4)
+stop_loading = partial(interrupt, outage="loading", days=6)
 
 FAULTS = (
     Fault("revoked secret", "903", date(2026, 7, 29), revoke_secret),

@@ -31,6 +31,7 @@ class Findings:
         self.issue_mornings = Counter()
         self.decisions = Counter()
         self.staged_decisions = Counter()
+        self.drawn_faults = Counter()
         self.changes = Counter()
         self.catalogue_questions = Counter()
         self.histories: list[str] = []
@@ -56,6 +57,7 @@ class Findings:
             "People": self.untidiness,
             "Outcomes": self.outcomes,
             "Staged faults": self.faults,
+            "Drawn faults": self.drawn_faults,
             "Changes of the catalogue": self.changes,
             "Questions about them": self.catalogue_questions,
             "Decisions asked for": self.decisions,

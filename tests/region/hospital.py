@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from datetime import date, timedelta
+from functools import partial
 from pathlib import Path
 
 from sandbox.esr.format import parse_day, parse_name
@@ -28,10 +29,15 @@ class Hospital:
         """Each achievement's expiry, as of ESR's last file."""
         self.repeats_in_esr: Counter[Member] = Counter()
         self.pass_log: list[LoggedPass] = []
-        self.sends_files = True
-        self.loads_files = True
-        self.can_learn = True
-        self.is_lms_reachable = True
+        self.outages: Counter[str] = Counter()
+        """How many faults cause each: ``feed``, ``loading``, ``maintenance``, ``secret`` or ``backup``."""
+        self.is_disturbed = False
+        """Whether a fault is under way, or files have yet to be exchanged after its repair."""
+        self.loses_next_file = False
+        self.has_file_after_gap = False
+        self.lost_files: dict[Path, bytes] = {}
+        self.links_due: dict[Member, date] = {}
+        """The day on which the team will answer the question about each one's account."""
         self.last_file_on = date.min
         self.exchanged_until = date.min
         """What happened before this day has had time to reach the other system."""
@@ -47,11 +53,41 @@ class Hospital:
         self._password_addresses: set[str] = set()
         self._clock = clock
         self._lms_read_on = date.min
+        self._after_restore = []
         (folder / "from-esr").mkdir(parents=True)
 
     @property
     def today(self) -> date:
         return self._clock.today()
+
+    @property
+    def can_learn(self) -> bool:
+        return not self.outages["maintenance"]
+
+    @property
+    def is_lms_reachable(self) -> bool:
+        return not (self.outages["maintenance"] or self.outages["secret"])
+
+    @property
+    def awaits_restore(self) -> bool:
+        """Whether what is done in the LMS now will be lost. The truth could not follow a catalogue that goes back."""
+        return bool(self.outages["backup"])
+
+    def when_not_restoring(self, action, *arguments, **options) -> None:
+        self._after_restore.append(partial(action, *arguments, **options))
+        if not self.awaits_restore:
+            self._catch_up()
+
+    def restore_lms(self, backup: str) -> None:
+        self.lms.site.restore(backup)
+        surviving = {account.id for account in self.lms.read_accounts()}
+        self._owners = {key: owner for key, owner in self._owners.items() if key in surviving}
+        self._catch_up()
+        self.observe_lms(is_morning=False)
+
+    def _catch_up(self) -> None:
+        while self._after_restore:
+            self._after_restore.pop(0)()
 
     def register(self, member: Member, person_id: str) -> None:
         """Note the numbers of a record, by which its account is recognised when it first appears."""
@@ -78,25 +114,56 @@ class Hospital:
     def read_esr_training(self, member: Member) -> set[Training]:
         return {_to_training(row) for row in self.esr.inspect().achievements(member.person_id)}
 
+    def has_file_on(self, day: date) -> bool:
+        return self._has_daily_files or is_working_day(day)
+
     def run_esr(self) -> None:
         now = self._clock.now()
         today = now.date()
-        if not self._has_daily_files and not is_working_day(today):
+        if not self.has_file_on(today):
             return
         outgoing = self._folder / "from-esr"
-        if self.loads_files:
+        if not self.outages["loading"]:
             self.esr.confirm_completions(self._folder / "to-esr", outgoing, now - timedelta(hours=8))
-        if not self.sends_files:
+        if self.outages["feed"]:
             return
         if not self.file_days:
             self.esr.write_full(outgoing, today)
-        elif not self.esr.write_requested(outgoing, now):
-            self.esr.write_changes(outgoing, today, with_faults=False)
-        if self.loads_files:
+        elif self.esr.write_requested(outgoing, now):
+            self.lost_files.clear()  # a full file overtakes them
+        else:
+            self._write_changes(outgoing)
+        if self.lost_files:
+            return
+        if not self.outages["loading"]:
             self.exchanged_until = self._lms_read_on
         self.last_file_on = today
         self.file_days.append(today)
         self._observe_esr(today)
+
+    def _write_changes(self, outgoing: Path) -> None:
+        self.esr.write_changes(outgoing, self.today, with_faults=False)
+        if self.loses_next_file:
+            self.loses_next_file = False
+            (path,) = outgoing.glob(f"*_CSC_{self.today:%Y%m%d}_*")
+            self.lost_files[path] = path.read_bytes()
+            path.unlink()
+        elif self.lost_files:
+            self.has_file_after_gap = True
+
+    def send_lost_files(self) -> None:
+        """They come with ESR's next file."""
+        for path, content in self.lost_files.items():
+            path.write_bytes(content)
+        self.lost_files.clear()
+        self.has_file_after_gap = False
+
+    def is_cut_off(self) -> bool:
+        """Whether the bridge can tell that it does not know what one side holds."""
+        return not self.is_lms_reachable or (self.has_file_after_gap and bool(self.lost_files))
+
+    def was_lms_read_today(self) -> bool:
+        return self._lms_read_on == self.today
 
     def has_sent(self, entered_on: date) -> bool:
         return entered_on < self.last_file_on
@@ -105,8 +172,8 @@ class Hospital:
         names = (parse_name(path.name) for path in (self._folder / "to-esr").glob("*_CMP_*.DAT"))
         return any(name.day > after for name in names)
 
-    def observe_lms(self) -> None:
-        if self.is_lms_reachable:
+    def observe_lms(self, *, is_morning: bool = True) -> None:
+        if self.is_lms_reachable and is_morning:
             self._lms_read_on = self.today
         self.accounts.clear()
         for account in self.lms.read_accounts():

@@ -74,6 +74,9 @@ class Learning:
     def _takes(self, member: Member, account: Account, entry: Entry) -> bool:
         today = self._hospital.today
         effort = _get_effort(member, today)
+        is_carried = entry.teaches and entry.is_settled_before(today) and member.linked_on < today
+        if self._hospital.awaits_restore and not is_carried:
+            return False  # nothing could bring such a pass back
         if not entry.teaches:
             return entry.is_visible and self._dice.happens(effort * rates.LOCAL_EFFORT)
         is_fresh = all(today - member.last_trained.get(course, date.min) < MEMORY for course in entry.teaches)
@@ -87,6 +90,7 @@ class Learning:
         if trainings and truth.would_repeat(hospital, member, entry):
             self._note_repeat(member, entry)
         is_plain = len(trainings) == 1 and entry.is_settled_before(today) and entry.change not in hospital.changes
+        is_plain &= not hospital.awaits_restore and member.linked_on < today
         if is_plain and self._dice.happens(rates.ENTERED_FOR_ANOTHER):
             self._enter_for_another(member, entry, *trainings)
         if len(trainings) == 1 and self._dice.happens(rates.CLASSES_ENTERED_IN_ESR):
@@ -107,7 +111,9 @@ class Learning:
 
     def _note_repeat(self, member: Member, entry: Entry) -> None:
         """Until the team has answered, the bridge can only list the person as a miss, which the judge checks."""
-        if entry.is_settled_before(self._hospital.today):
+        if member.linked_on >= self._hospital.today:
+            self._findings.counts["courses repeated before a link"] += 1
+        elif entry.is_settled_before(self._hospital.today):
             self._findings.disagree("training repeated", self._hospital, f"{member} {entry}")
         elif entry.looks_local:
             self._findings.counts["courses repeated while they looked local"] += 1

@@ -44,6 +44,7 @@ class LoggedPass:
 class Employment:
     first_day: date
     last_day: date = NEVER
+    offer_entered_on: date = NEVER
     hire_entered_on: date = NEVER
     leaving_entered_on: date = NEVER
     has_had_account: bool = False
@@ -64,7 +65,9 @@ class Member:
     is_moving: bool = False
     """Whether their leaving is planned, or a staged accident has their record."""
     misrecorded_until: date = date.min
-    """The day on which HR reverses a staged accident."""
+    """The day on which HR reverses a staged accident, or takes back an offer or a hire."""
+    linked_on: date = date.min
+    """The day on which the team says that an existing account is theirs."""
     traits: set[str] = field(default_factory=set)
     former_names: set[str] = field(default_factory=set)
     entered: dict[Training, date] = field(default_factory=dict)

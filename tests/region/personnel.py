@@ -29,6 +29,24 @@ def add_application(hospital: Hospital, member: Member, first_day) -> str:
 
 def offer(hospital: Hospital, member: Member) -> None:
     member.person_id = add_application(hospital, member, member.employment.first_day)
+    member.employment.offer_entered_on = hospital.today
+
+
+def hire_in_vain(hospital: Hospital, person_id: str, first_day) -> None:
+    with hospital.esr._department() as department:
+        department.hire(person_id, first_day)
+
+
+def cancel(hospital: Hospital, member: Member) -> None:
+    """Take back the offer, and any hire, of someone who has not come."""
+    with hospital.esr._department() as department:
+        application, *later = department.ledger.list_for_person("PRA", member.person_id)
+        for row in later:
+            department.ledger.put(
+                "PRA", application | {name: row[name] for name in ("effective_start", "effective_end")}
+            )
+    withdraw(hospital, member.person_id)
+    member.misrecorded_until = hospital.today
 
 
 def withdraw(hospital: Hospital, person_id: str) -> None:

@@ -35,6 +35,11 @@ HIRE_NOTICE_DAYS = range(1, 11)
 LATE_HIRES = 0.10
 LATE_HIRE_DAYS = range(11)
 WITHDRAWN_OFFERS = 0.05
+CANCELLED_HIRES = 0.05
+WITHDRAWAL_DAYS = range(-3, 7)
+"""From the first day."""
+OPEN_QUESTIONS = 0.15
+LINK_DAYS = range(-3, 21)
 ADDRESSES = {"own": 0.91, "missing": 0.03, "ward": 0.03, "agency": 0.03}
 HR_CORRECTION_DAYS = range(5, 41)
 FORMER_STUDENTS = 0.05
@@ -65,6 +70,14 @@ TYPING_ERRORS = 0.01
 ENTERED_FOR_ANOTHER = 0.005
 TYPING_CORRECTION_DAYS = range(2, 15)
 
+# Of the days
+DRAWN_FAULTS = 0.06
+EARLY_DRAWN_FAULTS = 0.5
+EARLY_DAYS = 45
+"""Most of these are taken by the staged faults, and a short run has no others."""
+FAULTS_ON_TOP = 0.3
+FAULT_DAYS = range(1, 4)
+
 # Of the catalogue
 UNCHANGED_COURSE = "MH-L1-3Y"
 """The staged accidents use it."""
@@ -92,6 +105,9 @@ class Pace:
     step_days: range = range(1, 8)
     answer_days: range = range(1, 9)
     daily_local_changes: float = 0.5
+    draws_faults: bool = True
 
 
-SHORT_PACE = Pace(18, old_years=1, change_days=range(30, 31), step_days=range(1, 2), answer_days=range(2, 3))
+SHORT_PACE = Pace(
+    18, old_years=1, change_days=range(30, 31), step_days=range(1, 2), answer_days=range(2, 3), draws_faults=False
+)

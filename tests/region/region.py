@@ -13,6 +13,7 @@ from tests.region import rates
 from tests.region.administrators import Administrators
 from tests.region.bridge import Bridge
 from tests.region.diary import DAY, Diary, Dice
+from tests.region.drawn_faults import draw_fault
 from tests.region.faults import FAULTS, Fault
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
@@ -45,19 +46,24 @@ class Region:
         self._learning = [
             Learning(hospital, self._diary, Dice(f"{seed} {hospital.vpd}"), self.findings) for hospital in hospitals
         ]
-        # The catalogue's own diary comes first, so that no pass is deleted on the day that it is made.
-        self._catalogue_diary = Diary()
-        self._administrators = []
+        self._fault_dice = Dice(f"{seed} faults") if pace.draws_faults else None
+        # Faults come first in the evening, so that a restore loses nothing that the bridge has not read.
+        self._fault_diary = Diary()
+        # A catalogue's own diary comes next, so that no pass is deleted on the day that it is made.
+        self._catalogue_diaries = {hospital: Diary() for hospital in hospitals}
+        self._administrators = {}
+        self._teams = {}
         self._judges = {}
-        for hospital in hospitals:
-            shared = (self._catalogue_diary, Dice(f"{seed} {hospital.vpd} catalogue"), self.findings, pace)
-            self._administrators.append(Administrators(hospital, *shared))
-            self._judges[hospital] = Judge(hospital, self._reader, Team(hospital, self._bridge, *shared), self.findings)
+        for hospital, diary in self._catalogue_diaries.items():
+            shared = (diary, Dice(f"{seed} {hospital.vpd} catalogue"), self.findings, pace)
+            self._administrators[hospital] = Administrators(hospital, *shared)
+            self._teams[hospital] = Team(hospital, self._bridge, *shared)
+            self._judges[hospital] = Judge(hospital, self._reader, self._teams[hospital], self.findings)
 
     def go_live(self, *, is_planned: bool) -> None:
         """Without a plan, which takes as long as ten nights, the trusts start in live mode."""
         self._workforce.establish()
-        for staff in (*self._administrators, *self._learning):
+        for staff in (*self._administrators.values(), *self._learning):
             staff.establish()
         self._workforce.plan_first_weeks()
         self._diary.run_until(self._clock.today())
@@ -79,20 +85,26 @@ class Region:
     def run_day_and_night(self) -> None:
         today = self._clock.today()
         self._set_time(today, EVENING)
-        self._catalogue_diary.run_until(today)
-        for administrators in self._administrators:
-            administrators.live()
+        self._fault_diary.run_until(today)
+        for hospital in self._hospitals:
+            self._draw_fault(hospital)
+            self._teams[hospital].link_accounts()
+            if not hospital.awaits_restore:
+                self._catalogue_diaries[hospital].run_until(today)
+                self._administrators[hospital].live()
         for learning in self._learning:
             learning.live(today)
         self._workforce.live(today)
         self._diary.run_until(today)
         for fault in FAULTS:
             if fault.day == today:
-                self._begin(fault)
+                self._begin(fault, self._diary)
         self._set_time(today + DAY, NIGHT)
         for hospital in self._hospitals:
             hospital.run_esr()
         report = self._bridge.run_night()
+        for judge in self._judges.values():
+            judge.look_before_cron()
         self._run_crons()
         for hospital, judge in self._judges.items():
             judge.judge_morning(report["trusts"][hospital.vpd])
@@ -120,18 +132,26 @@ class Region:
             hospital.lms.run_cron(hospital.today)
             hospital.observe_lms()
 
-    def _begin(self, fault: Fault) -> None:
+    def _draw_fault(self, hospital: Hospital) -> None:
+        under_way = self._judges[hospital].list_faults()
+        fault = self._fault_dice and draw_fault(hospital, self._fault_dice, under_way)
+        if fault:
+            self.findings.drawn_faults[fault.name] += 1
+            self.findings.drawn_faults["of those, on top of another"] += bool(under_way)
+            self._begin(fault, self._fault_diary)
+
+    def _begin(self, fault: Fault, diary: Diary) -> None:
         (hospital,) = (hospital for hospital in self._hospitals if hospital.vpd == fault.vpd)
         self._judges[hospital].expect(fault)
-        self._continue(hospital, fault.stage(hospital, self._dice))
+        self._continue(hospital, fault, fault.stage(hospital, self._dice), diary)
 
-    def _continue(self, hospital: Hospital, steps: Iterator[object]) -> None:
+    def _continue(self, hospital: Hospital, fault: Fault, steps: Iterator[object], diary: Diary) -> None:
         try:
             next(steps)
         except StopIteration:
-            self._judges[hospital].note_repair()
+            self._judges[hospital].note_repair(fault)
         else:
-            self._diary.plan(hospital.today + DAY, self._continue, hospital, steps)
+            diary.plan(hospital.today + DAY, self._continue, hospital, fault, steps, diary)
 
     def _set_time(self, day: date, hour: time) -> None:
         self._clock.set(datetime.combine(day, hour, LONDON))

@@ -136,6 +136,9 @@ class Totara(Lms):
         self.init_options = ["--lms", "totara", "--client-id", client["client_id"]]
         self.init_options += ["--lms-secret-file", client["client_secret_file"]]
 
+    def set_reachable(self, *, is_reachable: bool) -> None:
+        self.site.totara.settings.client_disabled = not is_reachable
+
     def run_cron(self, today: date) -> None:
         if not self.site.totara.settings.cron_stopped:
             if self.assigns:
@@ -227,6 +230,9 @@ class Moodle(Lms):
         super().__init__(site, site._state)
         self.init_options = ["--lms", "moodle", "--lms-secret-file", site.lms_settings["token_file"]]
         site.moodle.plugin.set_up(framework=site.framework, renewal_days=rates.RENEWAL_WINDOW_DAYS - 1)
+
+    def set_reachable(self, *, is_reachable: bool) -> None:
+        self.site.moodle.faults.state = "" if is_reachable else "sitemaintenance"
 
     def run_cron(self, today: date) -> None:
         for entry in self.catalogue if self.assigns else ():

@@ -1,4 +1,4 @@
-"""One trust's learning team. After some days, it answers what it is asked about the catalogue, and tells the truth."""
+"""One trust's learning team. After some days, it answers truthfully what it is asked about courses and accounts."""
 
 from tests.region import rates
 from tests.region.bridge import Bridge
@@ -24,6 +24,20 @@ class Team:
         if not self._has_planned:
             self._has_planned = True
             self._diary.plan(self._hospital.today + self._dice.draw_days(self._pace.answer_days), self._answer_all)
+
+    def link_accounts(self) -> None:
+        hospital = self._hospital
+        if hospital.awaits_restore or not hospital.is_lms_reachable:
+            return
+        for member, day in list(hospital.links_due.items()):
+            accounts = hospital.accounts[member]
+            if day <= hospital.today and accounts and self._bridge.link(hospital.vpd, member.person_id, accounts[0].id):
+                del hospital.links_due[member]
+                member.linked_on = hospital.today
+                self._findings.counts["accounts linked by the team"] += 1
+
+    def approve_restore(self) -> None:
+        self._findings.counts["repairs approved after a restore"] += self._bridge.approve_repairs(self._hospital.vpd)
 
     def _answer_all(self) -> None:
         hospital = self._hospital

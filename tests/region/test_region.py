@@ -69,6 +69,12 @@ def test_reported_misses_are_the_true_ones(findings):
     assert findings.list_disagreements("misses differ") == []
 
 
+def test_outcomes_are_not_verified_exactly_when_they_are_not_known(findings):
+    assert findings.counts["outcomes on a morning: not verified"]
+    assert findings.list_disagreements("verified in the dark") == []
+    assert findings.list_disagreements("not verified without a fault") == []
+
+
 def test_fates_add_up_to_the_true_counts(findings):
     assert findings.list_disagreements("fates differ") == []
 

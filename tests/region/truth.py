@@ -53,9 +53,15 @@ def _judge_starter(hospital: Hospital, member: Member) -> Case:
         miss = "cannot sign in"
     elif not account.assigned:
         miss = "has no training assigned"
-    is_known = is_known_employee(hospital, member)
-    is_allowed = is_known and hospital.has_sent(member.address_entered_on) and not member.is_ambiguous
+    is_employee = is_known_employee(hospital, member)
+    is_expected = hospital.has_sent(member.employment.offer_entered_on) and member.is_starter_on(hospital.today)
+    is_known = is_employee or (is_expected and hospital.has_sent(member.misrecorded_until))
+    is_allowed = is_employee and hospital.has_sent(member.address_entered_on) and not _is_unlinked(hospital, member)
     return Case(STARTERS, member, miss, is_known, is_allowed)
+
+
+def _is_unlinked(hospital: Hospital, member: Member) -> bool:
+    return member.is_ambiguous or not _has_had_time(hospital, member.linked_on)
 
 
 def is_known_employee(hospital: Hospital, member: Member) -> bool:
@@ -110,7 +116,7 @@ def _judge_entry(hospital: Hospital, member: Member, entry: Entry) -> Case | Non
     is_in_batch = any(
         training in hospital.mass_training for training in member.entered if training.course in entry.teaches
     )
-    is_allowed = is_known and is_settled and not (member.is_ambiguous or is_mistyped or is_in_batch)
+    is_allowed = is_known and is_settled and not (_is_unlinked(hospital, member) or is_mistyped or is_in_batch)
     return Case(ESR_TRAINING, member, miss, is_known, is_allowed)
 
 
@@ -158,8 +164,8 @@ def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
         settled_on = passed.entry.settled_on
         is_in_esr = find_newest_in_esr(hospital, member, course) >= passed.training.day
         miss = "" if is_in_esr else f"{course} of {passed.training.day} in {passed.entry} is not in ESR"
-        if miss and _may_be_on_its_way(hospital, passed):
-            if settled_on >= passed.training.day:
+        if miss and member.linked_on != NEVER and _may_be_on_its_way(hospital, passed, member.linked_on):
+            if max(settled_on, member.linked_on) >= passed.training.day or _is_delayed(hospital, passed):
                 yield Case(LMS_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
             continue
         is_mistyped = _is_mistyped(hospital, member, course)
@@ -170,16 +176,22 @@ def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
         is_recorded_rightly = _has_had_time(hospital, member.misrecorded_until)
         is_in_batch = passed.training in hospital.mass_training
         is_allowed = is_recorded_rightly and _has_had_time(hospital, settled_on)
-        is_allowed &= not (is_refused or is_mistyped or is_in_batch)
-        yield Case(LMS_TRAINING, member, miss, is_known=True, is_allowed=is_allowed)
+        is_allowed &= _has_had_time(hospital, member.linked_on) and not (is_refused or is_mistyped or is_in_batch)
+        is_known = hospital.has_sent(passed.employment.hire_entered_on)
+        yield Case(LMS_TRAINING, member, miss, is_known, is_allowed and is_known)
 
 
-def _may_be_on_its_way(hospital: Hospital, passed: Pass) -> bool:
+def _is_delayed(hospital: Hospital, passed: Pass) -> bool:
+    """Whether a fault has kept it from ESR for longer than it should take. The bridge may say so at any point."""
+    return hospital.is_disturbed and hospital.today - passed.training.day > DAY
+
+
+def _may_be_on_its_way(hospital: Hospital, passed: Pass, linked_on: date) -> bool:
     """An unexplained pass is not, so it is a miss at once, unless nobody could tell it from a local one."""
     entry = passed.entry
     if entry.settled_on == NEVER:
         return entry.looks_local or (entry.has_moved_idnumber and not _has_had_time(hospital, passed.training.day))
-    return not _has_had_time(hospital, max(passed.training.day, entry.settled_on))
+    return not _has_had_time(hospital, max(passed.training.day, entry.settled_on, linked_on))
 
 
 def _had_left_when_loaded(hospital: Hospital, passed: Pass, day: date) -> bool:
@@ -198,8 +210,10 @@ def _is_mistyped(hospital: Hospital, member: Member, course: str) -> bool:
 
 
 def is_unknowable(hospital: Hospital, outcome: str, member: Member) -> bool:
-    """Whether a mistyped date stands in for the right one, or ESR has yet to send a leaver."""
+    """Whether ESR has the person wrong or has yet to send their leaving, or a date is mistyped."""
     employment = member.employment
+    if not hospital.has_sent(member.misrecorded_until):
+        return True
     if outcome == ESR_TRAINING and employment.last_day < hospital.today:
         return not hospital.has_sent(employment.leaving_entered_on)
     is_mistyped = any(_is_mistyped(hospital, member, course) for course in member.mistyped_until)

@@ -29,9 +29,11 @@ class Workforce:
         groups = ["doctor"] * round(self._size * rates.DOCTORS) + ["bank"] * round(self._size * rates.BANK_STAFF)
         groups += ["staff"] * (self._size - len(groups))
         for hospital in self._hospitals:
+            # Nothing shows that an address is shared until two people have it.
+            addresses = ["ward", "ward", "agency", "agency"]
             for group in groups:
                 first_day = rates.GO_LIVE - self._dice.draw_days(range(1200, 4000))
-                member = self._invent(group, first_day)
+                member = self._invent(group, first_day, addresses.pop() if addresses and group == "staff" else "")
                 self._add_established(hospital, member)
             doctors = hospital.list_settled(hospital.today, "doctor")
             for doctor in self._dice.draw_share(doctors, rates.WORKED_AT_NEXT_TRUST):
@@ -51,9 +53,10 @@ class Workforce:
             if today == rates.CLEANSE_DAY:
                 self._cleanse(hospital)
 
-    def _invent(self, group: str, first_day: date) -> Member:
+    def _invent(self, group: str, first_day: date, address: str = "") -> Member:
         identity = random_identity(self._dice, next(self._numbers))
-        (address,) = self._dice.choices(list(rates.ADDRESSES), list(rates.ADDRESSES.values()))
+        (drawn,) = self._dice.choices(list(rates.ADDRESSES), list(rates.ADDRESSES.values()))
+        address = address or drawn
         member = Member(identity, group, Employment(first_day), address=address)
         if address != "own":
             member.traits.add(f"{address} address")
@@ -101,13 +104,12 @@ class Workforce:
     def _recruit(self, hospital: Hospital, group: str, first_day: date) -> None:
         member = self._invent(group, first_day)
         hospital.members.append(member)
-        if group == "staff" and self._dice.happens(rates.WITHDRAWN_OFFERS):
-            member.traits.add("withdrawn offer")
-            member.employment = Employment(NEVER)
-            member.person_id = personnel.add_application(hospital, member, first_day)
-            self._diary.plan(first_day - DAY, personnel.withdraw, hospital, member.person_id)
+        if group == "staff" and self._dice.happens(rates.WITHDRAWN_OFFERS + rates.CANCELLED_HIRES):
+            self._plan_no_show(hospital, member)
             return
-        if self._dice.happens(rates.FORMER_STUDENTS):
+        if self._dice.happens(rates.OPEN_QUESTIONS):
+            self._add_agency_account(hospital, member)
+        elif self._dice.happens(rates.FORMER_STUDENTS):
             self._add_student_account(hospital, member)
         elif self._dice.happens(rates.TWINS):
             self._make_twin(member, self._dice.choice(hospital.list_settled(hospital.today, "staff")))
@@ -115,6 +117,27 @@ class Workforce:
         if group == "doctor" or self._dice.happens(rates.BRING_TRAINING):
             history = draw_history(self._dice, hospital.today)
             self._plan_transfer(hospital, member, lambda: history)
+
+    def _plan_no_show(self, hospital: Hospital, member: Member) -> None:
+        first_day = member.employment.first_day
+        member.employment = Employment(NEVER)
+        member.misrecorded_until = NEVER
+        member.person_id = personnel.add_application(hospital, member, first_day)
+        is_hired = self._dice.happens(rates.CANCELLED_HIRES / (rates.WITHDRAWN_OFFERS + rates.CANCELLED_HIRES))
+        member.traits.add("cancelled hire" if is_hired else "withdrawn offer")
+        if is_hired:
+            self._diary.plan(first_day - 7 * DAY, personnel.hire_in_vain, hospital, member.person_id, first_day)
+        self._diary.plan(first_day + self._dice.draw_days(rates.WITHDRAWAL_DAYS), personnel.cancel, hospital, member)
+
+    def _add_agency_account(self, hospital: Hospital, member: Member) -> None:
+        """They have worked here through an agency, and only the names say that the account is theirs."""
+        member.traits.add("open question")
+        member.linked_on = NEVER
+        idnumber = f"agency{next(self._numbers)}"
+        hospital.by_idnumber[idnumber] = member
+        details = {"email": f"{idnumber}@locum.example", "last_login": hospital.today}
+        hospital.when_not_restoring(_add_account, hospital, member, idnumber, **details)
+        hospital.links_due[member] = member.employment.first_day + self._dice.draw_days(rates.LINK_DAYS)
 
     def _add_student_account(self, hospital: Hospital, member: Member) -> None:
         member.traits.add("former student")
@@ -149,6 +172,8 @@ class Workforce:
             has_new_record = True
             member = replace(self._invent("doctor", day), identity=doctor.identity)
             hospital.members.append(member)
+            if self._dice.happens(rates.OPEN_QUESTIONS):
+                self._add_agency_account(hospital, member)
         member.traits.add("rotation")
         self._plan_start(hospital, member, has_new_record=has_new_record)
         self._plan_transfer(hospital, member, lambda: origin.read_esr_training(doctor))
