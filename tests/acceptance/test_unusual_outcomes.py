@@ -39,8 +39,8 @@ def test_applicant_whose_first_day_has_come_is_a_starter_until_hired_or_withdraw
     assert read_figures(trust, "starters-ready")["text"] == "0 of 3 starters are ready"
     assert list_tasks(trust) == {
         (unreachable, "cannot-sign-in", "hr", str(first_day)),
-        (unassigned, "outcome-missed", "hr", str(trust.clock.today())),
-        (absent, "outcome-missed", "hr", str(trust.clock.today())),
+        (unassigned, "outcome-missed", "hr", str(first_day)),
+        (absent, "outcome-missed", "hr", str(first_day)),
     }
     assert trust.report["exit"] == 0
 
