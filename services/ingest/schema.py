@@ -367,5 +367,6 @@ REREADINGS: Final = Table(
     Column("findings", JSONB, nullable=False, server_default="[]"),
     Column("full_file_needed_since", DateTime(timezone=True)),
     Column("finished_at", DateTime(timezone=True)),
+    Column("failed_lines", BigInteger, comment="of the feed then"),
 )
 """The progress or result of the last time that each trust's archive was read again."""

@@ -7,6 +7,7 @@ import pytest
 
 from esrbridge.local_client import create_local_client
 from shared.common.clock import LONDON
+from shared.contracts.administration import dead_letters
 from shared.contracts.administration.console import GET_ATTENTION
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES
 from shared.contracts.feeds import ingest
@@ -173,6 +174,27 @@ async def test_a_held_correction_follows_later_files_and_profiles(site):
         await site.release()
 
     assert "9001 FIRE 2025-01-13 2027-01-13 current" in describe_lms(site.folder, VPD)
+
+
+async def test_a_held_correction_follows_the_replays_of_its_failed_records(site):
+    person = misreading.FULL[5].replace("04/02/1980", "04/04/1980").replace("20/01", "01/01").replace("12/01", "01/01")
+    training = [f"CMA~9004~7{day}~33~{sample.RESUSCITATION}~{day}/11/2025~" for day in (24, 25)]
+    site.write_profile(swap_day_and_month)
+    async with site.open():
+        await site.run_nights([*misreading.FULL[:2], person, *training])
+    site.write_profile()
+    async with site.open():
+        shown = [(await site.get_rereading()).findings]
+        for letter in await site.client.call(dead_letters.LIST_LETTERS.at(VPD)):
+            replay = dead_letters.EDIT_AND_REPLAY_LETTER.at(VPD, letter.id)
+            await site.client.call(replay, columns={"date_from": f"{letter.line + 19}/11/2025"}, **REASON)
+            await site.bridge.until_idle()
+            shown.append((await site.get_rereading()).findings)
+        issues = await site.list_issues()
+
+    counts = [[finding.partition(",")[0] for finding in findings] for findings in shown]
+    assert counts == [["2 training records added"], ["1 training record added"], []]
+    assert issues == set()
 
 
 async def test_a_mistyped_profile_changes_nothing_and_its_correction_ends_with_it(site):

@@ -53,6 +53,7 @@ class _Reading:
     """What was found in the archive as it stood at the file number ``up_to``."""
 
     up_to: int
+    failed_lines: int
     files: Sequence[ReadableFile]
     is_complete: bool
     preview: Preview
@@ -112,7 +113,8 @@ class ArchiveRereader:
                 await comparer.read_files(feed.source, files, has_gaps=has_gaps)
                 await comparer.write_correction(writer, files, earlier)
         is_complete = not has_gaps or has_full_files(files, feed.kinds)
-        return _Reading(up_to, files, is_complete, preview, await asyncio.to_thread(writer.finish))
+        failed_lines = sum(file.failed_records for file in applied)
+        return _Reading(up_to, failed_lines, files, is_complete, preview, await asyncio.to_thread(writer.finish))
 
     async def _list_readable(
         self, claim: Claim, source: EsrFileSource, applied: Sequence[ArchivedFile]
@@ -147,6 +149,7 @@ class ArchiveRereader:
             needed_since = before.full_file_needed_since if before else None
             result = RereadingResult(
                 up_to=reading.up_to,
+                failed_lines=reading.failed_lines,
                 files=len(reading.files),
                 findings=reading.preview.list_sentences(),
                 full_file_needed_since=None if reading.is_complete else needed_since or now,

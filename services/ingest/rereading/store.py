@@ -86,6 +86,7 @@ class RereadingResult:
     """What is kept about a finished rereading."""
 
     up_to: int
+    failed_lines: int
     files: int
     findings: Sequence[str]
     full_file_needed_since: datetime | None
@@ -206,14 +207,16 @@ def _select_due(profiles: Mapping[str, str]) -> str:
 _OF_FEED: Final = f"f.stream IN ('{FEED_STREAM}', '{CORRECTION_STREAM}')"
 _IS_ACCEPTED: Final = "f.status IN ('ready', 'splitting', 'split', 'complete')"
 _POSITION: Final = f"(SELECT max(number) FROM ingest.files f WHERE f.vpd = {{vpd}} AND {_OF_FEED} AND {_IS_ACCEPTED})"
+_FAILED_LINES: Final = f"""(SELECT COALESCE(sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS bigint)), 0)
+    FROM ingest.files f WHERE (f.vpd, f.stream) = (r.vpd, '{FEED_STREAM}') AND {_IS_ACCEPTED})"""
 
 _IS_OUTDATED: Final = f"""(r.profile <> t.profile OR r.is_requested
     OR EXISTS (SELECT FROM ingest.files h WHERE (h.vpd, h.stream, h.status) = (r.vpd, '{CORRECTION_STREAM}', 'held'))
-        AND r.up_to < {_POSITION.format(vpd="r.vpd")}
+        AND (r.up_to < {_POSITION.format(vpd="r.vpd")} OR r.failed_lines <> {_FAILED_LINES})
     OR r.full_file_needed_since IS NOT NULL AND EXISTS (SELECT FROM ingest.files f
         WHERE (f.vpd, f.stream, f.mode) = (r.vpd, '{FEED_STREAM}', 'full') AND f.number > r.up_to
             AND {_IS_ACCEPTED}))"""
-"""A held correction would overwrite what a later file has brought, so it is worked out again after each."""
+"""A held correction would overwrite what a later file or a replay has brought, so it is worked out again after each."""
 
 _IS_UNCLAIMED: Final = "(r.claimed_by = '' OR r.claimed_until < now())"
 _IS_APPLYING: Final = (
