@@ -25,6 +25,9 @@ class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
     mapped: bool = False
     is_parked: bool = False
     """Whether it cannot be sent, because ESR has not defined its competence."""
+    esr_achieved_on: str = ""
+    """While ESR does not show this completion, the day of the newest record that it has of the same training."""
+    esr_expires_on: str = ""
 
 
 class UncountedWork(msgspec.Struct, frozen=True, order=True, gc=False):

@@ -61,13 +61,16 @@ def test_rpl_that_was_kept_back_is_sent_when_the_trust_chooses_that(trust):
 def test_an_approved_plan_does_not_send_rpl(trust):
     trust.settings["mode"] = "plan"
     learner, exempt = people = complete_before_go_live(trust, "activity", "rpl")
+    trust.esr.add(learner, RESUSCITATION, trust.ago(300))
     trust.run_nights()
     for stage in ("accounts", "training", "completions"):
         trust.run("plan", "--json", code=None)
-        decide(trust, "approve", hold=f"go-live-{stage}")
+        shown = trust.run("approvals show", f"go-live-{stage}", "--json")
+        trust.run("approvals approve", shown["id"], "--checksum", shown["checksum"], "--why", "checked", "--json")
     trust.run_nights(2)
 
     assert (list_held(trust), list_trained(trust, people)) == ({exempt}, {learner})
+    assert f"ESR has {trust.ago(300)} to " in str(shown["changes"])
 
 
 def test_what_turns_out_to_be_rpl_stays_in_esr_until_it_is_recalled(trust):

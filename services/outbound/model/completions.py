@@ -11,7 +11,7 @@ from services.outbound.model.esr_state import CompletionItem
 from services.outbound.model.holds import make_digest
 from shared.common.basis import DOUBTS, Basis
 from shared.esr.abilities import Abilities
-from shared.events import Change, Person, PersonState
+from shared.events import Change, LmsCompletion, Person, PersonState
 
 NO_CONTENT: Final = CompletionContent()
 
@@ -182,6 +182,8 @@ class CompletionCase:
     hold_state: str = ""
     """With ``hold_fingerprint``, its entry in the hold of completions, if it has one."""
     hold_fingerprint: str = ""
+    in_history: LmsCompletion | None = None
+    """Its entry in the person's training history, which says what ESR already has."""
 
     @property
     def fingerprint(self) -> str:

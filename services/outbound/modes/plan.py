@@ -15,6 +15,7 @@ from services.outbound.model.matches import StoredMatch
 from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
 from services.outbound.modes.preview.night import NightPreview
 from services.outbound.rules.go_live.descriptions import describe_convention
+from services.outbound.rules.holds.surges import describe_record_in_esr
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.to_esr import completion_store
@@ -230,7 +231,10 @@ def _to_change(case: CompletionCase, step: NextStep) -> PlannedChange | None:
     )
     organisation = case.person.organisation_id if case.person else ""
     description = ", ".join(part for part in parts if part)
-    return PlannedChange("completions", case.person_id, organisation, kind, content.competence_name, after=description)
+    before = describe_record_in_esr(case)
+    return PlannedChange(
+        "completions", case.person_id, organisation, kind, content.competence_name, before, description
+    )
 
 
 async def preview_impossible_dates(work: UnitOfWorkFactory, vpd: str) -> AsyncGenerator[list[PlannedChange], None]:

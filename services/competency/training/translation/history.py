@@ -1,12 +1,17 @@
 """Summarises a person's decisions as the LMS's own training and the open conflicts. No I/O."""
 
 from collections.abc import Collection, Iterable
+from operator import attrgetter
+from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from services.competency.training.translation.decision import Decision
 from shared.events import EsrRecord, LmsCompletion, TrainingConflict, UncountedWork
 from shared.events.fates import FULL_COVERAGE, TrainingCoverage
+
+_HELD_BY_ESR: Final = ("certification", "evidence", "mirror", "older")
 
 
 class TrainingHistory(msgspec.Struct, frozen=True, gc=False):
@@ -33,6 +38,7 @@ def list_sent_competences(decisions: Iterable[Decision]) -> set[str]:
 
 def summarise_history(decisions: Iterable[Decision], sent_competences: Collection[str] = ()) -> TrainingHistory:
     """Return the history for a person's active decisions, with ESR's records of ``sent_competences``."""
+    decisions = list(decisions)
     completions: dict[tuple[str, str], LmsCompletion] = {}
     removed: set[LmsCompletion] = set()
     left_over: set[LmsCompletion] = set()
@@ -62,6 +68,9 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
             is_restorable = provenance.is_mapped and not provenance.is_uncounted
             is_parked = decision.verdict == "parked_competence"
             completion = LmsCompletion(name, provenance.day, provenance.lms_expiry, is_restorable, is_parked)
+            in_esr = _find_record_in_esr(decision, decisions)
+            if in_esr:
+                completion = replace(completion, esr_achieved_on=in_esr.achieved_on, esr_expires_on=in_esr.valid_until)
             completions[name, provenance.day] = max(completion, completions.get((name, provenance.day), completion))
         elif decision.why == "removed":
             removed.add(LmsCompletion(name, provenance.day))
@@ -73,3 +82,16 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
         tuple(sorted(left_over)),
         tuple(sorted(uncounted)),
     )
+
+
+def _find_record_in_esr(completion: Decision, decisions: Iterable[Decision]) -> Decision | None:
+    """Return ESR's newest record of an outgoing completion's training, under any competence that is mapped to it."""
+    if completion.verdict != "to_esr" or completion.provenance.seen_in_esr:
+        return None
+    records = []
+    for other in decisions:
+        is_in_esr = other.source == "esr" and other.verdict in _HELD_BY_ESR and not other.provenance.shared_from
+        is_same = other.competence_id == completion.competence_id or other.certification == completion.certification
+        if is_in_esr and is_same:
+            records.append(other)
+    return max(records, key=attrgetter("achieved_on", "valid_until"), default=None)

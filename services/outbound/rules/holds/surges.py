@@ -41,7 +41,7 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
     if doubt:
         after += f" ({doubt})"
         group = case.doubtful_basis or _DOUBTFUL
-    before = "not sent"
+    before = describe_record_in_esr(case) or "not sent"
     if case.items and case.items[-1].is_load:
         sent = case.items[-1].content
         before = format_dates(sent.achieved_on, sent.expires_on)
@@ -57,6 +57,14 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
         is_counted=not doubt and not _is_induction(case, today),
         revision=case.revision,
     )
+
+
+def describe_record_in_esr(case: CompletionCase) -> str:
+    """Return the record that a completion would renew, or an empty text if ESR has shown none."""
+    known = case.in_history
+    if known is None or not known.esr_achieved_on:
+        return ""
+    return f"ESR has {format_dates(known.esr_achieved_on, known.esr_expires_on)}"
 
 
 def compute_completion_limits(

@@ -31,7 +31,7 @@ from services.outbound.store.to_esr import esr_record_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_json
-from shared.events import Person
+from shared.events import LmsCompletion, Person
 from shared.formats.cstf import PREFIX as CSTF_PREFIX
 
 WITHHELD_CODE: Final = "O106"
@@ -150,6 +150,7 @@ def _row_to_case(row: Row[Any]) -> CompletionCase:
         waits_for=row.waits_for,
         hold_state=row.hold_state or "",
         hold_fingerprint=row.hold_fingerprint or "",
+        in_history=msgspec.convert(row.in_history, LmsCompletion | None),
     )
 
 
@@ -290,6 +291,9 @@ SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given
     c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person, c.waits_for,
     CAST(c.tasks AS text), CAST(c.amendments AS text),
     held.state AS hold_state, held.fingerprint AS hold_fingerprint,
+    (SELECT own FROM outbound.training_history h, jsonb_array_elements(h.completions) own
+        WHERE (h.vpd, h.person_id) = (c.vpd, c.person_id) AND own->>'certification' = c.content->>'certification'
+            AND own->>'completed_on' = c.content->>'achieved_on' LIMIT 1) AS in_history,
     {IS_ROLLING_BACK} AS is_rolling_back,
     {IS_OUTDATED_HISTORY} AS is_outdated_history,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
