@@ -41,6 +41,7 @@ _MATCHES_TEXT: Final = (
             "[    Same: {agrees}]",
             "[    Similar: {similar}]",
             "[    Different: {differs}]",
+            "[    {overwrites}]",
             of="candidates",
         ),
         _list_answers,

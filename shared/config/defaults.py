@@ -214,6 +214,14 @@ MOVED_NUMBERS: Final = ChangedDefault(
     concerns=lambda trust: trust.lms.stores_links,
 )
 
+LINK_RENUMBERS: Final = ChangedDefault(
+    "link-renumbers",
+    "0.6",
+    "linking an account that a question offered also corrects its ID number, as the question says "
+    "(docs/reference/own-import.md)",
+    concerns=lambda trust: trust.lms.stores_links and trust.accounts.owners.idnumber != "bridge",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -232,6 +240,7 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     STARTERS_NO_JUMP,
     REMOVALS_WITHDRAWN,
     MOVED_NUMBERS,
+    LINK_RENUMBERS,
     LINKED_CATALOGUE,
     EVERY_FATE,
     LISTED_LOCAL_COMPETENCES,

@@ -60,6 +60,8 @@ class Account:
     """The profile fields, and ``middle_names``, that are empty because their source has cleared them."""
     awaits_idnumber: bool = field(default=False, compare=False)
     """Whether it is a starter's, and gets the idnumber of the site's convention without approval."""
+    replaceable_idnumber: str = field(default="", compare=False)
+    """The idnumber that the operator who linked it agreed to replace, until that is done."""
 
     @property
     def lms_idnumber(self) -> str:

@@ -129,7 +129,7 @@ def _build_row(match: OpenMatch, account: CandidateAccount | None) -> list[objec
         match.person.get("middle_names"),
         account.account.get("middle_names") if account else None,
         None,
-        MATCH_REASONS.get(match.reason, match.reason),
+        f"{MATCH_REASONS.get(match.reason, match.reason)} {account.overwrites if account else ''}".strip(),
     ]
 
 

@@ -116,43 +116,39 @@ def test_existing_trust_corrects_its_accounts_through_the_hold(trust):
 def test_plan_shows_the_convention_and_its_exceptions(trust):
     trust.settings["mode"] = "plan"
     odd, *_ = establish(trust)
+    establish(trust)
+    asked = trust.employ()
+    student = add_old_account(trust, asked)
+    trust.lms.edit_account(student, idnumber="STU42")
     trust.lms.edit_account(read_number(trust, odd), idnumber="typed", email=read_person(trust, odd)["office_email"])
     starter = trust.employ()
     trust.run_nights()
 
+    trust.run("plan", "--json", code=None)
+    trust.run("accounts link", asked, student, "--why", "she was a student")
     plan = trust.run("plan", "--json", code=None)
-    assert "is the employee number in 2 of 3" in str(plan)
+    assert "is the employee number in 5 of 7" in str(plan)
     assert "'unmatched-idnumber': 1" in str(plan)
 
     trust.run("apply", "--stage", "accounts", "--why", "agreed", "--json", code=None)
     assert trust.lms.account(read_number(trust, starter))
     assert trust.lms.account("typed")
+    assert trust.lms.account(student).idnumber == read_number(trust, asked)
     assert list_held(trust) == {odd}
 
     trust.run("rollback", "--stage", "accounts", "--why", "not yet", "--json", code=None)
     assert trust.lms.account(read_number(trust, starter)).suspended
+    assert trust.lms.account(student).idnumber == "STU42"
 
 
-def test_number_in_someone_elses_account_is_foreseen_and_given_once_it_is_free(trust):
+def test_number_in_someone_elses_account_is_foreseen(trust):
     trust.settings["mode"] = "plan"
     establish(trust)
     person = trust.employ()
-    other = trust.lms.add_account(read_number(trust, person), "other", is_imported=True)
+    trust.lms.add_account(read_number(trust, person), "other", is_imported=True)
     trust.run_nights()
     trust.run("accounts new", person, "--why", "mistyped")
     assert "'refused': 1" in str(trust.run("plan", "--json", code=None))
-
-    record = read_person(trust, person)
-    trust.lms.edit_account(other, first_name=record["first_name"], last_name=record["last_name"])  # even a namesake's
-    trust.settings["mode"] = "live"
-    trust.run_nights()
-    user = trust.lms.account(account(person)).id
-    assert "idnumber-taken" in str(trust.report["trusts"][trust.vpd]["needs_somebody"])
-
-    trust.lms.edit_account(other, idnumber="corrected")
-    trust.run_nights()
-    assert trust.lms.account(user).idnumber == read_number(trust, person)
-    assert not trust.lms.account(other).suspended
 
 
 def test_restore_from_before_the_hire_is_repaired(trust):

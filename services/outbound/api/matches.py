@@ -13,13 +13,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.decisions import matches
 from services.outbound.decisions.matches import MatchDecision, refuse_neighbours_accounts
 from services.outbound.decisions.merger_table import import_table
+from services.outbound.model.accounts import AccountRow
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
+from services.outbound.rules.accounts.idnumbers import describe_new_idnumber
 from services.outbound.store.accounts import handover_store, match_store, people_store
 from services.outbound.store.reports import report_store, view_store
 from shared.common.json_types import Json
-from shared.config import BridgeConfig
-from shared.contracts.base import PersonLabel, RevealQuery
+from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.base import PersonLabel, RevealQuery, StrictReason
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.lms import accounts as contract
 from shared.contracts.lms import mergers
@@ -48,18 +50,27 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
     router = APIRouter(tags=["accounts"])
     policies = {trust.vpd: trust.accounts for trust in config.trusts}
 
+    async def decide(
+        vpd: str, decisions: list[MatchDecision], reason: StrictReason, *, is_bulk: bool
+    ) -> list[contract.MatchResult]:
+        await refuse_neighbours_accounts(work, config, vpd, decisions)
+        return await matches.decide_matches(
+            work, vpd, decisions, reason.who, reason.why, policies=policies, is_bulk=is_bulk, trust=config.trust(vpd)
+        )
+
     @handle(router, contract.LIST_MATCHES)
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[contract.OpenMatch]:
         """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
-            return await list_open_matches(connection, vpd, reveal=query.reveal, limit=MAX_ROWS)
+            return await list_open_matches(
+                connection, vpd, reveal=query.reveal, limit=MAX_ROWS, trust=config.trust(vpd)
+            )
 
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> contract.MatchResult:
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
         decisions = [MatchDecision(person_id, body.decision, body.lms_id, body.confirmed, previous=body.previous)]
-        await refuse_neighbours_accounts(work, config, vpd, decisions)
-        return (await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies))[0]
+        return (await decide(vpd, decisions, body, is_bulk=False))[0]
 
     @handle(router, contract.DECIDE_MATCHES, refusal_code=False)
     async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[contract.MatchResult]:
@@ -67,8 +78,7 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
         decisions = [
             MatchDecision(item.person_id, item.decision, item.lms_id, item.confirmed) for item in body.decisions
         ]
-        await refuse_neighbours_accounts(work, config, vpd, decisions)
-        return await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies, is_bulk=True)
+        return await decide(vpd, decisions, body, is_bulk=True)
 
     @handle(router, contract.LIST_UNMATCHED_ACCOUNTS)
     async def list_unmatched_accounts(vpd: Vpd, query: contract.UnmatchedQuery) -> list[contract.UnmatchedAccount]:
@@ -92,21 +102,32 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
 
 
 async def list_open_matches(
-    connection: AsyncConnection, vpd: str, *, reveal: bool, limit: int | None = None
+    connection: AsyncConnection, vpd: str, *, reveal: bool, limit: int | None = None, trust: TrustConfig | None = None
 ) -> list[contract.OpenMatch]:
     """Return the matches waiting for an operator, each with its candidate accounts and what agrees and differs."""
     questions = await match_store.list_questions(connection, vpd, limit)
     rows = await people_store.load_accounts(connection, vpd, [match.person_id for match in questions])
-    people = {row.person_id: msgspec.to_builtins(row.person) for row in rows}
+    by_person = {row.person_id: row for row in rows}
     asked_at = await match_store.load_change_times(connection, vpd, [match.person_id for match in questions])
     labels = await report_store.load_labels(connection, vpd, asked_at, reveal=reveal)
-    return [
-        _describe_question(
-            match, people.get(match.person_id, {}), labels[match.person_id], asked_at[match.person_id], reveal=reveal
-        )
-        for match in questions
-        if match.person_id in asked_at
-    ]
+    described = []
+    for match in questions:
+        person_id = match.person_id
+        if person_id not in asked_at:
+            continue
+        row = by_person.get(person_id)
+        person = msgspec.to_builtins(row.person) if row else {}
+        question = _describe_question(match, person, labels[person_id], asked_at[person_id], reveal=reveal)
+        if trust and row and not match.lms_id:
+            for shown, account in zip(question.candidates, match.options, strict=True):
+                shown.overwrites = _describe_overwrite(trust, row, account)
+        described.append(question)
+    return described
+
+
+def _describe_overwrite(trust: TrustConfig, row: AccountRow, account: Candidate) -> str:
+    new_idnumber = describe_new_idnumber(trust, row, account)
+    return new_idnumber and f"Linking replaces its ID number, {account.lms_idnumber}, with {new_idnumber}."
 
 
 async def describe_unmatched(

@@ -1,6 +1,6 @@
 """Checks and stores an operator's decisions about which account belongs to a person."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Final
@@ -21,12 +21,13 @@ from services.outbound.model.matches import (
     MatchSubject,
     StoredMatch,
 )
+from services.outbound.rules.accounts.idnumbers import describe_new_idnumber
 from services.outbound.store import decision_store, desired_store
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.decision_store import AuditedDecision, MatchVerdict
 from services.outbound.store.desired_store import Policies
 from shared.common.json_types import Json
-from shared.config import BridgeConfig
+from shared.config import BridgeConfig, TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.config.shared_sites import list_same_site
 from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MatchResult, PreviousAccount
@@ -75,10 +76,12 @@ async def decide_matches(
     *,
     policies: Policies,
     is_bulk: bool = False,
+    trust: TrustConfig | None = None,
 ) -> list[MatchResult]:
     """Store all the decisions or none. Raises DecisionError, which names every decision that is not possible.
 
     A bulk list may be old or sent twice, so it skips what is decided that way already, and never replaces an account.
+    With ``trust``, a link also agrees to what its question says about the account's idnumber.
     """
     decided: set[str] = set()
     async with work.unit() as uow:
@@ -88,6 +91,7 @@ async def decide_matches(
         stored = await match_store.load_matches(uow.connection, vpd, people)
         owners = await match_store.find_owners(uow.connection, vpd, [decision.lms_id for decision in decisions])
         unmatched = await match_store.load_unmatched(uow.connection, vpd, [item.lms_id for item in decisions])
+        replaced = await _list_replaced_idnumbers(uow.connection, trust, decisions, stored) if trust else {}
         for decision in decisions:
             person_id = decision.person_id
             confirmed: set[str] = set()
@@ -115,6 +119,7 @@ async def decide_matches(
             details: Json = {"lms_id": decision.lms_id or before.lms_id}
             details |= {"confirmed": sorted(confirmed)} if confirmed else {}
             details |= {"previous": decision.previous} if decision.previous else {}
+            details |= {"replaces_idnumber": replaced[person_id]} if person_id in replaced else {}
             verdict = "undo" if decision.verdict == "new" and after.state == "returning" else decision.verdict
             entry = AuditedDecision(person_id, verdict, who, why, details)
             await decision_store.record_decision(uow.connection, vpd, entry, work.clock.now())
@@ -130,6 +135,26 @@ async def decide_matches(
         if problems:
             raise DecisionError(_join_problems(problems) if is_bulk else problems[0][1])
     return results
+
+
+async def _list_replaced_idnumbers(
+    connection: AsyncConnection,
+    trust: TrustConfig,
+    decisions: Sequence[MatchDecision],
+    stored: Mapping[str, StoredMatch],
+) -> dict[str, str]:
+    """Return the idnumbers that these links replace, by person ID. Only an account that was offered has said so."""
+    offered = {}
+    for decision in decisions:
+        match = stored.get(decision.person_id)
+        if decision.verdict == "link" and match and match.is_question and not match.lms_id:
+            offered[decision.person_id] = match.candidate(decision.lms_id)
+    replaced = {}
+    for row in await people_store.load_accounts(connection, trust.vpd, list(offered)):
+        account = offered[row.person_id]
+        if account and describe_new_idnumber(trust, row, account):
+            replaced[row.person_id] = account.lms_idnumber
+    return replaced
 
 
 async def _apply_to_groups(

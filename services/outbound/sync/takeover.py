@@ -55,6 +55,7 @@ class AccountTakeover(SyncWorker):
         """Return each person's account once the bridge can address it. A refused one goes back to its old trust."""
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, [row.person_id for row in rows])
+            agreed = await match_store.load_agreed_idnumbers(connection, self._vpd, list(matches))
         chosen = {person_id: match.candidate(match.lms_id) for person_id, match in matches.items()}
         candidates = {person_id: candidate for person_id, candidate in chosen.items() if candidate}
         refusals = await self._release(candidates)
@@ -67,10 +68,12 @@ class AccountTakeover(SyncWorker):
         failures = {key: item for key, item in outcomes.items() if isinstance(item, OperationResult)}
         await self.give_back([key for key, result in failures.items() if result.status == "rejected"])
         await self._carry_jobs_over([row for row in known if self._has_our_jobs(outcomes.get(row.person_id))])
+        day = self._work.clock.today()
         for row in known:
             linked = outcomes.get(row.person_id)
             if isinstance(linked, Account):
-                outcomes[row.person_id] = build_first_written(self._trust, row, linked, self._work.clock.today())
+                idnumber = agreed.get(row.person_id, "")
+                outcomes[row.person_id] = build_first_written(self._trust, row, linked, day, idnumber)
         outcomes |= refusals
         return {row.person_id: outcomes.get(row.person_id, _NO_ACCOUNT) for row in rows}
 

@@ -162,6 +162,8 @@ class CandidateAccount(ExistingAccount):
     agrees: list[str]
     similar: list[str] = Field(default_factory=list)
     differs: list[str] = Field(default_factory=list)
+    overwrites: str = ""
+    """A sentence, if linking it would replace its ID number."""
 
 
 class UnmatchedAccount(ExistingAccount):

@@ -88,12 +88,13 @@ class AccountPreview(SyncWorker):
         untouched = {row.person_id: row for row in rows if row.seen is None and row.matched == MatchState.LINKED}
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, list(untouched))
+            agreed = await match_store.load_agreed_idnumbers(connection, self._vpd, list(matches))
             old_trusts = self._context.partners.old_trusts
             handovers = await handover_store.load_pending_handovers(connection, matches, old_trusts)
         decisions = await AccountReader(self._context).decide([row for row in rows if row.person_id not in untouched])
         page = AccountPage(decisions, handovers, defaultdict(list))
         for person_id, row in untouched.items():
-            account = self._take_over(row, matches.get(person_id), page.items[person_id])
+            account = self._take_over(row, matches.get(person_id), agreed.get(person_id, ""), page.items[person_id])
             taken_over = replace(row, seen=account, reviewed_until=self._work.clock.today())
             if person_id in handovers:
                 taken_over = replace(taken_over, closed_on=handovers[person_id].closed_on)
@@ -108,12 +109,12 @@ class AccountPreview(SyncWorker):
         idnumber = build_site_idnumber(self._trust, decision.row)
         return bool(idnumber and (is_created or is_filled)) and idnumber in self._idnumbers
 
-    def _take_over(self, row: AccountRow, match: StoredMatch | None, items: list[Item]) -> Account | None:
+    def _take_over(self, row: AccountRow, match: StoredMatch | None, agreed: str, items: list[Item]) -> Account | None:
         candidate = match and match.candidate(match.lms_id)
         if not candidate:
             return None
         account = build_linked_account(self._trust, row, candidate, self._work.clock.today())
-        account = build_first_written(self._trust, row, account, self._work.clock.today())
+        account = build_first_written(self._trust, row, account, self._work.clock.today(), agreed)
         if account.own_idnumber is None or self._abilities.can_link:
             return account
         if not decide_takeover(self._trust, row.person_id, account):

@@ -105,8 +105,12 @@ def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candida
     )
 
 
-def build_first_written(trust: TrustConfig, row: AccountRow, linked: Account, day: date) -> Account:
-    """Return the values of a linked account that the bridge maintains from now on."""
+def build_first_written(trust: TrustConfig, row: AccountRow, linked: Account, day: date, agreed: str) -> Account:
+    """Return the values of a linked account that the bridge maintains from now on.
+
+    ``agreed`` is the idnumber that the operator who linked it agreed to replace, if any.
+    """
+    linked = replace(linked, replaceable_idnumber=agreed)
     if not linked.lms_idnumber and trust.has_default(SITE_IDNUMBERS):
         linked = replace(linked, awaits_idnumber=True)
     return forget_unknown_values(linked, desired_account(trust.vpd, row.person, trust.accounts, day))

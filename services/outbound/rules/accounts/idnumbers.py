@@ -8,12 +8,12 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
 from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.holds import Dependency, HoldKind
-from services.outbound.model.keys import make_unlinked_idnumber
-from services.outbound.model.limits import NoLimit
+from services.outbound.model.keys import make_idnumber, make_unlinked_idnumber
+from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.accounts.ownership import is_working_address, keeps_idnumber, list_lms_owned
 from services.outbound.rules.holds.updates import describe_renumbering, is_on_hold
 from shared.config import TrustConfig
-from shared.config.defaults import RETURNERS, SITE_IDNUMBERS
+from shared.config.defaults import LINK_RENUMBERS, RETURNERS, SITE_IDNUMBERS
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
@@ -45,7 +45,23 @@ def gives_site_idnumber(change: Change[IdnumberChange]) -> bool:
 def apply_idnumber_change(current: Account, change: IdnumberChange) -> Account:
     """Return the account after the change."""
     own_idnumber = None if change.idnumber == current.idnumber else change.idnumber
-    return replace(current, own_idnumber=own_idnumber, is_imported=change.is_imported, awaits_idnumber=False)
+    changed = replace(current, own_idnumber=own_idnumber, is_imported=change.is_imported)
+    return replace(changed, awaits_idnumber=False, replaceable_idnumber="")
+
+
+def describe_new_idnumber(trust: TrustConfig, row: AccountRow, account: Candidate) -> str:
+    """Return in words what would replace an account's idnumber if an operator linked it, or else an empty text."""
+    present = account.lms_idnumber
+    if present in ("", make_idnumber(trust.vpd, row.person_id), build_site_idnumber(trust, row)):
+        return ""
+    if not keeps_idnumber(trust, is_imported=account.is_imported):
+        return "the bridge's key"
+    convention = row.convention
+    if convention is None or not (convention.is_general and trust.lms.stores_links):
+        return ""
+    if not trust.has_default(LINK_RENUMBERS) or row.person.state not in _NUMBERED_STATES:
+        return ""
+    return convention.pattern.describe().rstrip(",")
 
 
 def build_site_idnumber(trust: TrustConfig, row: AccountRow) -> str:
@@ -156,18 +172,21 @@ def _has_earlier_records_idnumber(trust: TrustConfig, row: AccountRow, current: 
 
 
 def _propose_correction(row: AccountRow, current: Account, change: IdnumberChange) -> Change[IdnumberChange] | None:
-    """Other systems may rely on an established account's idnumber, so replacing it always needs approval."""
+    """Other systems may rely on an established account's idnumber, so replacing it needs an approval or a link."""
     is_exception = current.own_idnumber is None or bool(row.convention and row.convention.is_general)
     if not is_exception or row.person.state != "employee":
         return None
     update = describe_renumbering(row.person_id, current.lms_idnumber, change.idnumber)
-    if is_on_hold(update, row.held_updates):
+    limit: Limit = (Dependency(HoldKind.ACCOUNT_UPDATES, update),)
+    if current.own_idnumber == current.replaceable_idnumber != "":
+        limit = NoLimit.LINK
+    elif is_on_hold(update, row.held_updates):
         return None
     return Change(
         row.person_id,
         "set_idnumbers",
         change,
-        (Dependency(HoldKind.ACCOUNT_UPDATES, update),),
+        limit,
         current,
         key=current.idnumber,
         overwrites=_describe_edit(row.person_id, current, change.idnumber),

@@ -49,6 +49,7 @@ def keep_lms_values(desired: Account, current: Account, owned: frozenset[Part], 
         lms_id=current.lms_id,
         own_idnumber=current.own_idnumber,
         is_imported=current.is_imported,
+        replaceable_idnumber=current.replaceable_idnumber,
     )
     if "username" in owned:
         desired = replace(desired, username=current.username)

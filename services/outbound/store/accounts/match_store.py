@@ -64,6 +64,14 @@ async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[s
     return {row.lms_id: row.person_id for row in rows}
 
 
+async def load_agreed_idnumbers(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, str]:
+    """Return the idnumber that each of these people's latest link agreed to replace, where it did."""
+    if not people:
+        return {}
+    rows = await connection.execute(_AGREED_IDNUMBERS, {"vpd": vpd, "people": people})
+    return {row.subject: row.idnumber for row in rows if row.idnumber}
+
+
 async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[StoredMatch], now: datetime) -> None:
     """Store matches, replacing the people's earlier ones."""
     if matches:
@@ -142,6 +150,11 @@ _OWNERS: Final = text(
     "SELECT next_lms_id, person_id FROM outbound.matches "
     "WHERE vpd = :vpd AND state = 'returning' AND next_lms_id = ANY(CAST(:lms_id AS text[]))"
 )
+
+_AGREED_IDNUMBERS: Final = text("""
+SELECT DISTINCT ON (subject) subject, details->>'replaces_idnumber' AS idnumber FROM outbound.decisions
+WHERE vpd = :vpd AND subject = ANY(CAST(:people AS text[])) AND decision = 'link' ORDER BY subject, number DESC
+""")
 
 _UPSERT_MATCHES: Final = text(f"""
 INSERT INTO outbound.matches AS held (vpd, changed_at, {_COLUMNS})
