@@ -74,6 +74,8 @@ class AccountRow:
     stream: str = ""
     file_no: int = 0
     """With ``stream``, the file that the person's latest event came from."""
+    uncleared: Mapping[str, str] = field(default_factory=dict)
+    """The values that ESR has cleared but an import cannot, each with its day."""
     taken: Mapping[str, str] = field(default_factory=dict)
     """See ``unique_values``."""
     has_shared_address: bool = False

@@ -1,10 +1,11 @@
 """Finds the values that ESR has cleared but that stay in the LMS, because its channel ignores empty values."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import date
 from typing import Any, Final, Literal
 
+from services.outbound.model.drift import EditedValue
 from shared.lms.writer_port import Account, JobAssignment, MayIgnoreEmptyValues
 
 Values = Mapping[str, str]
@@ -40,3 +41,16 @@ def compare_values(changes: Iterable[tuple[str, Values, Values]], day: date) -> 
             elif before.get(name) and not value:
                 found[person_id]["cleared"][name] = day
     return found
+
+
+def drop_uncleared(edits: Iterable[EditedValue], uncleared: Collection[str], job: str = "") -> tuple[EditedValue, ...]:
+    """Return the edits to an account or one of its jobs, without the old values that are a task of their own."""
+    remaining = []
+    for edit in edits:
+        if job:
+            name = f"job {job} {edit.name.removesuffix('_job')}"
+        else:
+            name = "middle names" if edit.name == "middle_names" else f"field {edit.name}"
+        if edit.written or name not in uncleared:
+            remaining.append(edit)
+    return tuple(remaining)

@@ -24,6 +24,7 @@ from services.outbound.model.drift import DifferenceCode as Code
 from services.outbound.rules.accounts.account_changes import AccountDecision, decide_account
 from services.outbound.rules.accounts.account_values import is_work_address_from_esr, list_owned_by_lms
 from services.outbound.rules.accounts.idnumbers import find_idnumber_edit
+from services.outbound.rules.accounts.uncleared import drop_uncleared
 from services.outbound.rules.reconciliation.training_drift import TrainingComparison
 from services.outbound.rules.unknown_values import forget_hierarchies
 from shared.config import TrustConfig
@@ -128,6 +129,7 @@ def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Accoun
     row, is_leaver = decision.row, decision.desired.suspended
     if not (last.suspended or current.suspended):
         edits = () if decision.steps or is_leaver else _list_edits(trust, row, last, current)
+        edits = drop_uncleared(edits, row.uncleared)
         if not is_work_address_from_esr(row, last.email):
             edits = tuple(edit for edit in edits if edit.name != "email")
         return [Drift(row.person_id, Code.ACCOUNT_CHANGED, reference=join_names(edits), values=edits)] if edits else []
@@ -221,8 +223,9 @@ def _compare_jobs(
             yield Drift(person_id, Code.JOB_MISSING, "job", key)
         elif item.job != job:
             drift = find_job_edits(person_id, job if trust.accounts.hierarchies else forget_hierarchies(job), item)
-            if drift.values:
-                yield drift
+            edits = drop_uncleared(drift.values, row.uncleared, key)
+            if edits:
+                yield replace(drift, values=edits)
 
 
 def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob, update: JobAssignment | None = None) -> Drift:

@@ -143,7 +143,7 @@ def _build_query(condition: str, limit: str = "") -> TextClause:
     return text(f"""
 SELECT CAST(to_json(r) AS text) FROM (
     SELECT person_id, revision, person, seen, matched, directory_name, closed_on, suspended_by, refused, stream,
-        file_no, taken, holder, dirty AS is_pending, own_person IS NOT NULL AS has_been_grouped,
+        file_no, taken, uncleared, holder, dirty AS is_pending, own_person IS NOT NULL AS has_been_grouped,
         CASE WHEN closes_on IS NOT NULL THEN GREATEST(closes_on, '0001-01-01') END AS closes_on,
         COALESCE(borrowed_emails, '{{}}') AS borrowed_emails, string_to_array(login_messages, ' ') AS login_messages,
         {HAS_SHARED_ADDRESS} AS has_shared_address,
