@@ -282,7 +282,9 @@ class CompetencyHandlers:
         self._to_configure |= self.mapping_commands.with_refused_edit
         # The settings may already have a certification's new ID number.
         renamed = {listing.vpd for listing in listings if any(item.renamed_to for item in listing.certifications)}
-        self._to_configure |= renamed & {trust.vpd for trust in self._config.trusts}
+        for vpd in sorted(renamed & {trust.vpd for trust in self._config.trusts}):
+            await self.mapping_commands.follow_idnumbers(vpd)
+            self._to_configure.add(vpd)
 
 
 def _trusts(batch: Batch) -> set[str]:

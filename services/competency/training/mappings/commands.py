@@ -44,7 +44,10 @@ if TYPE_CHECKING:
         SettleRequest,
     )
 
-INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings from bridge.yaml, before the first version was applied")
+INITIAL_VERSION_AUDIT: Final = (
+    "bridge.yaml",
+    "a copy of the mappings in bridge.yaml, kept so that this change can be rolled back",
+)
 
 
 class MappingCommands(VersionCommands[MappingSet]):
@@ -228,6 +231,20 @@ class MappingCommands(VersionCommands[MappingSet]):
         for vpd in sorted(reframed):
             await self._adopt_framework(vpd)
         return len((set(changed) - self.with_refused_edit) | reframed)
+
+    async def follow_idnumbers(self, vpd: str) -> None:
+        """Let a mapping that named no certification reach the one that has since been given its ID number."""
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            before = await self._load(uow, vpd, status.version)
+            after = await self._use_first_idnumbers(uow, vpd, before)
+            if after == before:
+                return
+            if status.version == BRIDGE_YAML:
+                await versions.save_configured(uow.connection, vpd, after)
+            else:
+                await self.versions.update_version(uow.connection, vpd, status.version, content=self._to_json(after))
+            await self._on_activated(uow, vpd, before, after)
 
     def _identify_reading(self, vpd: str) -> str:
         """Return a text that changes with the framework, and when a trust begins to account for unmapped training."""
