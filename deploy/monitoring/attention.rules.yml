@@ -157,7 +157,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the LMS or its folder is unavailable, or rejects the bridge's requests ({{ $value }} in total; {{ $labels.code }})"
-          description: "Fix the problem shown by the error code."
+          description: "Run `esrbridge doctor`, and follow its advice. The work that waits then continues by itself."
           runbook_url: docs/runbook.md#lmswaits
       - alert: LmsShutForADay
         expr: >-
@@ -168,7 +168,7 @@ groups:
           severity: critical
         annotations:
           summary: "Trust {{ $labels.vpd }}: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
-          description: "Fix the problem shown by the error code."
+          description: "Run `esrbridge doctor`, and follow its advice. The work that waits then continues by itself."
           runbook_url: docs/runbook.md#lmsshutforaday
       - alert: OutcomeFailing
         expr: >-
@@ -223,7 +223,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a person has had no account for more than a day ({{ $value }} in total)"
-          description: "Check why the LMS did not create the account."
+          description: "Run `esrbridge doctor`. The LMS may be busy, slow or not collecting its files."
           runbook_url: docs/runbook.md#accountsmissing
       - alert: ChangesOverdue
         expr: >-
@@ -234,7 +234,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: work on the LMS has been pending for more than a day ({{ $value }} in total)"
-          description: "Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files."
+          description: "Run `esrbridge doctor`. The LMS may be busy, slow or not collecting its files."
           runbook_url: docs/runbook.md#changesoverdue
       - alert: AccountsRefused
         expr: >-
@@ -245,7 +245,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the LMS rejected an account ({{ $value }} in total; {{ $labels.code }})"
-          description: "Fix the problem shown by the error code."
+          description: "{{ if eq $labels.code \"idnumber-taken\" }}Search the LMS for the person's number. Link that account if it is theirs, and otherwise correct its ID number there.{{ else }}Do what docs/reference/lms-codes.md says for the error code. The bridge tries again daily.{{ end }}"
           runbook_url: docs/runbook.md#accountsrefused
       - alert: LearningRefused
         expr: >-
@@ -256,7 +256,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the LMS rejected a training record ({{ $value }} in total; {{ $labels.code }})"
-          description: "Fix the problem shown by the error code."
+          description: "{{ if eq $labels.code \"certification-unknown\" \"unknown-certification\" }}Correct its ID number in the LMS, or the mapping.{{ else }}Do what docs/reference/lms-codes.md says for the error code. The bridge tries again daily.{{ end }}"
           runbook_url: docs/runbook.md#learningrefused
       - alert: CompletionsNeedSomebody
         expr: >-
@@ -478,7 +478,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the LMS rejected a job assignment, organisation or position ({{ $value }} in total; {{ $labels.code }})"
-          description: "Fix the problem shown by the error code."
+          description: "{{ if eq $labels.code \"manager-circle\" }}These people manage each other. Correct a supervisor in ESR, or one typed in Totara.{{ else }}Do what docs/reference/lms-codes.md says for the error code. The bridge tries again daily.{{ end }}"
           runbook_url: docs/runbook.md#jobsrefused
       - alert: NothingMapped
         expr: >-
@@ -687,7 +687,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a completion that ESR confirmed is missing from its latest full file ({{ $value }} in total)"
-          description: "Ask the ESR service desk whether it was removed on purpose."
+          description: "Ask the ESR service desk whether it was removed on purpose. If so, have it removed from the LMS too. If not, enter it in ESR again."
           runbook_url: docs/runbook.md#missinginesr
       - alert: AssignmentsUnread
         expr: >-
@@ -720,7 +720,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a completion has been waiting a week for ESR to send the person's record ({{ $value }} in total)"
-          description: "Check the learner's ID number in the LMS."
+          description: "Correct the learner's ID number in the LMS, and send the completion again. Then acknowledge this issue."
           runbook_url: docs/runbook.md#completionsparked
       - alert: RepairsHeld
         expr: >-
@@ -887,6 +887,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: many people leave on a coming day, and their accounts will be suspended unless someone objects ({{ $value }} in total)"
           description: "If they are leaving, do nothing. Otherwise reject their suspensions, and have ESR corrected."
           runbook_url: docs/runbook.md#leaversannounced
+      - alert: RejectionUncorrected
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="rejection-uncorrected"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a change was rejected, but the system that it came from has not been corrected ({{ $value }} in total; {{ $labels.code }})"
+          description: "{{ if eq $labels.code \"esr-completions\" }}Correct or remove the completion in the LMS. If it is meant to stay there, as a waiver may be, set this task aside.{{ else if eq $labels.code \"lms-completions\" }}Correct or delete the record in ESR, or ask the learning team to correct the mapping.{{ else if eq $labels.code \"suspensions\" }}If they are staying, have the termination reversed in ESR. If they have left, approve the suspension.{{ else }}Correct it in the LMS or ESR. If it was right after all, approve it.{{ end }}"
+          runbook_url: docs/runbook.md#rejectionuncorrected
       - alert: ErasureUnfinished
         expr: >-
           max by (vpd) (esrbridge_attention{what="erasure-unfinished"}

@@ -77,7 +77,7 @@ tests:
           - exp_labels: {severity: warning, vpd: "991", code: LMS_MISCONFIGURED token-refused}
             exp_annotations:
               summary: "Trust 991: the LMS or its folder is unavailable, or rejects the bridge's requests (1 in total; LMS_MISCONFIGURED token-refused)"
-              description: Fix the problem shown by the error code.
+              description: Run `esrbridge doctor`, and follow its advice. The work that waits then continues by itself.
               runbook_url: docs/runbook.md#lmswaits
       - {eval_time: 23h, alertname: LmsShutForADay, exp_alerts: []}
       - eval_time: 25h
@@ -86,7 +86,7 @@ tests:
           - exp_labels: {severity: critical, vpd: "991"}
             exp_annotations:
               summary: "Trust 991: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
-              description: Fix the problem shown by the error code.
+              description: Run `esrbridge doctor`, and follow its advice. The work that waits then continues by itself.
               runbook_url: docs/runbook.md#lmsshutforaday
 
   - name: a held file raises nothing if its predecessor arrives within two hours, and pages after a day

@@ -116,6 +116,7 @@ STOP_STATES = {
     "assignment: the bridge's own, in use by a learner": "retried",  # offered when they have finished or given up
     "trust: assigns people as before 0.4, and has not chosen": "training-assigns",
     "hold: rejected": "policy",  # an operator's decision
+    "hold: rejected, and its source still has the training or the leaver": "rejection-uncorrected",
     "month: still provisional": "month-not-closed",
     "month: changed by a recall": "month-in-doubt",
     "recall: waits for approval": "recall-waiting",

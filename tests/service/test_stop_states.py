@@ -293,12 +293,17 @@ EXAMPLES = {
     ],
     "completion: its answer fits nothing": [[("confirmations.findings", {"stands": True, "reason": "C101"})]],
     "completion: confirmed, and missing from ESR's next full file": [
-        [("competency.comparisons", {"compared_at": NOW}), ("competency.differences", {"difference": "missing"})]
+        [
+            ("competency.comparisons", {"compared_at": NOW}),
+            ("competency.differences", {"difference": "missing", "person_id": "1", "key": "K"}),
+            decision("to_esr", source="lms", person_id="1", key="K"),
+        ]
     ],
 }
 
 # These are held by running services, not in a trust's tables.
 TESTED_WITH_SERVICES = {
+    "hold: rejected, and its source still has the training or the leaver": "tests/advice/rows/lms.py",
     "account: an operator's link could not be made": "tests/service/outbound/accounts/test_matching_a_site.py",
     "completion: sent, and then found to be unexplained": "tests/service/competency/training/test_basis.py",
     "person: erased since a restored backup, and not erased again yet": "tests/acceptance/test_erasure_restored.py",

@@ -79,8 +79,15 @@ SELECT t.vpd, count(*) AS number
 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT max(c.file_no) AS file_no FROM competency.comparisons c WHERE c.vpd = t.vpd AND c.compared_at IS NOT NULL
 ) newest JOIN competency.differences d ON (d.vpd, d.file_no) = (t.vpd, newest.file_no)
-WHERE d.difference = 'missing' GROUP BY t.vpd
+WHERE d.difference = 'missing' AND (SELECT k.verdict = 'to_esr' FROM competency.decisions k
+        WHERE (k.vpd, k.person_id, k.source, k.key) = (d.vpd, d.person_id, 'lms', d.key))
+    AND NOT EXISTS (SELECT FROM competency.decisions k
+        WHERE (k.vpd, k.person_id, k.source) = (d.vpd, d.person_id, 'esr')
+        AND k.verdict <> 'removed' AND CAST(k.decision -> 'version' ->> 'file_no' AS bigint) > d.file_no
+        AND (k.decision ->> 'competence_id', k.decision ->> 'achieved_on') = (d.competence_id, d.achieved_on) OFFSET 0)
+GROUP BY t.vpd
 """
+"""One ends when the LMS removes the completion or a later file brings it, because another full file may never come."""
 
 MISSING_IN_LMS: Final = f"""
 SELECT u.vpd, count(*) AS number

@@ -51,7 +51,7 @@ class Severity(Enum):
     """It cannot wait until the next morning, so by default it raises a notification."""
     NORMAL = auto()
     ADVANCE = auto()
-    """It gives notice of a later problem. Nothing is wrong yet, so it does not change a command's exit code."""
+    """It gives notice of a later problem, or follows up a decision, so it does not change a command's exit code."""
 
 
 class Topic(StrEnum):

@@ -5,10 +5,16 @@ from typing import Final
 
 from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
 
+LEAVER_CORRECTION_DAYS: Final = 7
+"""How long ESR has to reverse a termination whose suspension was rejected, before that becomes a task."""
+
+_FOLLOW_THE_CODE: Final = "Do what docs/reference/lms-codes.md says for the error code. The bridge tries again daily."
+_CORRECT_THE_ID_NUMBER: Final = "Correct its ID number in the LMS, or the mapping."
+
 LMS_WAITS: Final = Declaration(
     "lms-waits",
     meaning="the LMS or its folder is unavailable, or rejects the bridge's requests",
-    advice="Fix the problem shown by the error code.",
+    advice="Run `esrbridge doctor`, and follow its advice. The work that waits then continues by itself.",
     severity=Severity.URGENT,
     notify_after=timedelta(hours=1),
     page="lms",
@@ -123,8 +129,9 @@ LINKS_REFUSED: Final = Declaration(
 ACCOUNTS_MISSING: Final = Declaration(
     "accounts-missing",
     meaning="a person has had no account for more than a day",
-    advice="Check why the LMS did not create the account.",
+    advice="Run `esrbridge doctor`. The LMS may be busy, slow or not collecting its files.",
     page="lms",
+    command=NextCommand("doctor"),
     needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert("AccountsMissing"),
@@ -139,7 +146,7 @@ CHANGES_OVERDUE: Final = Declaration(
     "changes-overdue",
     since="0.3.0",
     meaning="work on the LMS has been pending for more than a day",
-    advice="Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files.",
+    advice="Run `esrbridge doctor`. The LMS may be busy, slow or not collecting its files.",
     page="lms",
     command=NextCommand("doctor"),
     needs_decision=False,
@@ -157,7 +164,13 @@ CHANGES_OVERDUE: Final = Declaration(
 ACCOUNTS_REFUSED: Final = Declaration(
     "accounts-refused",
     meaning="the LMS rejected an account",
-    advice="Fix the problem shown by the error code.",
+    advice=_FOLLOW_THE_CODE,
+    advice_by_code={
+        "idnumber-taken": (
+            "Search the LMS for the person's number. Link that account if it is theirs, and otherwise correct its ID "
+            "number there."
+        )
+    },
     page="lms",
     command=NextCommand("accounts waiting"),
     needs_decision=False,
@@ -173,7 +186,8 @@ ACCOUNTS_REFUSED: Final = Declaration(
 LEARNING_REFUSED: Final = Declaration(
     "learning-refused",
     meaning="the LMS rejected a training record",
-    advice="Fix the problem shown by the error code.",
+    advice=_FOLLOW_THE_CODE,
+    advice_by_code=dict.fromkeys(("certification-unknown", "unknown-certification"), _CORRECT_THE_ID_NUMBER),
     page="lms",
     needs_decision=False,
     category=Category.TASK,
@@ -188,7 +202,10 @@ LEARNING_REFUSED: Final = Declaration(
 JOBS_REFUSED: Final = Declaration(
     "jobs-refused",
     meaning="the LMS rejected a job assignment, organisation or position",
-    advice="Fix the problem shown by the error code.",
+    advice=_FOLLOW_THE_CODE,
+    advice_by_code={
+        "manager-circle": "These people manage each other. Correct a supervisor in ESR, or one typed in Totara."
+    },
     page="lms",
     needs_decision=False,
     category=Category.TASK,
@@ -295,6 +312,40 @@ ANNOUNCED_LEAVERS: Final = Declaration(
     """,
 )
 
+REJECTION_UNCORRECTED: Final = Declaration(
+    "rejection-uncorrected",
+    since="0.6.0",
+    meaning="a change was rejected, but the system that it came from has not been corrected",
+    advice="Correct it in the LMS or ESR. If it was right after all, approve it.",
+    advice_by_code={
+        "esr-completions": (
+            "Correct or remove the completion in the LMS. If it is meant to stay there, as a waiver may be, set this "
+            "task aside."
+        ),
+        "lms-completions": "Correct or delete the record in ESR, or ask the learning team to correct the mapping.",
+        "suspensions": (
+            "If they are staying, have the termination reversed in ESR. If they have left, approve the suspension."
+        ),
+    },
+    severity=Severity.ADVANCE,
+    page="guards",
+    command=NextCommand("approvals list"),
+    needs_decision=False,
+    category=Category.TASK,
+    owner_by_code={"suspensions": Owner.ESR, "lms-completions": Owner.ESR},
+    alert=Alert("RejectionUncorrected", after="1d", by_code=True),
+    topic=Topic.LMS,
+    runbook=f"""
+    A [rejection](reference/approvals.md#rejections) corrects nothing at the source. The code is the ID of the hold, and
+    `esrbridge approvals show TARGET ID` lists the people. This issue does not change a command's exit code.
+
+    * `esr-completions`: the LMS still shows them as trained. Correct or remove the completion there.
+    * `lms-completions`: ESR still shows them as trained. Correct ESR or the mapping.
+    * `suspensions`: {LEAVER_CORRECTION_DAYS} days after the suspension was due, ESR still says that they have left.
+      Have the termination reversed, or approve the suspension.
+    """,
+)
+
 LMS_UNHEALTHY: Final = Declaration(
     "lms-unhealthy",
     since="0.3.0",
@@ -321,7 +372,7 @@ CERTIFICATION_MISSING: Final = Declaration(
     "certification-missing",
     since="0.3.0",
     meaning="a mapping names a certification or course that the LMS does not have",
-    advice="Correct its ID number in the LMS, or the mapping.",
+    advice=_CORRECT_THE_ID_NUMBER,
     command=NextCommand("mappings check"),
     needs_decision=False,
     category=Category.TASK,

@@ -338,7 +338,10 @@ REQUIREMENT_UNUSABLE: Final = Declaration(
 MISSING_IN_ESR: Final = Declaration(
     "missing-in-esr",
     meaning="a completion that ESR confirmed is missing from its latest full file",
-    advice="Ask the ESR service desk whether it was removed on purpose.",
+    advice=(
+        "Ask the ESR service desk whether it was removed on purpose. If so, have it removed from the LMS too. If not, "
+        "enter it in ESR again."
+    ),
     page="completions",
     section="sent",
     command=NextCommand("completions differences"),
@@ -350,7 +353,7 @@ MISSING_IN_ESR: Final = Declaration(
     runbook="""
     ESR's latest full file lacks a completion that it had confirmed. List these with
     `esrbridge completions differences TARGET`, and ask ESR's service desk. The bridge does not resend them, because
-    they may have been removed on purpose.
+    they may have been removed on purpose. The issue ends when the LMS loses the completion or ESR has it again.
     """,
 )
 
@@ -391,7 +394,7 @@ MISSING_IN_LMS: Final = Declaration(
 COMPLETIONS_PARKED: Final = Declaration(
     "completions-parked",
     meaning="a completion has been waiting a week for ESR to send the person's record",
-    advice="Check the learner's ID number in the LMS.",
+    advice="Correct the learner's ID number in the LMS, and send the completion again. Then acknowledge this issue.",
     page="files",
     section="sent",
     command=NextCommand("files list"),
@@ -402,8 +405,8 @@ COMPLETIONS_PARKED: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     A completion has waited a week for ESR to send its person. The learner's ID number in the LMS is probably wrong:
-    it needs ESR's person ID, not the employee number. `GET /v1/trusts/{vpd}/parked` at `competency` lists the
-    lines. Correct the ID number, send the completion again, and acknowledge the issue, because the first line keeps
+    it needs ESR's person ID, not the employee number. `esrbridge status TARGET --json` lists the lines under
+    `parked`. Correct the ID number, send the completion again, and acknowledge the issue, because the first line keeps
     waiting.
     """,
 )

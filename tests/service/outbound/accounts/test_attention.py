@@ -37,13 +37,6 @@ async def test_people_with_accounts_raise_no_issue(bench: BenchFactory) -> None:
         assert await current_issues(outbound) == set()
 
 
-async def test_held_suspensions_need_attention(bench: BenchFactory) -> None:
-    async with bench() as outbound:
-        await outbound.sync_people(*make_people(400))
-        await outbound.sync_people(*make_people(20, "leaver", 2, termination_date="2026-03-02"))
-        assert await current_issues(outbound) == {(IssueKind.SUSPENSIONS, 20, "")}
-
-
 async def test_refusals_need_attention_grouped_by_code(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(operations: Any) -> list[SandboxResult]:
         return [SandboxResult(status="rejected", code="refused", reason="no") for _ in operations]

@@ -143,7 +143,10 @@ def _require_fitting(entry: UnsettledEntry, given: Settlement) -> None:
 def describe_remedy(entry: UnsettledEntry) -> str:
     """Return how an entry that no mapping can name becomes one that can be mapped."""
     if entry.has_passed_on_idnumber:
-        return "Hide it, and give its learners the new course. To send its last passes, give it another ID number."
+        return (
+            "Hide it, and give its learners the new course. To send its last passes, give it another ID number, and "
+            "answer 'new' when you are asked about it again."
+        )
     if entry.unmappable_kind == "certification":
         return "To map it, first give it an ID number in the LMS."
     if entry.unmappable_kind == "programme":

@@ -70,6 +70,10 @@ class OpenChanges:
             repeating = any(self._affected.get(entry.key, _NOBODY).repeating for entry in entries)
             found_on = min(date.fromisoformat(entry.since) if entry.since else self._day for entry in entries)
             remedies = [describe_remedy(entry) for entry in entries if entry.unmappable_kind]
+            if not all(
+                entry.has_passed_on_idnumber and entry.unmappable_kind for entry in entries
+            ):  # no answer would help those
+                remedies.insert(0, IssueKind.CATALOGUE_CHANGED.advice)
             task = TaskCause(
                 what=IssueKind.CATALOGUE_CHANGED,
                 subject=change,
@@ -77,7 +81,7 @@ class OpenChanges:
                 number=len(entries),
                 due=found_on + timedelta(days=1) if repeating and change else None,
                 meaning=self._summarise(entries),
-                advice=" ".join((IssueKind.CATALOGUE_CHANGED.advice, *dict.fromkeys(remedies))),
+                advice=" ".join(dict.fromkeys(remedies)),
             )
             tasks.append(task)
         return tasks

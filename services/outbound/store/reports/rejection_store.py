@@ -1,0 +1,66 @@
+"""Finds the rejected changes that their source still has. A rejection stops a copy, and corrects nothing."""
+
+from typing import Final
+
+from services.outbound.model.holds import HoldKind
+from services.outbound.store.conditions import AWAITS_ADMISSION, TRAINING_FINGERPRINT
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.topics.lms import LEAVER_CORRECTION_DAYS
+from shared.platform.task_causes import CauseQuery
+
+_REJECTED: Final = "h.vpd = ANY(CAST(:vpds AS text[])) AND h.state = 'rejected'"
+_OWN_KEY: Final = "substr(h.key, length(h.person_id) + 2)"
+_TODAY: Final = "CAST(CAST(:day AS date) AS text)"
+_IS_STAFF: Final = """NOT EXISTS (SELECT FROM outbound.accounts a
+    WHERE (a.vpd, a.person_id) = (h.vpd, h.person_id) AND a.person->>'state' = 'leaver')"""
+
+
+def _select_last_day(record: str) -> str:
+    return f"COALESCE(NULLIF({record}->>'expires_on', ''), '9999-12-31')"
+
+
+_IN_LMS: Final = f"""
+SELECT h.vpd, h.kind, h.person_id, c.content->>'certification' AS subject
+FROM outbound.held_surges h
+JOIN outbound.completions c ON (c.vpd, c.person_id, c.key) = (h.vpd, h.person_id, {_OWN_KEY})
+WHERE {_REJECTED} AND h.kind = '{HoldKind.ESR_COMPLETIONS}' AND NOT c.withdrawn AND {_IS_STAFF} AND (
+    SELECT own->>'completed_on' = c.content->>'achieved_on' AND {_select_last_day("own")} >= {_TODAY}
+    FROM outbound.training_history t, jsonb_array_elements(t.completions) own
+    WHERE (t.vpd, t.person_id) = (h.vpd, h.person_id) AND own->>'certification' = c.content->>'certification'
+    ORDER BY {_select_last_day("own")} DESC, own->>'completed_on' DESC LIMIT 1)"""
+"""Rejected completions that are valid in the LMS for longer than any other of the person's passes."""
+
+_IN_ESR: Final = f"""
+SELECT h.vpd, h.kind, h.person_id, d.content->>'certification'
+FROM outbound.held_surges h
+JOIN outbound.deliveries d ON (d.vpd, d.person_id, d.key) = (h.vpd, h.person_id, {_OWN_KEY})
+WHERE {_REJECTED} AND h.kind = '{HoldKind.LMS_COMPLETIONS}' AND d.state = 'wanted' AND {_IS_STAFF}
+    AND h.fingerprint = {TRAINING_FINGERPRINT} AND {_select_last_day("d.content")} >= {_TODAY}"""
+
+_LEAVERS: Final = f"""
+SELECT h.vpd, h.kind, h.person_id, CAST(day AS text)
+FROM outbound.held_changes h JOIN outbound.accounts a ON (a.vpd, a.person_id) = (h.vpd, h.person_id),
+    GREATEST(a.closes_on, CAST(h.since AT TIME ZONE 'Europe/London' AS date)) AS day
+WHERE {_REJECTED} AND h.kind = '{HoldKind.SUSPENSIONS}' AND {AWAITS_ADMISSION}
+    AND day <= CAST(:day AS date) - {LEAVER_CORRECTION_DAYS}"""
+"""``day`` is when the account would have been suspended."""
+
+_UNCORRECTED: Final = f"({_IN_LMS} UNION ALL {_IN_ESR} UNION ALL {_LEAVERS}) rejected"
+
+UNCORRECTED: Final = f"SELECT vpd, kind AS code, count(*) AS number FROM {_UNCORRECTED} GROUP BY 1, 2"
+
+_MEANINGS: Final = f"""CASE kind
+    WHEN '{HoldKind.ESR_COMPLETIONS}'
+        THEN format('a completion of %L was rejected, but the LMS still counts it', subject)
+    WHEN '{HoldKind.LMS_COMPLETIONS}'
+        THEN format('training for %L was rejected, but ESR still counts it', subject)
+    ELSE 'a suspension was rejected, but ESR still says that the person has left' END"""
+
+CAUSES: Final = CauseQuery(
+    IssueKind.REJECTION_UNCORRECTED,
+    f"""
+SELECT kind AS code, subject, array_agg(DISTINCT person_id) AS person_ids, count(*) AS number,
+    {_MEANINGS} AS meaning, 'guards/holds/' || kind AS page
+FROM {_UNCORRECTED} GROUP BY kind, subject""",
+)
+"""One task for each course, and for each day's leavers."""
