@@ -150,6 +150,22 @@ class ScriptedEsr(SandboxEsr):
             saved = {"date_to": "", "last_update": f"{format_day(self._clock.today())} 120000"}
             return add_achievement(stores.ledger, self._vpd, person, values | saved)
 
+    def require(self, competence_id: str, **columns: str) -> str:
+        """Require a competence of a ``position_id``, ``organisation_id`` or ``job_id``, and return the element ID."""
+        with self._open() as stores:
+            element = str(stores.ledger.next_number("requirement"))
+            values = {"competency_element_id": element, "competency_type": "REQUIREMENT", "essential_flag": "Y"}
+            values |= {"competence_id": competence_id, "competency_name": BY_ID[competence_id].name}
+            saved = {"date_from": "20200101", "last_update": f"{format_day(self._clock.today())} 120000"}
+            stores.ledger.put("CMA", values | saved | columns)
+            return element
+
+    def list_requirements(self) -> list[str]:
+        """Return the element IDs of the requirements. At first, each position has one."""
+        with self._open() as stores:
+            rows = stores.ledger.list_records("CMA")
+        return [row["competency_element_id"] for row in rows if row["competency_type"] == "REQUIREMENT"]
+
     def edit(self, element: str, **days: date | None) -> None:
         """Save an achievement again, with any new ``date_from`` or ``date_to``."""
         changes = {name: format_day(day) if day else "" for name, day in days.items()}

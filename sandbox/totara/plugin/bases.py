@@ -19,6 +19,7 @@ BASES: Final = {
     "upload": "upload",
     "rpl": _PRIOR_LEARNING,
     "activity-rpl": _PRIOR_LEARNING,
+    "no-course": "unknown",
 }
 
 EditReader = Callable[[Json], Mapping[str, Sequence[str]]]
