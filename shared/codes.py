@@ -154,6 +154,15 @@ class LmsCode(Code):
         "the employee number may be another trust's, because the site is shared",
         "Export the account's key instead. If the person is this trust's, you can replay the record.",
     )
+    L113 = (
+        "L113",
+        "the row has no employee number or ID number",
+        (
+            "If people without a number are not for ESR, say so once: add 'ignore_rows_without: user_idnumber' to the "
+            "export's profile (docs/reference/lms-files.md). Otherwise enter the number in the LMS and export the row "
+            "again. Then discard the failed record."
+        ),
+    )
     L201 = (
         "L201",
         "the reference matches an existing person's, apart from zeros that spreadsheets drop or add",

@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: Incident
         expr: >-
-          max by (vpd, what) (max_over_time(esrbridge_attention_category{category="incident", what!~"trust-removed|work-stopped|feed-silent|file-stuck|outcome-failing|profile-incomplete"}[4m])
+          max by (vpd, what) (max_over_time(esrbridge_attention_category{category="incident", what!~"trust-removed|work-stopped|feed-silent|file-stuck|records-failing|outcome-failing|profile-incomplete"}[4m])
           unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 10m
         labels:
@@ -34,7 +34,7 @@ groups:
           severity: critical
         annotations:
           summary: "Trust {{ $labels.vpd }}: work has stopped on its way to the LMS or ESR ({{ $value }} in total; {{ $labels.code }})"
-          description: "Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself."
+          description: "{{ if eq $labels.code \"to-esr ingest lms-silent\" }}No training has come from the LMS for a week. Restart its export, and send the days that were missed. If there really was none, acknowledge the issue.{{ else if eq $labels.code \"console services-differ\" }}The services hold different data, and a resync has not repaired it. Follow the runbook's steps for lost data.{{ else }}Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.{{ end }}"
           runbook_url: docs/runbook.md#workstopped
       - alert: TrustPaused
         expr: >-
@@ -78,7 +78,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file is on hold and has not been applied ({{ $value }} in total; {{ $labels.code }})"
-          description: "Read why it is held. Then release or discard it, or get the missing or complete file."
+          description: "{{ if eq $labels.code \"F006\" \"F008\" }}Ask ESR for the missing file before it, and put that into from-esr. If ESR no longer has it, request a full file.{{ else if eq $labels.code \"F016\" }}No full file has come yet. Request one, and this file follows it.{{ else if eq $labels.code \"F017\" }}More full files came than agreed. Release the newest, and discard the others.{{ else if eq $labels.code \"F018\" }}It leaves out many people. Ask ESR whether it is complete, and release it if so. If it is not, discard it and request another.{{ else }}Read why it is held. Then release or discard it, or get the missing or complete file.{{ end }}"
           runbook_url: docs/runbook.md#fileheld
       - alert: FilesHeldForADay
         expr: >-
@@ -102,7 +102,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file was rejected and has been quarantined ({{ $value }} in total; {{ $labels.code }})"
-          description: "{{ if eq $labels.code \"F013\" \"F025\" \"L010\" }}It is cut off. Fetch it again, and put it into the same folder.{{ else if eq $labels.code \"F001\" }}Ask its sender for it under its original name, and discard this one. A staff list belongs in from-posts.{{ else if eq $labels.code \"F014\" }}Another file of this name has been applied. Discard this one. If it is the right one, also request a full file.{{ else if eq $labels.code \"F015\" }}It came after newer files. Discard it, and request a full file.{{ else if eq $labels.code \"F022\" }}Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge people staff-list columns`.{{ else }}`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. Otherwise ask its sender for a corrected file.{{ end }}"
+          description: "{{ if eq $labels.code \"F013\" \"F025\" }}It is cut off. Fetch it again, and put it into the same folder.{{ else if eq $labels.code \"L010\" }}It is cut off. Fetch it again, and put it into the same folder. If you send its rows in a new export instead, discard this one afterwards.{{ else if eq $labels.code \"F001\" }}Ask its sender for it under its original name, and discard this one. A staff list belongs in from-posts.{{ else if eq $labels.code \"F014\" }}Another file of this name has been applied. If this is the right one, request a full file. Otherwise acknowledge the issue.{{ else if eq $labels.code \"F015\" }}It came after newer files, so it cannot be applied. Request a full file.{{ else if eq $labels.code \"F022\" }}Set `posts.source` in bridge.yaml, run `esrbridge check`, and choose the columns with `esrbridge people staff-list columns`. If ESR's feed already has the posts, discard the list instead.{{ else }}`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. Otherwise ask its sender for a corrected file.{{ end }}"
           runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-
@@ -126,6 +126,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a file was lost from the archive before it was fully read ({{ $value }} in total)"
           description: "Ask the sender for the same file, then put it in its folder."
           runbook_url: docs/runbook.md#filelost
+      - alert: RecordsFailing
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="records-failing"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: many records of a recent file have failed, and the bridge will not try them again by itself ({{ $value }} in total; {{ $labels.code }})"
+          description: "{{ if eq $labels.code \"L113\" }}No row of the file has a number. Correct the export and send it again. Then discard the failed records with `esrbridge dead plan --all --code L113 --discard`.{{ else }}`esrbridge dead groups` lists the failed records by cause. If their values are right, correct the profile and replay them with `esrbridge dead plan --all` and `esrbridge dead run`. Otherwise have them corrected and sent again.{{ end }}"
+          runbook_url: docs/runbook.md#recordsfailing
       - alert: NightlyStepLate
         expr: >-
           max by (service, step, vpd) (esrbridge_late_steps) > 0
@@ -311,7 +322,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a confirmation from ESR is unmatched or conflicts with another ({{ $value }} in total)"
-          description: "Follow the advice for its code."
+          description: "Follow the advice for its code, and then acknowledge the issue."
           runbook_url: docs/runbook.md#confirmationsunmatched
       - alert: DeadLettersWaitTooLong
         expr: >-
@@ -322,7 +333,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a dead letter has been open for longer than the limit"
-          description: "Fix the cause, then replay the record."
+          description: "Have it corrected where it was entered. If it is right, correct the profile and replay the record."
           runbook_url: docs/runbook.md#deadletterswaittoolong
       - alert: DeadLettersForgotten
         expr: >-
@@ -346,7 +357,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a replay of failed records needs a second person's approval or was halted ({{ $value }} in total; {{ $labels.code }})"
-          description: "Approve it, or fix the cause and resume it."
+          description: "{{ if eq $labels.code \"proposed\" }}Ask a second person to approve it with `esrbridge dead approve`. Then start it with `esrbridge dead run`.{{ else if eq $labels.code \"halted\" }}Fix the cause, and continue with `esrbridge dead resume`. Then replay the records that failed again with a new plan.{{ else }}Approve it, or fix the cause and resume it.{{ end }}"
           runbook_url: docs/runbook.md#replayswait
       - alert: DuplicatesSuspected
         expr: >-
@@ -907,7 +918,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: an erasure from an earlier day has not finished, so some of the person's data is still stored ({{ $value }} in total)"
-          description: "Check that the services that have not finished are running. In a folder, the next run finishes it."
+          description: "Fix any incident first. Check that the services that have not finished are running. In a folder, the next run finishes it."
           runbook_url: docs/runbook.md#erasureunfinished
       - alert: ErasuresHeld
         expr: >-

@@ -31,7 +31,6 @@ from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, DrillTrust, at, read_tr
 from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, with_bridge
 from esrbridge.reports.report import collect_report
-from services.console.dead_letters.validation import clear_profile_cache
 from shared.common.clock import FixedClock
 from shared.errors import ConfigurationError
 
@@ -155,7 +154,6 @@ class Terminal:
         Raises ConfigurationError if the command cannot be run.
         """
         self.typed.append(" ".join(["esrbridge", *arguments]))
-        clear_profile_cache()
         argv = [str(self.folder) if argument == "FOLDER" else argument for argument in arguments]
         printed, errors = io.StringIO(), io.StringIO()
         with contextlib.redirect_stdout(printed), contextlib.redirect_stderr(errors):

@@ -15,6 +15,37 @@ FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
 ) l WHERE l.number > 0
 """
 
+MIN_FAILED: Final = 10
+"""Fewer failed records of one file are only tasks."""
+
+# Four days outlast a long weekend. A record that a later file repeats is recent again.
+_RECENT_LETTERS: Final = f"""(
+    SELECT * FROM (SELECT d.file, d.code, d.first_at, d.last_at FROM console.dead_letters d
+        WHERE d.vpd = t.vpd AND d.state = 'open' AND (d.hold_until IS NULL OR d.hold_until <= :now)
+        ORDER BY d.first_at DESC LIMIT {MAX_COUNTED}
+    ) newest WHERE last_at > CAST(:now AS timestamptz) - interval '4 days'
+)"""
+
+UNMEASURED_FILES: Final = f"""
+SELECT t.vpd, l.file FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL {_RECENT_LETTERS} l
+WHERE l.file <> '' GROUP BY t.vpd, l.file
+HAVING count(*) >= {MIN_FAILED}
+    AND NOT EXISTS (SELECT FROM console.failing_files f WHERE (f.vpd, f.file) = (t.vpd, l.file))
+"""
+
+RECORDS_FAILING: Final = f"""
+SELECT vpd, code, count(*) AS number, min(first_at) AS since, max(first_at) AS latest FROM (
+    SELECT t.vpd, l.code, l.first_at, f.records, count(*) OVER (PARTITION BY t.vpd, l.file) AS failing
+    FROM unnest(CAST(:incidents_only AS text[])) AS t(vpd) CROSS JOIN LATERAL {_RECENT_LETTERS} l
+    JOIN console.failing_files f ON (f.vpd, f.file) = (t.vpd, l.file)
+    WHERE l.code <> 'L113' OR f.failed = f.records
+) counted
+WHERE failing >= {MIN_FAILED} AND failing * 3 >= records OR failing >= 100 AND failing * 20 >= records
+    OR failing * 2 >= {MAX_COUNTED}
+GROUP BY vpd, code
+"""
+"""So many failed records mean that a format has changed. Rows without a number count only if all rows fail."""
+
 REPLAYS: Final = """
 SELECT o.vpd, o.state AS code, count(*) AS number, min(o.changed_at) AS since, max(o.changed_at) AS latest
 FROM console.operations o

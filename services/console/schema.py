@@ -225,6 +225,7 @@ NIGHTS: Final = notices.nights(METADATA)
 """Legacy table, used only by earlier releases."""
 NIGHT_ISSUES: Final = needs.night_issues(METADATA)
 ACKNOWLEDGEMENTS: Final = needs.acknowledgements(METADATA)
+FAILING_FILES: Final = needs.failing_files(METADATA)
 TASK_MARKS: Final = needs.task_marks(METADATA)
 NOTIFIED: Final = notices.notified(METADATA)
 NOTICES: Final = notices.notifications(METADATA)

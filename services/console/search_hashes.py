@@ -77,7 +77,7 @@ def _hash_record_key(key: bytes, message: Message, body: Any, own_key: tuple[str
     if not names or not isinstance(body, Mapping):
         return ""
     values = [str(body.get(name, "")) for name in names]
-    if not values[0]:
-        return ""
+    if not values[0]:  # only the same record in every column is the same subject
+        values = ["", *(f"{name}={value}" for name, value in sorted(body.items()))]
     joined = "\x1f".join(("subject", entity, *values))
     return hashlib.blake2b(joined.encode(), key=key, digest_size=16).hexdigest()

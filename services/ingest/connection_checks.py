@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from services.ingest.arrival.used_folders import UsedFolders
+from services.ingest.erasure_record import FILE_NAME as RECORD_NAME
 from shared.common.config_types.connections import Connection
 from shared.common.counts import format_count
 from shared.config import TrustConfig
@@ -63,6 +64,9 @@ def _check_local_folders(files: Path, archive: Path, trust: TrustConfig) -> str 
     if unreadable := sorted(path for path in folder.glob("from-*/*") if _is_unreadable(path)):
         detail = f"{format_count(len(unreadable), 'file')} cannot be read, such as {unreadable[0]}"
         problems.append((detail, "Correct the file's owner or mode, and the program that delivers it."))
+    for record in (folder / RECORD_NAME, archive / trust.vpd / RECORD_NAME):
+        if record.is_dir() or _is_unreadable(record):
+            problems.append((f"{record} cannot be read", "Make it a file that the bridge's account can read."))
     if problems:
         return [report_failure("folder", StorageUnavailableError.code, *problem) for problem in problems]
     waiting = [path for path in (folder / "from-esr").glob("*") if not is_ignored_name(path.name)]

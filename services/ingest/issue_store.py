@@ -141,15 +141,6 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {WITH_PARKED_COMPLETIONS}
     AND f.received_at < CAST(:now AS timestamptz) - interval '{MAX_PARKED_AGE}' GROUP BY f.vpd
 """
 
-MANY_FAILED: Final = f"""
-SELECT f.vpd, 'ingest failed-records' AS code, sum(failed) AS number, min(f.received_at) AS since,
-    max(f.received_at) AS latest
-FROM ingest.files f, CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer) AS failed
-WHERE f.vpd = ANY(CAST(:incidents_only AS text[])) AND f.received_at > CAST(:now AS timestamptz) - interval '4 days'
-    AND (failed >= 10 AND failed * 3 >= f.records OR failed >= 100 AND failed * 20 >= f.records) GROUP BY f.vpd
-"""
-"""A few failed records are tasks. This many mean that a format has changed. Four days outlast a long weekend."""
-
 FILE_LOST: Final = f"""
 SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY

@@ -101,7 +101,7 @@ class FileCode(Code):
     F015 = (
         "F015",
         "File is older than the last one loaded",
-        "Newer data has already been loaded. Discard the file, or request a full file if its data is missing.",
+        "Newer data has already been loaded. Request a full file, because changes in this one may be missing.",
     )
     F016 = (
         "F016",

@@ -103,7 +103,7 @@ tests:
           - exp_labels: {severity: warning, vpd: "992", code: F018}
             exp_annotations:
               summary: "Trust 992: a file is on hold and has not been applied (1 in total; F018)"
-              description: Read why it is held. Then release or discard it, or get the missing or complete file.
+              description: It leaves out many people. Ask ESR whether it is complete, and release it if so. If it is not, discard it and request another.
               runbook_url: docs/runbook.md#fileheld
       - {eval_time: 24h, alertname: FilesHeldForADay, exp_alerts: []}
       - eval_time: 25h

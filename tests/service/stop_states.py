@@ -29,6 +29,7 @@ STOP_STATES = {
     "record: `parked`, a completion, for a week": "completions-parked",
     "record: `ignored`, `superseded`": "policy",  # the file's account gives the reason
     "record: `dead_lettered`, `open`": "dead-letters",  # unless it is on hold until a later day
+    "record: failed with much of its file": "records-failing",
     "record: `replayed`": "retried",  # sent again if its result does not arrive
     "record: `discarded`": "policy",  # an operator's decision
     "record: in a replay that is proposed or halted": "replays",

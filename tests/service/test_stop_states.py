@@ -304,6 +304,7 @@ EXAMPLES = {
 # These are held by running services, not in a trust's tables.
 TESTED_WITH_SERVICES = {
     "hold: rejected, and its source still has the training or the leaver": "tests/advice/rows/lms.py",
+    "record: failed with much of its file": "tests/advice/rows/failed_records.py",
     "account: an operator's link could not be made": "tests/service/outbound/accounts/test_matching_a_site.py",
     "completion: sent, and then found to be unexplained": "tests/service/competency/training/test_basis.py",
     "person: erased since a restored backup, and not erased again yet": "tests/acceptance/test_erasure_restored.py",

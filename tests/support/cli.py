@@ -7,12 +7,10 @@ import sys
 from typer.testing import CliRunner
 
 from esrbridge.cli import app
-from services.console.dead_letters.validation import clear_profile_cache
 
 
 def run_cli(*arguments, code=0, env=None):
     """Run a command in this process and check its exit code, unless ``code`` is None. Returns typer's ``Result``."""
-    clear_profile_cache()  # a new process would read them again
     result = CliRunner().invoke(app, list(map(str, arguments)), env=_build_overrides(env), catch_exceptions=False)
     assert code in (None, result.exit_code), f"exit code {result.exit_code}, not {code}:\n{result.output}"
     assert "Traceback" not in result.stderr

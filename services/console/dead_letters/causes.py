@@ -10,9 +10,11 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.dead_letters.superseded import is_correction_recognised
 from services.console.dead_letters.wording import describe_kind
 from services.console.issue_store import MAX_COUNTED
 from services.console.store import AnyRow, decode_current
+from shared.codes import LmsCode
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.attention.declaration import Owner
@@ -48,7 +50,7 @@ async def find_causes(connection: AsyncConnection, trust: TrustConfig, now: date
 
 
 def _identify_error(vpd: str, row: AnyRow) -> str:
-    if row.message is None:
+    if row.message is None or row.code == LmsCode.L113:
         return ""
     people = _list_people(vpd, row)
     if people and _OWNERS.get(row.type.partition(".")[0]) is Owner.HR:
@@ -60,7 +62,10 @@ def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
     newest = rows[-1]
     cause = TaskCause(what=IssueKind.DEAD_LETTERS, code=newest.code, subject=subject, since=rows[0].first_at)
     cause.meaning = f"{describe_kind(newest.type)} could not be applied: {newest.reason}"
-    if newest.message is None:
+    if newest.code == LmsCode.L113:
+        cause.owner = Owner.LEARNING
+        cause.advice = LmsCode.L113.advice
+    if newest.message is None or newest.code == LmsCode.L113:
         cause.number = len(rows)
         return cause
     cause.page = f"dead-letters/{newest.id}"
@@ -72,6 +77,8 @@ def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
     if cause.owner == Owner.HR:
         cause.advice = "Correct it in ESR. Until then, a starter may have no account, or a leaver keep theirs."
         cause.due = rows[0].first_at.astimezone(LONDON).date() + timedelta(days=1)
+    if cause.advice and not is_correction_recognised(newest):
+        cause.advice += " Then discard this failed record."
     return cause
 
 

@@ -8,6 +8,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.dead_letters.repeats import close_repeats
 from services.console.dead_letters.validation import RecordValidator
 from services.console.search_hashes import SearchHashes, compute_search_hashes
 from services.console.store import add_staff_hashes, decode_current, get_or_create_staff_key, make_cause, update_letters
@@ -77,6 +78,8 @@ async def _store_distinct(
     for (name, message), identity in zip(batch, hashes, strict=True):
         staff_rows += [(message.vpd, staff_hash, name) for staff_hash in identity.staff]
     await add_staff_hashes(connection, staff_rows)
+    added = {(row.vpd, row.id) for row in stored if not row.again}
+    await close_repeats(connection, [(name, letter) for name, letter in batch if (letter.vpd, name) in added], now)
     reopened = [(row.vpd, row.id) for row in stored if row.again]
     if reopened:
         codes = {(message.vpd, name): message.code for name, message in batch}

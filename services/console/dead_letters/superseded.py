@@ -9,9 +9,11 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 import msgspec
-from sqlalchemy import select, tuple_
+from sqlalchemy import func, literal_column, select, tuple_
 
+from services.console.dead_letters.repeats import REPEATED
 from services.console.store import LETTERS, AnyRow, decode_current
+from shared.codes import LmsCode
 from shared.contracts.feeds.failed_lines import CLOSE_SUPERSEDED, KEY_FIELDS, FailedLine
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -25,6 +27,8 @@ INTERVAL: Final = timedelta(minutes=30)
 PAGE_SIZE: Final = 500
 
 _TYPES: Final = [f"{entity}.upsert" for entity in KEY_FIELDS]
+_UNIDENTIFIED_CODES: Final = (RecordCode.R111, LmsCode.L102, LmsCode.L111, LmsCode.L113)
+"""The columns may have slipped, or the row names nobody."""
 _SERVICES: Final = ("people", "competency")
 
 
@@ -60,7 +64,16 @@ class SupersededCheck:
         return len(rows)
 
     async def _load_page(self) -> Sequence[AnyRow]:
-        query = select(LETTERS).where(
+        repeats = LETTERS.alias("repeats")
+        repeated_in = select(func.max(repeats.c.file_no)).where(
+            repeats.c.vpd == LETTERS.c.vpd,
+            repeats.c.subject == LETTERS.c.subject,
+            repeats.c.subject != literal_column("''"),
+            repeats.c.outcome == REPEATED,
+        )
+        # Only a file after the last one that repeated the record can correct it.
+        newest_file_no = func.greatest(LETTERS.c.file_no, repeated_in.scalar_subquery()).label("newest_file_no")
+        query = select(LETTERS, newest_file_no).where(
             one_of(LETTERS.c.vpd, self._vpds),
             LETTERS.c.state == "open",
             one_of(LETTERS.c.type, _TYPES),
@@ -71,18 +84,36 @@ class SupersededCheck:
             return (await connection.execute(query.order_by(LETTERS.c.vpd, LETTERS.c.id).limit(PAGE_SIZE))).all()
 
 
+def is_correction_recognised(row: AnyRow) -> bool:
+    """Return whether a dead letter would close by itself once its source has corrected the record."""
+    return bool(_read_identified(row))
+
+
 def _identify(row: AnyRow) -> FailedLine | None:
-    """Return what identifies a record, unless that is what is unreadable."""
+    fields = _read_identified(row)
+    if not fields:
+        return None
+    entity = row.type.partition(".")[0]
+    return FailedLine(
+        file=row.file,
+        file_no=row.newest_file_no,
+        line=row.line,
+        entity=entity,
+        key=fields[KEY_FIELDS[entity]],
+        day=fields.get("effective_start") or fields.get("effective_from") or fields.get("completed_at", ""),
+        certification=fields.get("certification_idnumber", ""),
+    )
+
+
+def _read_identified(row: AnyRow) -> dict[str, str]:
+    """Return a record's fields, or none if what identifies it is what is unreadable."""
+    if row.type not in _TYPES or row.code in _UNIDENTIFIED_CODES:
+        return {}
     try:
         fields = msgspec.json.decode(decode_current(row).body, type=dict[str, str])
     except msgspec.DecodeError:
-        return None
-    entity = row.type.partition(".")[0]
-    key = fields.get(KEY_FIELDS[entity], "")
-    if not key or not key.isprintable() or row.code == RecordCode.R111:  # its columns may have slipped
-        return None
-    day = fields.get("effective_start") or fields.get("effective_from") or fields.get("completed_at", "")
-    certification = fields.get("certification_idnumber", "")
-    return FailedLine(
-        file=row.file, file_no=row.file_no, line=row.line, entity=entity, key=key, day=day, certification=certification
-    )
+        return {}
+    key_field = KEY_FIELDS[row.type.partition(".")[0]]
+    key = fields.get(key_field, "")
+    lacks_training = key_field == "user_idnumber" and "certification_idnumber" not in fields
+    return fields if key and key.isprintable() and not lacks_training else {}

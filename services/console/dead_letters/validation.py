@@ -9,7 +9,6 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from functools import lru_cache
 
 import msgspec
 
@@ -68,6 +67,7 @@ class RecordValidator:
     def __init__(self, config: BridgeConfig | None = None) -> None:
         trusts = config.trusts if config else ()
         self._profiles = {trust.vpd: trust.profile for trust in trusts}
+        self._loaded: dict[str, Profile] = {}
         self._with_posts = {trust.vpd for trust in trusts if trust.posts.source}
 
     def get_key_columns(self, message: Message) -> tuple[str, ...]:
@@ -144,7 +144,9 @@ class RecordValidator:
         """Return the profile of a record. One from a second source of posts has none, and is checked by its service."""
         if message.vpd not in self._profiles:
             return None
-        profile = _load_cached_profile(self._profiles[message.vpd], message.vpd)
+        if message.vpd not in self._loaded:
+            self._loaded[message.vpd] = load_trust_profile(self._profiles[message.vpd], message.vpd)
+        profile = self._loaded[message.vpd]
         entity = message.type.partition(".")[0]
         if message.vpd in self._with_posts and entity in {"post", *divide_facts(profile.dialect).org_units}:
             return None
@@ -155,11 +157,6 @@ def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFind
     """Return the validation errors that an edit would add."""
     known = {(finding.code, finding.column) for finding in before}
     return tuple(finding for finding in after if (finding.code, finding.column) not in known)
-
-
-def clear_profile_cache() -> None:
-    """Clear the cached profiles, for a process that runs several commands in turn."""
-    _load_cached_profile.cache_clear()
 
 
 def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFinding]:
@@ -183,7 +180,9 @@ def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFi
 
 def _to_iso(column: str, text: str, *, with_time: bool) -> str:
     if _ISO_START.match(text) and _is_timestamp(text):
-        return text
+        # A completion's owner needs a time, with seconds.
+        is_short = column == "completed_at" and len(text) < len("2026-03-31T00:00:00")
+        return datetime.fromisoformat(text).isoformat() if is_short else text
     parsed = parse_typed_datetime(text, birth="birth" in column)
     if parsed is None:
         return text
@@ -204,8 +203,3 @@ def _check_decodable(decode: Callable[[], object]) -> tuple[RecordFinding, ...]:
     except (msgspec.DecodeError, KeyError, ValueError):
         return (RecordFinding(MessageCode.R901, "", "the body does not match the message type"),)
     return ()
-
-
-@lru_cache(maxsize=64)
-def _load_cached_profile(profile: str, vpd: str) -> Profile:
-    return load_trust_profile(profile, vpd)

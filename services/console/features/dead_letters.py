@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console import issue_store, store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.config.defaults import SUPERSEDED_FAILURES
+from shared.config.defaults import INCIDENTS_ONLY, SUPERSEDED_FAILURES
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -74,6 +74,20 @@ async def _close_superseded(context: Context) -> int:
     return await context.share(_build_superseded_check).run()
 
 
+async def _measure_failing_files(context: Context) -> int:
+    from services.console.dead_letters.failing_files import measure_files
+    from shared.platform.service.peers import create_peer_client
+
+    vpds = [trust.vpd for trust in context.config.trusts if trust.has_default(INCIDENTS_ONLY)]
+    return await measure_files(context.work, vpds, partial(context.share, create_peer_client))
+
+
+async def _close_unnumbered(context: Context) -> int:
+    from services.console.dead_letters.unnumbered import close_unnumbered
+
+    return await close_unnumbered(context.work, context.config.trusts)
+
+
 def _build_parts(context: Context) -> Parts:
     from services.console.handlers import ConsoleHandlers
     from services.console.runs import lost_replays
@@ -98,6 +112,14 @@ def _build_parts(context: Context) -> Parts:
                 phase=Phase.CONCLUDE,
                 when=store.HAS_OPEN_LETTERS,
             ),
+            BackgroundTask(
+                "failing-files",
+                partial(_measure_failing_files, context),
+                seldom=True,
+                phase=Phase.CONCLUDE,
+                when=store.HAS_OPEN_LETTERS,
+            ),
+            BackgroundTask("unnumbered", partial(_close_unnumbered, context), seldom=True, when=store.HAS_UNNUMBERED),
             BackgroundTask("describe", console.backfill, seldom=True, when=store.HAS_UNDESCRIBED),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
         ),
@@ -158,6 +180,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(
+        IssueQuery(IssueKind.RECORDS_FAILING, issue_store.RECORDS_FAILING),
         IssueQuery(IssueKind.DEAD_LETTERS, issue_store.DEAD_LETTERS),
         IssueQuery(IssueKind.REPLAYS, issue_store.REPLAYS),
     ),

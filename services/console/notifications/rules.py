@@ -125,6 +125,8 @@ def _raises_alert(channel: NotificationChannel, issue: Issue, incidents_only: Co
         return issue.is_incident
     if issue.what is IssueKind.WORK_STOPPED and IssueKind.FILE_STUCK in channel.alerts:
         return True  # settings from before ``work-stopped`` cannot name it
+    if issue.what is IssueKind.RECORDS_FAILING and {IssueKind.WORK_STOPPED, IssueKind.FILE_STUCK} & {*channel.alerts}:
+        return True  # it was released as a code of ``work-stopped``
     return issue.what in channel.alerts
 
 

@@ -1,6 +1,6 @@
 """The tables of the needs-attention list."""
 
-from sqlalchemy import Column, Date, DateTime, Integer, MetaData, Table, Text
+from sqlalchemy import BigInteger, Column, Date, DateTime, Integer, MetaData, Table, Text
 
 
 def acknowledgements(metadata: MetaData) -> Table:
@@ -48,4 +48,16 @@ def task_marks(metadata: MetaData) -> Table:
         Column("who", Text, nullable=False, server_default=""),
         Column("why", Text, nullable=False, server_default=""),
         Column("at", DateTime(timezone=True), comment="when it was set aside"),
+    )
+
+
+def failing_files(metadata: MetaData) -> Table:
+    """Define the table of the size of each file that has had many open dead letters."""
+    return Table(
+        "failing_files",
+        metadata,
+        Column("vpd", Text, primary_key=True),
+        Column("file", Text, primary_key=True),
+        Column("records", BigInteger, nullable=False),
+        Column("failed", BigInteger, nullable=False, comment="records that had failed when it was complete"),
     )

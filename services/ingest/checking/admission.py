@@ -13,10 +13,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest import store
 from services.ingest.checking import roster
+from services.ingest.checking.cut_copies import close_cut_copies
 from services.ingest.domain import (
     CORRECTION_STREAM,
     FEED_STREAM,
     FEED_STREAMS,
+    LMS_STREAM,
     POSTS_STREAM,
     STAFF_LIST_KIND,
     WAITING_STATUSES,
@@ -174,6 +176,8 @@ class AdmissionController:
                         self._archive_path(row.vpd, row.sha256), row.name
                     )
                     await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
+                elif checked.stream == LMS_STREAM:
+                    await close_cut_copies(uow.connection, row, self._archive_path(row.vpd, row.sha256))
 
     async def _add_number(self, uow: UnitOfWork, vpd: str, checked: FileCheckResult) -> FileCheckResult:
         files = await store.load_stream(uow.connection, vpd, checked.stream)

@@ -84,7 +84,6 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(
-        IssueQuery(IssueKind.WORK_STOPPED, issue_store.MANY_FAILED),
         IssueQuery(IssueKind.FILE_HELD, issue_store.FILE_HELD),
         IssueQuery(IssueKind.FILE_QUARANTINED, issue_store.FILE_QUARANTINED, issue_store.collect_unrelated_kinds),
     ),

@@ -100,6 +100,7 @@ class IssueKind(StrEnum):
     FILE_QUARANTINED = files.FILE_QUARANTINED
     FILE_STUCK = files.FILE_STUCK
     FILE_LOST = files.FILE_LOST
+    RECORDS_FAILING = failed_records.RECORDS_FAILING
     STEP_LATE = installation.STEP_LATE
     LMS_WAITS = lms.LMS_WAITS
     OUTCOME_FAILING = outcomes.OUTCOME_FAILING

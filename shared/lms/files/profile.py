@@ -81,7 +81,7 @@ class LmsProfile:
 
     ``quote`` is empty when nothing is quoted. ``formats`` lists, for each date or time (``subject.times``), the formats
     to try in order: ``iso`` or a ``datetime.strptime`` pattern. ``zone`` applies to times without an offset.
-    ``ignore_rows_without`` names a field; a row in which it is blank is not a completion. ``statuses`` maps the file's
+    ``ignore_rows_without`` names fields; a row in which one is blank is not a completion. ``statuses`` maps the file's
     status texts, in lower case, to the bridge's names.
     """
 
@@ -95,7 +95,7 @@ class LmsProfile:
     zone: ZoneInfo
     formats: Mapping[str, tuple[str, ...]]
     fields: tuple[Field, ...]
-    ignore_rows_without: str = ""
+    ignore_rows_without: tuple[str, ...] = ()
     subject: Subject = SUBJECTS["completions"]
     statuses: Mapping[str, str] = field(default_factory=dict)
     ignored_columns: frozenset[str] = frozenset()
@@ -121,6 +121,11 @@ class LmsProfile:
     def month_first(self) -> bool:
         """Whether any date format is month-first, in which case day-first fallbacks must not be tried."""
         return any(has_month_first(form) for forms in self.formats.values() for form in forms)
+
+    @property
+    def ignores_unnumbered(self) -> bool:
+        """Whether the trust has said that people without a number are not for ESR."""
+        return "user_idnumber" in self.ignore_rows_without
 
     @property
     def is_snapshot(self) -> bool:
@@ -217,9 +222,6 @@ def _build_profile(source: Section) -> LmsProfile:
     columns.only(subject.fields)
     fields = tuple(_read_field(columns.section(name), name) for name in subject.fields if name in columns)
     _check_fields(columns, fields, subject)
-    filter_field = source.text("ignore_rows_without") if "ignore_rows_without" in source else ""
-    if filter_field and filter_field not in {field.name for field in fields if field.header}:
-        raise ConfigurationError(f"{source.place}: ignore_rows_without must name a column in this profile.")
     delimiter, quote = _read_delimiter_and_quote(file)
     return LmsProfile(
         name=source.text("lms_profile"),
@@ -234,11 +236,19 @@ def _build_profile(source: Section) -> LmsProfile:
         zone=read_time_zone(times),
         formats={name: read_formats(times, name) for name in subject.times},
         fields=fields,
-        ignore_rows_without=filter_field,
+        ignore_rows_without=_read_row_filter(source, fields),
         subject=subject,
         statuses=_read_statuses(source, fields, subject),
         ignored_columns=frozenset(map(fold_heading, file.texts("ignored_columns", ()))),
     )
+
+
+def _read_row_filter(source: Section, fields: tuple[Field, ...]) -> tuple[str, ...]:
+    key = "ignore_rows_without"
+    names = (source.text(key),) if key in source and isinstance(source.raw(key), str) else source.texts(key, ())
+    if not {field.name for field in fields if field.header}.issuperset(names):
+        raise ConfigurationError(f"{source.place}: {key} must name a column in this profile.")
+    return names
 
 
 def _read_field(entry: Section, name: str) -> Field:

@@ -1,9 +1,10 @@
 """Reads rows as completions with normalised field names and validation errors."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
+from typing import Final
 
 import msgspec
 
@@ -18,6 +19,8 @@ from shared.lms.files.subjects import GONE, HISTORY, REMOVED, STATUSES, SUBJECTS
 from shared.lms.files.values import RowParser, derived_reference
 
 __all__ = ["Completion", "RowParser", "create_row_parser", "derived_reference", "read_completions"]
+
+_PERSON: Final = "user_idnumber"
 
 
 class StatusRowParser(RowParser):
@@ -136,8 +139,7 @@ def _parse_row(
     position: int,
 ) -> Completion:
     values = {name: row.cells[index] for name, index in column_indexes}
-    filter_field = profile.ignore_rows_without
-    if filter_field and not values.get(filter_field, "").strip():
+    if profile.ignore_rows_without and not all(values.get(name, "").strip() for name in profile.ignore_rows_without):
         return Completion(row.line, row.last_line, row.offset, position, {}, (), ignored=True)
     try:
         fields, errors = parser.parse(values)
@@ -146,6 +148,11 @@ def _parse_row(
         fault = Fault(MessageCode.UNEXPECTED, row.line, None, text)
         raw_fields = {name: value for name, value in values.items() if value}
         return Completion(row.line, row.last_line, row.offset, position, raw_fields, (fault,))
+    if errors and profile.subject is not SUBJECTS["standings"] and _lacks_number(values, errors):
+        if profile.ignores_unnumbered:
+            return Completion(row.line, row.last_line, row.offset, position, {}, (), ignored=True)
+        others = [field_error for field_error in errors if field_error.field != _PERSON]
+        errors = [FieldError(LmsCode.L113, _PERSON, LmsCode.L113.meaning), *others]
     faults = (
         tuple([Fault(field_error.code, row.line, field_error.field, field_error.text) for field_error in errors])
         if errors
@@ -153,3 +160,10 @@ def _parse_row(
     )
     ignored = "status" not in fields and not faults and profile.subject.record == "certification"
     return Completion(row.line, row.last_line, row.offset, position, fields, faults, ignored=ignored)
+
+
+def _lacks_number(values: Mapping[str, str], errors: Sequence[FieldError]) -> bool:
+    """Whether the person is blank or a word such as "Student". A value with a digit may be a mistyped number."""
+    codes = {field_error.code for field_error in errors if field_error.field == _PERSON}
+    is_damaged = LmsCode.L109 in codes
+    return bool(codes) and not is_damaged and not any(digit in values.get(_PERSON, "") for digit in "123456789")

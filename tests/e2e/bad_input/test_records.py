@@ -116,7 +116,7 @@ async def test_invalid_completions_do_not_affect_the_others(trust: Trust) -> Non
     invalid = [
         ("R106", good[1].replace(b"Course Attendance", b"Course\0Attendance")),
         ("L102", good[1].replace(person, b",998-9000002,")),
-        ("L101", good[1].replace(person, b",,")),
+        ("L113", good[1].replace(person, b",,")),
         ("L103", good[1].replace(b"2027-03-03", b"2027-W09-3")),
         ("L103", good[1].replace(b"2026-03-03T15:15:02+00:00", b"32 March 2026")),
     ]

@@ -76,7 +76,7 @@ def test_every_table_is_classified_as_personal_or_not(service: str) -> None:
 def test_every_table_of_the_console_is_erased_or_has_no_data_about_staff() -> None:
     erased = {"dead_letters", "edits", "letter_staff", "actions", "deeds"}  # by services.console.erasure
     impersonal = COMMON_TABLES | {
-        "operations", "operation_letters", "staff_keys", "matters", "night_issues", "task_marks",
+        "operations", "operation_letters", "staff_keys", "matters", "night_issues", "task_marks", "failing_files",
         "acknowledgements", "told",
         "comparisons",
         "notices", "failing_recipients", "sessions", "sign_ins", "attempts", "scheduled_steps",

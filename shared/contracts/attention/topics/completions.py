@@ -95,7 +95,7 @@ ANSWERS_OVERDUE: Final = Declaration(
 ANSWERS_ODD: Final = Declaration(
     "answers-odd",
     meaning="a confirmation from ESR is unmatched or conflicts with another",
-    advice="Follow the advice for its code.",
+    advice="Follow the advice for its code, and then acknowledge the issue.",
     page="completions/unmatched",
     section="sent",
     command=NextCommand("completions unmatched"),

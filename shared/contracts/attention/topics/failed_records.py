@@ -2,12 +2,53 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+
+RECORDS_FAILING: Final = Declaration(
+    "records-failing",
+    since="0.6.0",
+    meaning="many records of a recent file have failed, and the bridge will not try them again by itself",
+    advice="`esrbridge dead groups` lists the failed records by cause. If their values are right, correct the profile "
+    "and replay them with `esrbridge dead plan --all` and `esrbridge dead run`. Otherwise have them corrected and sent "
+    "again.",
+    advice_by_code={
+        "L113": "No row of the file has a number. Correct the export and send it again. Then discard the failed "
+        "records with `esrbridge dead plan --all --code L113 --discard`."
+    },
+    severity=Severity.URGENT,
+    page="dead-letters",
+    section="letters",
+    command=NextCommand("dead groups"),
+    needs_decision=False,
+    category=Category.INCIDENT,
+    alert=Alert("RecordsFailing", after="10m", critical=True, by_code=True),
+    topic=Topic.FAILED_RECORDS,
+    runbook="""
+    [Much of a recent file](reference/tasks.md) has failed, usually because its format has changed. The rest of it has
+    been applied. List the failed records by cause, and look at one of each:
+
+    ```sh
+    esrbridge dead groups TARGET
+    esrbridge dead list TARGET --code CODE
+    esrbridge dead show TARGET LETTER
+    ```
+
+    If the values are right, correct the profile. Then [replay the records](reference/dead-letters.md#replay-many):
+
+    ```sh
+    esrbridge dead plan TARGET --all --code CODE --why REASON
+    esrbridge dead run TARGET NUMBER
+    ```
+
+    If the values are wrong, have them corrected and sent again. The incident ends when the records have been applied,
+    replaced, discarded or put on hold.
+    """,
+)
 
 DEAD_LETTERS: Final = Declaration(
     "dead-letters",
     meaning="a record could not be applied",
-    advice="Fix the cause, then replay the record.",
+    advice="Have it corrected where it was entered. If it is right, correct the profile and replay the record.",
     page="dead-letters",
     section="letters",
     command=NextCommand("dead groups"),
@@ -50,6 +91,12 @@ REPLAYS: Final = Declaration(
     "replays",
     meaning="a replay of failed records needs a second person's approval or was halted",
     advice="Approve it, or fix the cause and resume it.",
+    advice_by_code={
+        "proposed": "Ask a second person to approve it with `esrbridge dead approve`. Then start it with "
+        "`esrbridge dead run`.",
+        "halted": "Fix the cause, and continue with `esrbridge dead resume`. Then replay the records that failed again "
+        "with a new plan.",
+    },
     page="dead-letter-runs",
     section="letters",
     command=NextCommand("dead runs"),

@@ -8,6 +8,8 @@ from shared.contracts.attention.declaration import Alert, Category, Declaration,
 CUT_OFF_CODES: Final = ("F013", "F025", "L010")
 """The codes of files that did not arrive whole. No change to a profile can make them readable."""
 
+_FETCH_AGAIN: Final = "It is cut off. Fetch it again, and put it into the same folder."
+
 FILE_LATE: Final = Declaration(
     "file-late",
     meaning="an expected file has not arrived",
@@ -49,6 +51,17 @@ FILE_HELD: Final = Declaration(
     "file-held",
     meaning="a file is on hold and has not been applied",
     advice="Read why it is held. Then release or discard it, or get the missing or complete file.",
+    advice_by_code={
+        **dict.fromkeys(
+            ("F006", "F008"),
+            "Ask ESR for the missing file before it, and put that into from-esr. If ESR no longer has it, request a "
+            "full file.",
+        ),
+        "F016": "No full file has come yet. Request one, and this file follows it.",
+        "F017": "More full files came than agreed. Release the newest, and discard the others.",
+        "F018": "It leaves out many people. Ask ESR whether it is complete, and release it if so. If it is not, "
+        "discard it and request another.",
+    },
     severity=Severity.URGENT,
     notify_after=timedelta(hours=1),
     page="files",
@@ -111,13 +124,15 @@ FILE_QUARANTINED: Final = Declaration(
     advice="`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. "
     "Otherwise ask its sender for a corrected file.",
     advice_by_code={
-        **dict.fromkeys(CUT_OFF_CODES, "It is cut off. Fetch it again, and put it into the same folder."),
+        **dict.fromkeys(CUT_OFF_CODES, _FETCH_AGAIN),
+        "L010": f"{_FETCH_AGAIN} If you send its rows in a new export instead, discard this one afterwards.",
         "F001": "Ask its sender for it under its original name, and discard this one. A staff list belongs in "
         "from-posts.",
-        "F014": "Another file of this name has been applied. Discard this one. If it is the right one, also request a "
-        "full file.",
-        "F015": "It came after newer files. Discard it, and request a full file.",
-        "F022": "Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge people staff-list columns`.",
+        "F014": "Another file of this name has been applied. If this is the right one, request a full file. Otherwise "
+        "acknowledge the issue.",
+        "F015": "It came after newer files, so it cannot be applied. Request a full file.",
+        "F022": "Set `posts.source` in bridge.yaml, run `esrbridge check`, and choose the columns with "
+        "`esrbridge people staff-list columns`. If ESR's feed already has the posts, discard the list instead.",
     },
     severity=Severity.URGENT,
     page="files",
@@ -134,13 +149,13 @@ FILE_QUARANTINED: Final = Declaration(
 
     * **F013, F025 or L010:** it is cut off. Fetch it again, or ask its sender for it, and put it into the same folder.
       Do not discard it, because its changes would be missing.
-    * **F015:** it came after newer files. Discard it, and request a full file.
+    * **F015:** it came after newer files, so it cannot be applied. Request a full file.
     * **[Any other code](reference/codes.md):** if the profile is wrong, correct it and run
       `esrbridge files recheck TARGET NAME --why REASON`. Otherwise ask the sender for a corrected file.
 
     The issue ends with a valid file of the same name, a later full file, or `files discard`. An export of
-    completions counts as the replacement only if it comes within 12 hours and has at least as many rows. Otherwise
-    send the missing rows, then discard the file.
+    completions counts as the replacement only if it comes within 12 hours and has at least as many rows, or if it is
+    the whole of one that was cut off. Otherwise send the missing rows, then discard the file.
     """,
 )
 

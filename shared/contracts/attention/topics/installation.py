@@ -24,6 +24,12 @@ WORK_STOPPED: Final = Declaration(
     since="0.4.0",
     meaning="work has stopped on its way to the LMS or ESR",
     advice="Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.",
+    advice_by_code={
+        "to-esr ingest lms-silent": "No training has come from the LMS for a week. Restart its export, and send the "
+        "days that were missed. If there really was none, acknowledge the issue.",
+        "console services-differ": "The services hold different data, and a resync has not repaired it. Follow the "
+        "runbook's steps for lost data.",
+    },
     severity=Severity.URGENT,
     section="stopped",
     command=NextCommand("doctor"),
@@ -45,7 +51,6 @@ WORK_STOPPED: Final = Declaration(
     | `…/totara`, `…/moodle` | The LMS, and the credentials with which it is read |
     | `lms-silent` | The LMS's export. Training came on most days, and now none has come for a week |
     | `unpublished`, `sweep`, or a queue | RabbitMQ |
-    | `failed-records` | [The common cause](reference/dead-letters.md#replay-many). Much of a recent file has failed |
     | `services-differ` | A resync has not repaired [lost data](hosting/recovery.md#after-a-database-failover) |
     | `not-running`, `not-compared`, or any other | Each service's `/health/ready` and log |
     """,

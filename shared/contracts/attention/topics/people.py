@@ -85,7 +85,8 @@ RESTRICTION: Final = Declaration(
 ERASURE_UNFINISHED: Final = Declaration(
     "erasure-unfinished",
     meaning="an erasure from an earlier day has not finished, so some of the person's data is still stored",
-    advice="Check that the services that have not finished are running. In a folder, the next run finishes it.",
+    advice="Fix any incident first. Check that the services that have not finished are running. In a folder, the next "
+    "run finishes it.",
     command=NextCommand("people retention"),
     needs_decision=False,
     category=Category.TASK,

@@ -24,7 +24,8 @@ def read_person(tmp_path, columns, neighbours=()):
     ("value", "expected"),
     [
         *((value, "901-employee:71234") for value in ("71234", "00071234", "71234-2", "71234.0", "'00071234")),
-        *((value, "L111") for value in ("0", "admin", "71234 71235", "71234.5", "A71234")),
+        *((value, "L113") for value in ("0", "admin")),
+        *((value, "L111") for value in ("71234 71235", "71234.5", "A71234")),
         *((key, key) for key in ("901-9000001", "901-N-V1")),
         ("902-9000001", "L102"),
         ("2.1E+07", "L109"),
@@ -34,7 +35,7 @@ def test_column_of_numbers(tmp_path, value, expected):
     assert read_person(tmp_path, {"Employee No.": value}) == expected
 
 
-@pytest.mark.parametrize(("idnumber", "expected"), [("901-9000001", "901-9000001"), ("71234", "L102"), ("", "L101")])
+@pytest.mark.parametrize(("idnumber", "expected"), [("901-9000001", "901-9000001"), ("71234", "L102"), ("", "L113")])
 def test_numbers_are_not_read_beside_id_numbers(tmp_path, idnumber, expected):
     assert read_person(tmp_path, {"user_idnumber": idnumber, "employee_number": "71234"}) == expected
 

@@ -18,7 +18,6 @@ from services.console.dead_letters.forecast import (
 from services.console.dead_letters.validation import (
     RecordFinding,
     RecordValidator,
-    clear_profile_cache,
     list_new_findings,
 )
 from shared import records
@@ -139,7 +138,8 @@ def test_fixed_profile_is_reloaded_after_clearing_the_cache(tmp_path: Path) -> N
     profile_text = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
     profile_path = tmp_path / "own.yaml"
     profile_path.write_text(profile_text.replace("user_person_type X(80)", "user_person_type X(5)"), "utf-8")
-    schemas = RecordValidator(build_bridge_config({"trusts": [{"vpd": "991", "profile": str(profile_path)}]}))
+    config = build_bridge_config({"trusts": [{"vpd": "991", "profile": str(profile_path)}]})
+    schemas = RecordValidator(config)
     person = {
         "person_id": "1", "effective_start": "2026-03-01", "last_name": "Sample", "first_name": "Fern",
         "system_person_type": "EMP", "user_person_type": "Employee",
@@ -147,6 +147,6 @@ def test_fixed_profile_is_reloaded_after_clearing_the_cache(tmp_path: Path) -> N
     letter = message(person, "person.upsert", "feed")
     assert [finding.code for finding in schemas.check(letter)] == ["R102"]
     profile_path.write_text(profile_text, "utf-8")
-    clear_profile_cache()
+    schemas = RecordValidator(config)
     assert schemas.check(letter) == ()
     assert [finding.code for finding in schemas.check(msgspec.structs.replace(letter, body=b"{"))] == [MessageCode.R901]

@@ -247,6 +247,8 @@ def test_known_codes_have_explanations_and_unknown_ones_do_not() -> None:
         ("person.upsert", "feed", "employee_number", "20260331", "20260331"),
         ("completion.upsert", "lms", "completed_at", "31/03/2026 14:30", "2026-03-31T14:30:00"),
         ("completion.upsert", "lms", "completed_at", "2026-03-31T14:30:00.5+01:00", "2026-03-31T14:30:00.5+01:00"),
+        ("completion.upsert", "lms", "completed_at", "2026-03-31", "2026-03-31T00:00:00"),
+        ("completion.upsert", "lms", "completed_at", "2026-03-31 14:30", "2026-03-31T14:30:00"),
         ("completion.upsert", "lms", "expires_on", "31 Mar 2027", "2027-03-31"),
     ],
 )

@@ -114,8 +114,27 @@ def test_notification_has_a_count_advice_and_a_link():
     config = build_bridge_config({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
     text = MessageWriter(config, "991").write(Notification("alert", [LETTERS]), NOON.date(), {})
     assert text.title == "ESR Bridge, Trust 991: needs attention"
-    expected = "A record could not be applied (212 affected). Fix the cause, then replay the record."
+    expected = f"A record could not be applied (212 affected). {IssueKind.DEAD_LETTERS.advice}"
     assert text.lines == (f"{expected} https://bridge.example/trusts/991/dead-letters",)
+
+
+@pytest.mark.parametrize(
+    ("issue", "words"),
+    [
+        (Issue("991", IssueKind.RECORDS_FAILING, 15, "R102"), "replay them with `esrbridge dead plan --all`"),
+        (Issue("991", IssueKind.FILE_QUARANTINED, 1, "F025"), "It is cut off. Fetch it again"),
+        (Issue("991", IssueKind.FILE_QUARANTINED, 1, "F010"), "If the profile is wrong, correct it"),
+    ],
+)
+def test_notification_has_the_advice_for_its_code(issue: Issue, words: str):
+    writer = MessageWriter(build_bridge_config({"trusts": [{"vpd": "991"}]}), "991")
+    assert words in writer.write(Notification("alert", [issue]), NOON.date(), {}).lines[0]
+
+
+@pytest.mark.parametrize("listed", ["work-stopped", "file-stuck"])
+def test_a_channel_that_was_alerted_to_failing_records_under_their_earlier_kind_still_is(listed: str):
+    failing = TrackedIssue(Issue("991", IssueKind.RECORDS_FAILING, 15, "R102"), NOON - timedelta(hours=1))
+    assert kinds([failing], alerts=[listed]) == ["alert"]
 
 
 def test_the_hosting_teams_quiet_hours_survive_being_stored():

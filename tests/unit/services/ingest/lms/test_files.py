@@ -109,7 +109,7 @@ def test_blank_values_are_left_out_and_others_trimmed(tmp_path: Path) -> None:
     }
 
 
-@pytest.mark.parametrize("column", ["reference", "user_idnumber", "certification_idnumber", "completed_at"])
+@pytest.mark.parametrize("column", ["reference", "certification_idnumber", "completed_at"])
 def test_an_empty_mandatory_column_is_l101_by_its_name(tmp_path: Path, column: str) -> None:
     values = ["" if name == column else value for name, value in zip(FIELDS, ROW.split(","), strict=True)]
     assert line_errors(read(tmp_path, HEADER, ",".join(values))[0]) == [("L101", column)]

@@ -47,7 +47,7 @@ def test_a_trusts_own_profile_is_a_file(tmp_path: Path) -> None:
     assert (profile.person, profile.zone.key, profile.ignore_rows_without) == (
         "person_id",
         "Europe/Paris",
-        "completed_at",
+        ("completed_at",),
     )
     assert [(field.name, field.header, field.fixed, field.derived, field.needed) for field in profile.fields] == [
         ("reference", "", "", True, "nothing"),
@@ -123,7 +123,7 @@ def test_profile_mistake_is_reported_with_its_location(tmp_path: Path, old: str,
 
 def test_the_profile_shown_in_the_documentation_loads(tmp_path: Path) -> None:
     document = (Path(__file__).parents[5] / "docs/reference/lms-files.md").read_text(encoding="utf-8")
-    shown = document.split("```yaml\n")[1].split("```")[0]
+    shown = document.partition("## Write a profile")[2].split("```yaml\n")[1].split("```")[0]
     profile = load_lms_profile(write_profile(tmp_path, shown))
     assert (profile.name, profile.encoding, profile.further_columns) == ("our-lms", "windows-1252", "ignore")
     assert all(name in document for name in list_lms_profiles())

@@ -36,7 +36,7 @@ TOTARA = replace(
     REPORT,
     subject=SUBJECTS["completions"],
     fields=(Field("reference", derived=True), *(error for error in REPORT.fields if error.name in FIELDS)),
-    ignore_rows_without="completed_at",
+    ignore_rows_without=("completed_at",),
 )
 """A report profile that reads only completions."""
 HEADER = ",".join(FIELDS)
