@@ -60,21 +60,6 @@ def test_a_date_that_was_mistyped_in_the_lms_closes_when_it_is_corrected(trust):
     assert all(file["adds_up"] for file in trust.report["trusts"][trust.vpd]["files"])
 
 
-def test_failed_records_from_esr_are_an_incident_only_in_bulk_and_close_when_corrected(trust):
-    people = start(trust, 13)
-    for failing, exit_code, tasks in ((people[:1], 0, 1), (people[1:], 1, 13)):
-        for person in failing:
-            trust.esr.edit_person(person, last_name="")
-        trust.run_nights()
-        assert (trust.report["exit"], len(list_tasks(trust, "--owner", "hr"))) == (exit_code, tasks)
-
-    for person in people:
-        trust.esr.edit_person(person, last_name="Example")
-    trust.run_nights()
-
-    assert (trust.report["exit"], list_issues(trust)) == (0, [])
-
-
 def test_training_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, monkeypatch):
     rejections = [record_validation.RecordResult("FAIL", "ERROR", code, "Not employed") for code in ("B211", "B203")]
     monkeypatch.setattr(record_validation.RecordLoader, "load_record", lambda *_: rejections.pop())

@@ -16,13 +16,13 @@ class Case:
     def __init__(self, kind: IssueKind, trust: Trust) -> None:
         self.kind, self.trust = kind, trust
         self._was_shown = False
-        self._bystander = ""
+        self.bystander = ""
 
     def go_live(self, count: int = 1) -> list[str]:
         """Run the first night, and return ``count`` employees. One more, a trained bystander, must come to no harm."""
         people = [self.trust.employ() for _ in range(count)]
-        self._bystander = self.trust.employ()
-        self.trust.esr.add(self._bystander, SAFEGUARDING, self.trust.ago(100))
+        self.bystander = self.trust.employ()
+        self.trust.esr.add(self.bystander, SAFEGUARDING, self.trust.ago(100))
         self.trust.run_nights()
         return people
 
@@ -63,9 +63,9 @@ class Case:
         assert self._was_shown, "the row never called `expect`"
         issues, tasks = self.list_open()
         assert not issues + tasks, _describe(issues, tasks)
-        if self._bystander:
-            assert not self.trust.lms.account(self.trust.account(self._bystander)).suspended
-            self.assert_trained(self._bystander, SAFEGUARDING, self.trust.ago(100))
+        if self.bystander:
+            assert not self.trust.lms.account(self.trust.account(self.bystander)).suspended
+            self.assert_trained(self.bystander, SAFEGUARDING, self.trust.ago(100))
 
 
 def _describe(issues: list[dict], tasks: list[dict]) -> str:

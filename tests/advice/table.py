@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from importlib import import_module
+from inspect import iscoroutinefunction
 from pathlib import Path
 
 from shared.contracts.attention.issues import IssueKind
@@ -21,6 +22,10 @@ class Row:
         return self.story.__module__.rpartition(".")[2]
 
     @property
+    def needs_services(self) -> bool:
+        return iscoroutinefunction(self.story)
+
+    @property
     def name(self) -> str:
         return "-".join([self.topic, self.story.__name__, *map(str, self.variation.values())])
 
@@ -32,7 +37,8 @@ def row(kind: IssueKind, *, own_bridge: bool = False, site_opener: Callable | No
     """Add a row: a function of a ``Case`` and its ``Trust``, and of any ``variation``. Repeat it for each variation.
 
     A row needs ``own_bridge`` if it adds trusts, looks at the whole folder or patches something. Without a
-    ``site_opener``, its LMS is the simulated Totara.
+    ``site_opener``, its LMS is the simulated Totara. For a kind that a folder never has, write an async function of a
+    ``ServiceCase``.
     """
 
     def add(story):

@@ -1,15 +1,11 @@
 """Replicas whose configuration files differ, and configuration problems in the needs-attention list."""
 
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager
-from pathlib import Path
+from contextlib import AsyncExitStack
 
 import pytest
-import yaml
 from sqlalchemy import text
 
-from esrbridge.local.processes import free_ports
-from services.console.peers import SERVICES as PEERS
 from shared.common import upgrade
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.engine import make_engine
@@ -17,7 +13,8 @@ from shared.db.purge_trust import purge_trust
 from shared.platform.features.issues import IssueFinder
 from shared.platform.service import metrics_collector
 from shared.settings import syncing
-from tests.service.harness import RunningService, running
+from tests.service.harness import RunningService
+from tests.service.replicas import NORTH, SOUTH, create_starter, earlier_process, save
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.fresh_sessions
@@ -32,28 +29,7 @@ async def admin(database) -> AsyncIterator:
 
 @pytest.fixture
 def replica(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
-    """Starts a service with a folder of its own, which holds a file for each trust."""
-
-    [closed_port] = free_ports(1)
-    console = {"services": dict.fromkeys(PEERS, f"http://127.0.0.1:{closed_port}")}
-    monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 600)
-
-    @asynccontextmanager
-    async def start(service: str, folder: str, **files: str) -> AsyncIterator[RunningService]:
-        (tmp_path / folder / "trusts.d").mkdir(parents=True)
-        (tmp_path / folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts_from": "trusts.d", "console": console}))
-        for name, content in files.items():
-            save(tmp_path / folder, name, content)
-        login = {"database": database, "password": passwords[service], "broker": rabbitmq_url}
-        async with running(service, files=tmp_path / folder, follows=True, **login) as started:
-            yield started
-
-    return start
-
-
-def save(folder: Path, name: str, content: str) -> None:
-    (folder / "new").write_text(content)
-    (folder / "new").replace(folder / "trusts.d" / f"{name}.yaml")
+    return create_starter(database, passwords, rabbitmq_url, tmp_path, monkeypatch)
 
 
 async def read_history(admin, vpd: str) -> list[str | None]:
@@ -68,9 +44,6 @@ async def wait_for_issues(console: RunningService, *expected: tuple[str, str]) -
         return [(vpd, issue["what"]) for vpd, trust in trusts.items() for issue in trust["needs_somebody"]]
 
     await console.wait_for_json("/v1/needs", lambda trusts: list_issues(trusts) == list(expected))
-
-
-NORTH, SOUTH = "{vpd: 991, name: North}", "{vpd: 992, name: South}"
 
 
 async def test_replica_with_older_files_removes_no_trust_and_reverts_nothing(replica, admin, tmp_path) -> None:
@@ -136,17 +109,6 @@ async def test_removed_trust_is_an_issue_until_restored_acknowledged_or_purged(
         await wait_for_issues(console, ("992", "trust-removed"))
         await purge_trust(admin, "992")
         await wait_for_issues(console)
-
-
-@asynccontextmanager
-async def earlier_process(database: str, service: str, release: str = "") -> AsyncIterator[None]:
-    """Hold a session as a process of an earlier release does. tests/e2e/test_rolling_upgrade.py runs real ones."""
-    engine = make_engine(database, name=f"esrbridge-{service} {release}".strip())
-    try:
-        async with engine.connect():
-            yield
-    finally:
-        await engine.dispose()
 
 
 async def has_loop(service: RunningService, name: str) -> bool:
