@@ -5,7 +5,7 @@ from unittest.mock import patch
 from shared.contracts.attention.issues import IssueKind
 from tests.acceptance.trust import FIRE
 from tests.advice.case import WHY
-from tests.advice.steps import get_number, put_export, save_profile
+from tests.advice.steps import acknowledge, get_number, put_export, save_profile, skip_days
 from tests.advice.table import row
 
 SHORT_NAMES = "extends: esr-cstf\nrecords: {PRA: {change: [last_name X(20) M]}}\n"
@@ -122,6 +122,29 @@ def export_repeats_mistakes(case, trust):
     put_export(trust, [earlier, rows[renumbered], *(true_rows | {edited: rows[edited]}).values()])
     trust.run_nights(2)
     assert [trust.esr.days(person, FIRE)[-1:] for person in people] == [[day]] * 4
+
+
+@row(IssueKind.COMPLETIONS_PARKED)
+def export_repeats_unknown_numbers(case, trust):
+    """One number is mistyped. The other is that of someone whom HR enters late."""
+    (person,) = case.go_live()
+    rows = [f"C1,77000001,FIRE,{trust.ago(5)}", f"C2,77000002,FIRE,{trust.ago(5)}"]
+    for days in (0, 6):
+        skip_days(trust, days)
+        put_export(trust, rows)
+        trust.run_nights()
+    skip_days(trust, 1)
+    late = trust.employ()
+    trust.esr.edit_person(late, employee_number="77000002")
+    put_export(trust, rows)
+    trust.run_nights()
+    (task,) = case.expect("Correct the learner's ID number in the LMS, and send the completion again.")
+    assert task["number"] == 1
+
+    put_export(trust, [rows[0].replace("77000001", get_number(trust, person)), rows[1]])
+    acknowledge(case)
+    trust.run_nights(2)
+    assert [trust.esr.days(learner, FIRE) for learner in (person, late)] == [[trust.ago(5)]] * 2
 
 
 @row(IssueKind.DEAD_LETTERS)

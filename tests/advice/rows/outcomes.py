@@ -59,9 +59,21 @@ def assessor_saves_the_same_mark(case, trust):
         trust.lms.mark_again(trust.account(person), COURSE)
     marked_on, sent = trust.clock.today(), trust.received_by_esr()
     trust.run_nights()
-    case.expect("open the course's page Renewals (More, Renewals), and answer 'Was it training?' for everyone.")
+    (task,) = case.expect(
+        "Where the same mark was saved again, ask the assessor",
+        "open the course's page Renewals (More, Renewals), and answer 'Was it training?' for everyone.",
+    )
+    misses = trust.run("outcomes", "--json", "--outcome", "lms-training-reaches-esr")
+    assert {(miss["person_id"], miss["subject"], miss["due"]) for miss in misses} == {
+        (person, COURSE, str(marked_on)) for person in people
+    }
+    assert (task["owner"], task["people"], COURSE in task["text"]) == ("learning", 2, True)
 
     trust.lms.dismiss_renewal(trust.account(commented), COURSE)
+    trust.run_nights()
+    assert [(left["key"], left["person_id"]) for left in case.expect("Renewals")] == [(task["key"], assessed)]
+    assert trust.received_by_esr() == sent
+
     trust.lms.confirm_renewal(trust.account(assessed), COURSE, marked_on)
     trust.run_nights()
     assert trust.received_by_esr() == [*sent, ("NEW", marked_on)]

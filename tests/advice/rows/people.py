@@ -53,7 +53,9 @@ def placement_has_a_mistyped_number(case, trust):
     case.expect(
         "follow the advice for each one", runbook="check the number, last name and birth date with the employer"
     )
-    assert "number" in trust.run_for_text("people links", "--state", "unlinked", "--trust", trust.vpd)
+    assert "Check employee_number in the register." in trust.run_for_text(
+        "people links", "--state", "unlinked", "--trust", trust.vpd
+    )
 
     trust.write_register([entry])
     trust.run_nights()

@@ -376,6 +376,9 @@ def _apply_decision(
     outcome = line_outcome(decision)
     line = (key[0], decision.version.file, decision.version.line)
     before = stored.decision if stored and stored.decision.verdict != "removed" else None
+    if before is not None and _repeats_parked_row(decision, before):
+        uow.set_outcome(*line, Fate.UNCHANGED)
+        return []
     if outcome is not None and (before != decision or uow.has_outcome(*line)):
         uow.set_outcome(*line, outcome)
     if before is not None and before.verdict.startswith("parked"):
@@ -391,6 +394,12 @@ def _apply_decision(
         revision += 1
         publisher.publish(decision, before, revision, publisher.cause)
     return [(key, StoredDecision(decision, revision))]
+
+
+def _repeats_parked_row(decision: Decision, before: Decision) -> bool:
+    """Whether an export has repeated a row whose person is unknown. Its first line goes on waiting, and so ages."""
+    is_parked_row = decision.source == "lms" and decision.verdict == "parked_person"
+    return is_parked_row and decision.content == before.content and decision.version.order > before.version.order
 
 
 def _has_news_for_hold(decision: Decision, stored: StoredDecision) -> bool:

@@ -11,6 +11,7 @@ from services.competency.training.derivation.deriver import DecisionDeriver
 from services.competency.training.employee_numbers import store as numbers
 from services.competency.training.store import people as store
 from services.competency.training.translation.lms_records import NAMED_AS
+from shared.accounting import Fate
 from shared.common.number_references import PREFIX, hide_number
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -52,7 +53,13 @@ async def join_waiting(work: UnitOfWorkFactory, deriver: DecisionDeriver) -> int
         mappings = await deriver.lock_mappings(uow, {vpd for vpd, _ in holders})
         await store.lock_people(uow.connection, [*holders, *people])
         joined = []
+        stored = await store.load_decisions(uow.connection, holders)
         for reference, holder in sorted(holders.items()):
+            # The line that waited may be an earlier one than the fact's, if an export has repeated the row.
+            for entry in stored.get(reference, {}).values():
+                if entry.decision.verdict == "parked_person":
+                    waiting = entry.decision.version
+                    uow.set_outcome(reference[0], waiting.file, waiting.line, Fate.SUPERSEDED)
             for fact in await numbers.take_facts(uow.connection, reference):
                 if holder == numbers.ERASED:
                     uow.set_outcome(fact.vpd, fact.version.file, fact.version.line, ERASED_OUTCOME)
