@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 
 import typer
 
@@ -23,9 +23,11 @@ from esrbridge.exit_codes import ATTENTION
 from esrbridge.reports.next_steps import next_step
 from shared.common.counts import format_count
 from shared.contracts.attention.declaration import Owner
-from shared.contracts.attention.task_wording import describe_totals
+from shared.contracts.attention.task_wording import describe_totals, list_item_lines
 from shared.contracts.attention.tasks import LIST_TASKS
 from shared.errors import ConfigurationError
+
+MAX_ITEMS_SHOWN: Final = 3
 
 
 @returns(LIST_TASKS)
@@ -73,6 +75,8 @@ def _describe_list(listed: Mapping[str, Any], target: str, vpd: str) -> Iterator
             yield "  " + ": ".join(filter(None, (_describe_people(task), task["consequence"])))
         code = f" ({task['code']})" if task["code"] else ""
         yield f"  {task['text']} {task['advice']}{code}"
+        for line in list_item_lines(task, MAX_ITEMS_SHOWN):
+            yield f"    {line}"
         if task["set_aside"]:
             yield f"  Set aside by {task['set_aside']['who']}: {task['set_aside']['why']}"
         elif task["owner"] != Owner.HR and (command := next_step(task["what"], target, vpd)):

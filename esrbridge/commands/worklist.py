@@ -41,7 +41,7 @@ def worklist(
 ) -> None:
     """List the records that ESR's administrator has to add, change or delete, because ESR's interface cannot."""
     from shared.formats.spreadsheets import write_csv
-    from shared.sheets.worklist_sheet import build_sheet, fetch_all
+    from shared.sheets.worklist_sheet import build_sheet, fetch_all, sort_for_typing
 
     with exit_on_error():
         if output is not None and (json_ or output.suffix.lower() != ".csv"):
@@ -50,7 +50,7 @@ def worklist(
     reading = destination.run_reads(lambda session: fetch_all(lambda after: session.call(LIST_WORKLIST, after=after)))
     entries = run_async(reading)
     if output is None:
-        print_result(LIST_WORKLIST.to_json(entries), _TEXT, as_json=json_)
+        print_result(LIST_WORKLIST.to_json(entries if json_ else sort_for_typing(entries)), _TEXT, as_json=json_)
         return
     sheet = build_sheet(entries)
     with exit_on_error():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -17,6 +17,20 @@ if TYPE_CHECKING:
     from shared.contracts.attention.tasks import TaskCause
 
 CauseReader: TypeAlias = "Callable[[AsyncConnection, TrustConfig, datetime], Awaitable[list[TaskCause]]]"
+
+MAX_ITEMS: Final = 200
+"""How many of its records a task lists."""
+
+ALL_PEOPLE: Final = "array_agg(DISTINCT person_id) AS person_ids, count(*) AS number"
+"""SQL: the columns of a cause that has a group of rows."""
+
+
+def select_items(*, person_id: str = "person_id", **fields: str) -> str:
+    """Return the SQL for the ``items`` of a group of rows, given an expression for each field of ``TaskItem``."""
+    fields = {"person_id": person_id} | fields
+    pairs = ", ".join(f"'{name}', {expression}" for name, expression in fields.items())
+    item = f"jsonb_strip_nulls(jsonb_build_object({pairs}))"
+    return f"to_jsonb((array_agg({item} ORDER BY {item}->>'person_id', {item}))[1:{MAX_ITEMS}]) AS items"
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,8 +3,11 @@
 from collections.abc import Sequence
 from typing import Final
 
+from shared.contracts.attention.task_wording import list_item_lines
 from shared.contracts.attention.tasks import OperatorTask
 from shared.formats.spreadsheets import Sheet
+
+MAX_DETAILS: Final = 20
 
 _FIELDS_BY_HEADING: Final = {
     "Due": "due",
@@ -23,5 +26,8 @@ _FIELDS_BY_HEADING: Final = {
 
 def build_sheet(tasks: Sequence[OperatorTask]) -> Sheet:
     """Return a row for each task."""
-    rows = [[str(getattr(task, name)) for name in _FIELDS_BY_HEADING.values()] for task in tasks]
-    return Sheet("Tasks", list(_FIELDS_BY_HEADING), rows)
+    rows = []
+    for task in tasks:
+        cells = [str(getattr(task, name)) for name in _FIELDS_BY_HEADING.values()]
+        rows.append([*cells, "; ".join(list_item_lines(task.to_json(), MAX_DETAILS))])
+    return Sheet("Tasks", [*_FIELDS_BY_HEADING, "Details"], rows)

@@ -73,7 +73,10 @@ def test_training_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, monkey
     assert [(entries[person]["action"], entries[person]["new_date_from"]) for person in people] == [
         ("add", str(day))
     ] * 2
-    assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"] * 2
+    (task,) = list_tasks(trust)
+    assert (task["what"], task["number"], task["page"]) == ("esr-worklist", 2, "worklist")
+    trust.run_nights()
+    assert [(later["key"], later["since"]) for later in list_tasks(trust)] == [(task["key"], task["since"])]
 
     trust.esr.add(entered, FIRE, day)
     trust.run("completions done", "--reference", entries[closed_by_hand]["reference"], *WHY, "--json")

@@ -73,8 +73,10 @@ def test_record_corrected_in_the_console_is_applied_and_resolved(
     with open_page(browser, axe, url) as checker:
         page = checker.page
         sign_in_to_demo(page, "operator", password)
-        page.goto("/trusts/999/dead-letters")
-        page.locator("td a[href*='/dead-letters/']").first.click()
+        page.goto("/trusts/999/tasks")
+        task = page.get_by_role("row", name="the start date (date achieved) is not a valid date")
+        expect(task).to_contain_text("Fire Safety (2 years), the record has '20260231'")
+        task.get_by_role("link", name="Review").click()
         page.select_option("#edit-column", "date_from")
         page.fill("#edit-value", "2026-02-28")
         page.fill("#edit-why", "typing error")
@@ -89,13 +91,17 @@ def test_record_corrected_in_the_console_is_applied_and_resolved(
         expect(page.get_by_text("Resolved", exact=True)).to_be_visible()
 
 
-def test_next_months_induction_list_takes_two_clicks(
+def test_a_learning_managers_task_takes_one_click_and_the_induction_list_two(
     browser: Browser, axe: str, demonstration: tuple[str, str]
 ) -> None:
     url, password = demonstration
     with open_page(browser, axe, url) as checker:
         page = checker.page
         sign_in_to_demo(page, "learning-manager", password)
+        task = page.get_by_role("row", name="Safeguarding Adults - Level 1 - 3 Years, achieved on 3 March 2026")
+        name = task.get_by_role("link").first.inner_text()
+        task.get_by_role("link", name="Decide").click()
+        expect(page.get_by_role("link", name=name)).to_be_visible()
         page.get_by_role("link", name="Starters", exact=True).click()
         page.get_by_role("link", name="Next month").click()
         expect(page.get_by_role("heading", name="1 April 2026 to 30 April 2026")).to_be_visible()

@@ -8,6 +8,7 @@ from playwright.sync_api import Browser, Page, expect
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import PageChecker, check_page, open_console_page, open_page, sign_in
 from tests.service.console.web.rig import FILE, HEALTHY_RESPONSES
+from tests.support.console import tasks
 
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]
 NIGHT = {"day": "2026-03-03", "sent": 5, "confirmed": 1, "refused": 1, "open": 3, "overdue": 2}
@@ -145,17 +146,19 @@ def test_a_list_of_trusts_and_the_switcher(browser: Browser, axe: str, console: 
     with open_console_page(browser, axe, console) as checker:
         sign_in(console, checker.page.context, "viewer", both_trusts=True)
         checker.page.goto("/")
-        expect(checker.page.locator("#night-state")).to_have_text(
-            "No issues at 2 trusts. You do not need to do anything."
-        )
+        expect(checker.page.locator("#night-state")).to_have_text("No issues at 2 trusts.")
+        expect(checker.page.locator(".app-trust--unknown")).to_have_count(2)
         checker.check("trusts")
-        console.site.responses |= FAILING_NIGHT
+        console.site.responses |= tasks.RESPONSES | FAILING_NIGHT
+        console.site.responses["outbound/attention"] = [{"vpd": "991", "what": "matches", "number": 1}]
         checker.page.goto("/")
         expect(checker.page.locator("#night-state")).to_have_text("1 trust needs attention.")
         first = checker.page.locator(".app-trust").first
         expect(first).to_contain_text(
             "No files have arrived from ESR for several days at Example Hospital, and 2 other issues"
         )
+        for words in ("2 miss out", "Not verified", "1 overdue"):
+            expect(first).to_contain_text(words)
         checker.check("trusts-wrong")
         checker.page.goto("/trusts/991/tonight")
         checker.check("tonight-switcher")

@@ -11,6 +11,8 @@ def test_a_task_is_set_aside(browser, axe, console):
     with open_console_page(browser, axe, console) as checker:
         page = checker.page
         sign_in(console, page.context, "operator")
+        page.goto("/trusts/991/home")
+        checker.check("home")
         page.goto(PAGE)
         checker.check("tasks")
         page.get_by_role("row", name="Starts today").get_by_role("link", name="Set aside").click()

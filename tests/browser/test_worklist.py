@@ -18,7 +18,7 @@ def test_an_entry_is_closed_only_once_it_is_selected(browser, axe, console):
         expect(page.get_by_text("There is a problem")).to_be_visible()
         checker.check("worklist-error")
 
-        page.get_by_label("Reference").select_option("1")
+        page.get_by_label("Entry", exact=True).select_option("1")
         page.get_by_role("button", name="Close entry").click()
         expect(page.get_by_text("The entry is closed.")).to_be_visible()
     assert [body["reference"] for _, body in console.site.posted] == ["1"]

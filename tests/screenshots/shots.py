@@ -6,8 +6,8 @@ from tests.screenshots import steps
 from tests.screenshots.camera import Shot
 
 DEMO_SHOTS: Final = (
-    Shot("outcomes", "outcomes", bottom="table"),
-    Shot("tasks", "tasks", bottom="table"),
+    Shot("home", "home", bottom="table"),
+    Shot("tasks", "tasks?owner=esr", bottom="table"),
     Shot("person", "outcomes", bottom="tbody tr >> nth=3", prepare=steps.open_first_person),
     Shot("starters", "starters", bottom=".app-starter"),
     Shot("wards", "compliance/matrix", bottom="table"),

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.features.catalogue import list_with_fates
 from services.competency.features.translation import build_handlers
-from services.competency.training import issue_store
+from services.competency.training import cause_store, issue_store
 from services.competency.training.renewal.periods import uk_day
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_config
@@ -21,6 +21,8 @@ from shared.platform.service.component import BackgroundTask, Context, Parts
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
+
+    from shared.contracts.attention.tasks import TaskCause
 
 
 def _build_parts(context: Context) -> Parts:
@@ -50,6 +52,25 @@ async def _check_active(connection: AsyncConnection, trusts: Sequence[TrustConfi
     return issues
 
 
+async def _find_doubtful_names(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
+    """Return the findings about the names in the active mappings, which quote those names."""
+    from services.competency.training.mappings.active import load_active
+    from services.competency.training.mappings.framework_checks import find_unknown_names
+    from shared.contracts.attention.tasks import TaskCause, TaskItem
+
+    causes = []
+    for active in await load_active(connection, [trust]):
+        by_kind = {
+            IssueKind.SUBJECTS_DIFFER: active.list_unconfirmed(),
+            IssueKind.NAME_UNKNOWN: find_unknown_names(active.catalogue, uk_day(now)),
+        }
+        for kind, findings in by_kind.items():
+            items = [TaskItem(detail=finding.message) for finding in findings]
+            if items:
+                causes.append(TaskCause(what=kind, number=len(items), items=items))
+    return causes
+
+
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
 
@@ -66,6 +87,11 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.NOTHING_MAPPED, issue_store.NOTHING_MAPPED, _list_configured),
         IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING, list_with_fates),
         IssueCheck(_check_active),
+    ),
+    task_causes=(
+        cause_store.MAPPING_REPLACED,
+        cause_store.build_certification_missing(list_with_fates),
+        _find_doubtful_names,
     ),
     add_routes=_add_routes,
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from services.competency.reporting import issue_store
+from services.competency.reporting import cause_store, issue_store
 from services.competency.schema import MONTH_PEOPLE
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
@@ -59,6 +59,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.MONTH_NOT_CLOSED, issue_store.MONTH_NOT_CLOSED),
         IssueQuery(IssueKind.MONTH_IN_DOUBT, issue_store.MONTH_IN_DOUBT),
     ),
+    task_causes=cause_store.MONTHS,
     add_routes=_add_routes,
     personal_data=(
         PersonalDataTable(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.competency.schema import RECALLED_RECORDS
-from services.competency.training import issue_store
+from services.competency.training import cause_store, issue_store
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
 from shared.platform.service.component import Context
@@ -29,6 +29,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.RECALL_ORIGINS, issue_store.RECALL_ORIGINS),
         IssueQuery(IssueKind.UNEXPLAINED_IN_ESR, issue_store.UNEXPLAINED_IN_ESR),
     ),
+    task_causes=cause_store.RECALLS,
     add_routes=_add_routes,
     personal_data=(
         PersonalDataTable(

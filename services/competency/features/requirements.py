@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.competency.features.translation import build_handlers
-from services.competency.reporting import issue_store
+from services.competency.reporting import cause_store, issue_store
 from services.competency.reporting.lms_assignments.attention import find_unread
 from services.competency.reporting.lms_assignments.store import HISTORY_DAYS
 from services.competency.schema import EXEMPTIONS, LMS_ASSIGNMENTS
@@ -41,6 +41,7 @@ FEATURE: Final = Feature(
         IssueQuery(None, issue_store.REQUIREMENT_FINDINGS),
         IssueCheck(find_unread),
     ),
+    task_causes=(cause_store.REQUIREMENT_FINDINGS,),
     add_routes=_add_routes,
     personal_data=(
         PersonalDataTable(

@@ -6,7 +6,7 @@ from typing import Final
 
 from services.competency.features.translation import build_handlers
 from services.competency.schema import DIFFERENCES, UPLOADS
-from services.competency.training import issue_store
+from services.competency.training import cause_store, issue_store
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
@@ -41,6 +41,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.MISSING_IN_ESR, issue_store.MISSING_IN_ESR),
         IssueQuery(IssueKind.MISSING_IN_LMS, issue_store.MISSING_IN_LMS, _name_warning),
     ),
+    task_causes=(cause_store.build_missing_in_lms(_name_warning),),
     personal_data=(
         PersonalDataTable(
             DIFFERENCES, "differences found in ESR's last full file", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)

@@ -4,22 +4,27 @@ from typing import Final
 
 from services.competency.reporting.month_closing.waits import ATTENTION_AFTER, CATALOGUE_UNSETTLED
 
-MONTH_NOT_CLOSED: Final = f"""
-SELECT vpd, count(*) AS number
+LATE_MONTHS: Final = f"""
+SELECT vpd, day
 FROM competency.open_months
 WHERE vpd = ANY(CAST(:vpds AS text[]))
     AND COALESCE(CAST("order" ->> 'given_on' AS date), day) < CAST(:day AS date) - {ATTENTION_AFTER.days}
     AND waits <> jsonb_build_array($${CATALOGUE_UNSETTLED.sentence}$$)
-GROUP BY vpd
 """
 """A month that waits only for a change of the catalogue is no second task."""
 
-MONTH_IN_DOUBT: Final = """
-SELECT vpd, count(*) AS number, min(at) AS since, min(at) AS latest
+MONTH_NOT_CLOSED: Final = f"SELECT vpd, count(*) AS number FROM ({LATE_MONTHS}) late GROUP BY vpd"
+
+RECOUNTED: Final = """
+SELECT vpd, day, at
 FROM (
-    SELECT DISTINCT ON (vpd, day) vpd, action, at FROM competency.month_entries
+    SELECT DISTINCT ON (vpd, day) vpd, day, action, at FROM competency.month_entries
     WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd, day, number DESC
-) newest WHERE action = 'recounted' GROUP BY vpd
+) newest WHERE action = 'recounted'
+"""
+
+MONTH_IN_DOUBT: Final = f"""
+SELECT vpd, count(*) AS number, min(at) AS since, min(at) AS latest FROM ({RECOUNTED}) months GROUP BY vpd
 """
 
 REQUIREMENTS_DRAFT: Final = """

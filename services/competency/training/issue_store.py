@@ -26,16 +26,17 @@ SELECT vpd, count(*) AS number
 FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd
 """
 
-UNEXPLAINED_IN_ESR: Final = f"""
-SELECT d.vpd, count(*) AS number
+UNEXPLAINED_COMPLETIONS: Final = f"""
+SELECT d.vpd, d.person_id, d.decision
 FROM competency.decisions d
 WHERE d.vpd = ANY(CAST(:vpds AS text[])) AND {IS_DOUBTED_LATE} AND d.verdict = 'to_esr'
     AND d.decision -> 'provenance' ->> 'completion_basis' = '{Basis.UNKNOWN}'
     AND d.decision -> 'provenance' ->> 'is_uncounted' IS DISTINCT FROM 'true'
     AND NOT EXISTS (SELECT FROM competency.recalled_records e
         WHERE (e.vpd, e.person_id, e.record ->> 'key') = (d.vpd, d.person_id, d.key) OFFSET 0)
-GROUP BY d.vpd
 """
+
+UNEXPLAINED_IN_ESR: Final = f"SELECT vpd, count(*) AS number FROM ({UNEXPLAINED_COMPLETIONS}) sent GROUP BY vpd"
 
 MAPPING_REPLACED: Final = f"""
 SELECT v.vpd, count(*) AS number, max(v.at) AS since, max(v.at) AS latest
@@ -57,8 +58,8 @@ WHERE CASE WHEN COALESCE(s.version, {BRIDGE_YAML}) = {BRIDGE_YAML} THEN t.vpd <>
 
 CATALOGUE_CHANGED: Final = f"SELECT vpd, count(DISTINCT change) AS number FROM ({OPEN_CHANGES}) changes GROUP BY vpd"
 
-CERTIFICATION_MISSING: Final = """
-SELECT s.vpd, count(DISTINCT m ->> 'certification') AS number
+MAPPINGS_WITHOUT_CERTIFICATION: Final = """
+SELECT s.vpd, m AS mapping
 FROM competency.mapping_state s JOIN competency.listings l USING (vpd)
 LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version),
     jsonb_array_elements(COALESCE(v.content, s.configured) -> 'mappings') m
@@ -70,9 +71,13 @@ WHERE s.vpd = ANY(CAST(:vpds AS text[]))
     AND NOT EXISTS (SELECT FROM competency.catalogue_checks c WHERE c.vpd = s.vpd
         AND c.vpd = ANY(CAST(:with_fates AS text[]))
         AND c.memory #> ARRAY['mapped', m ->> 'certification', 'was_listed'] IS NOT NULL)
-GROUP BY s.vpd
 """
 """What ``mappings check`` reports as ME06, unless it is a change of the catalogue."""
+
+CERTIFICATION_MISSING: Final = f"""
+SELECT vpd, count(DISTINCT mapping ->> 'certification') AS number
+FROM ({MAPPINGS_WITHOUT_CERTIFICATION}) missing GROUP BY vpd
+"""
 
 MISSING_IN_ESR: Final = """
 SELECT t.vpd, count(*) AS number
@@ -89,10 +94,13 @@ GROUP BY t.vpd
 """
 """One ends when the LMS removes the completion or a later file brings it, because another full file may never come."""
 
-MISSING_IN_LMS: Final = f"""
-SELECT u.vpd, count(*) AS number
+UPLOADS_NOT_SHOWN: Final = f"""
+SELECT u.vpd, u.person_id, warned.decision
 FROM competency.uploads u CROSS JOIN LATERAL (
-    SELECT FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source, d.key) = (u.vpd, u.person_id, 'esr', u.key)
+    SELECT d.decision FROM competency.decisions d
+    WHERE (d.vpd, d.person_id, d.source, d.key) = (u.vpd, u.person_id, 'esr', u.key)
         AND d.decision -> 'warnings' @> to_jsonb(CAST(:not_shown AS text)) LIMIT 1
-) warned WHERE u.vpd = ANY(CAST(:vpds AS text[])) AND u.times >= {MAX_WRITE_ATTEMPTS} GROUP BY u.vpd
+) warned WHERE u.vpd = ANY(CAST(:vpds AS text[])) AND u.times >= {MAX_WRITE_ATTEMPTS}
 """
+
+MISSING_IN_LMS: Final = f"SELECT vpd, count(*) AS number FROM ({UPLOADS_NOT_SHOWN}) uploads GROUP BY vpd"

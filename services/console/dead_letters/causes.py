@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from datetime import datetime, timedelta
 from typing import Final
@@ -10,6 +11,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.dead_letters.explanation import Explanation, explain_record
 from services.console.dead_letters.superseded import is_correction_recognised
 from services.console.dead_letters.wording import describe_kind
 from services.console.issue_store import MAX_COUNTED
@@ -19,7 +21,7 @@ from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.tasks import TaskCause
+from shared.contracts.attention.tasks import TaskCause, TaskItem
 
 MAX_SEPARATE: Final = 20
 """More lines of one file than this with the same error have a common cause, which is not a typing error."""
@@ -70,6 +72,11 @@ def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
         return cause
     cause.page = f"dead-letters/{newest.id}"
     cause.person_ids = _list_people(vpd, newest)
+    explanation = explain_record(decode_current(newest), newest.code, newest.reason, (), is_edited=False)
+    cause.meaning = f"{describe_kind(newest.type)} could not be applied: {_reword(newest.reason, explanation)}"
+    if explanation.subject or explanation.wrong:
+        subject = explanation.subject.removeprefix("Certification ")
+        cause.items = [TaskItem(person_id="".join(cause.person_ids), subject=subject)]
     owner = _OWNERS.get(newest.type.partition(".")[0])
     if owner and newest.code.startswith(_BAD_VALUE_CODES):
         cause.owner = owner
@@ -80,6 +87,13 @@ def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
     if cause.advice and not is_correction_recognised(newest):
         cause.advice += " Then discard this failed record."
     return cause
+
+
+def _reword(reason: str, explanation: Explanation) -> str:
+    """Put ordinary words in place of the name of the column that is wrong."""
+    for wrong in explanation.wrong:
+        reason = re.sub(rf"^{re.escape(wrong.column)}\b", f"the {wrong.label}", reason)
+    return reason
 
 
 def _list_people(vpd: str, row: AnyRow) -> list[str]:

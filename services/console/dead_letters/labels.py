@@ -1,4 +1,4 @@
-"""Names the people whom the bridge knows only from a record that failed, so that HR can find them in ESR."""
+"""Reads from failed records what their tasks reveal: the names of people who are not known, and the wrong values."""
 
 from collections.abc import Collection
 from typing import Final
@@ -7,6 +7,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.dead_letters.explanation import explain_record
 from services.console.issue_store import MAX_COUNTED
 from services.console.store import decode_current
 from shared.contracts.attention.tasks import StaffLabel
@@ -32,6 +33,22 @@ async def load_labels(connection: AsyncConnection, vpd: str, person_ids: Collect
             labels[record.person_id] = StaffLabel(name=name, employee_number=record.employee_number)
     return labels
 
+
+async def load_wrong_values(connection: AsyncConnection, vpd: str, pages: Collection[str]) -> dict[str, str]:
+    """Return the wrong value of the record on each of these pages, if that page shows it without a reason."""
+    pages_by_id = {page.rpartition("/")[2]: page for page in pages}
+    values = {}
+    for row in await connection.execute(_UNEDITED, {"vpd": vpd, "ids": list(pages_by_id)}):
+        explanation = explain_record(decode_current(row), row.code, row.reason, (), is_edited=False)
+        for wrong in explanation.wrong:
+            values[pages_by_id[row.id]] = wrong.value or ""
+    return values
+
+
+_UNEDITED: Final = text("""
+SELECT id, code, reason, message, edited FROM console.dead_letters
+WHERE vpd = :vpd AND id = ANY(CAST(:ids AS text[])) AND edited IS NULL
+""")
 
 # In a line whose columns have slipped (R111), the fields hold other values.
 _FAILED_PEOPLE: Final = text(f"""

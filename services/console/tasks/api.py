@@ -4,7 +4,8 @@ from fastapi import APIRouter, Depends
 
 from services.console.issues.collection import collect_issues
 from services.console.tasks import store
-from services.console.tasks.collection import TaskReport, collect_tasks, label_tasks
+from services.console.tasks.collection import TaskReport, collect_tasks
+from services.console.tasks.labels import label_tasks
 from services.console.tasks.rules import count_tasks, select_tasks
 from shared.contracts.attention import tasks as contract
 from shared.network.service_client import ServiceClient

@@ -13,7 +13,7 @@ from shared.common.working_days import add_working_days, is_working_day
 from shared.contracts.attention.declaration import Category, Owner
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.outcomes import Outcome
-from shared.contracts.attention.tasks import OperatorTask, SetAside, TaskCause, TaskTotals
+from shared.contracts.attention.tasks import OperatorTask, SetAside, TaskCause, TaskItem, TaskTotals
 
 WORKING_DAYS_ALLOWED: Final = 5
 """For a task that is not urgent, and for which no first day or leaving day is waiting."""
@@ -55,10 +55,11 @@ def build_tasks(
     entries += _attach_misses(entries, sources)
     tasks = []
     for entry in entries:
-        key = _compute_key(entry.cause, secret)
+        key = _compute_key(secret, entry.cause.what, entry.cause.code, entry.cause.subject)
         mark = marks.get(key) or TaskMark(now)
         set_aside = _find_set_aside(entry.cause, mark, sources.acknowledged)
-        tasks.append(_build_task(entry, key, mark, set_aside))
+        items = [_date_item(item, key, marks, secret, now) for item in entry.cause.items] or _list_people(entry)
+        tasks.append(_build_task(entry, key, _find_since(entry.cause, mark, items), set_aside, items))
     return sorted(tasks, key=lambda task: (task.due, not task.consequence, task.person_id, task.key))
 
 
@@ -117,9 +118,31 @@ def _attach_misses(entries: Sequence[_Entry], sources: TaskSources) -> list[_Ent
     return [_Entry(misses[0].model_copy(update={"number": len(misses)}), misses) for misses in unexplained.values()]
 
 
-def _compute_key(cause: TaskCause, secret: bytes) -> str:
-    identity = f"{cause.what}\x1f{cause.code}\x1f{cause.subject}"
-    return hashlib.blake2b(identity.encode(), key=secret, digest_size=6).hexdigest()
+def _compute_key(secret: bytes, *parts: str) -> str:
+    return hashlib.blake2b("\x1f".join(parts).encode(), key=secret, digest_size=6).hexdigest()
+
+
+def _date_item(item: TaskItem, task_key: str, marks: Mapping[str, TaskMark], secret: bytes, now: datetime) -> TaskItem:
+    """Give an entry of a running list the time at which it was first seen."""
+    if not item.key:
+        return item
+    key = _compute_key(secret, task_key, item.key)
+    mark = marks.get(key) or TaskMark(now)
+    return item.model_copy(update={"key": key, "since": mark.found_at})
+
+
+def _find_since(cause: TaskCause, mark: TaskMark, items: Sequence[TaskItem]) -> datetime:
+    """Return when a task began. A running list may never be empty, so it is as old as its oldest entry."""
+    times = [item.since for item in items if item.since]
+    return min(times) if times else min(mark.found_at, cause.since or mark.found_at)
+
+
+def _list_people(entry: _Entry) -> list[TaskItem]:
+    """Return the people of a cause that lists no records, with what it means for each."""
+    items = [TaskItem(person_id=miss.person_ids[0], detail=miss.consequence) for miss in entry.misses]
+    affected = {item.person_id for item in items}
+    items += [TaskItem(person_id=person_id) for person_id in entry.cause.person_ids if person_id not in affected]
+    return items if len(items) > 1 else []
 
 
 def _find_set_aside(cause: TaskCause, mark: TaskMark, acknowledged: Iterable[Acknowledgement]) -> SetAside | None:
@@ -129,16 +152,18 @@ def _find_set_aside(cause: TaskCause, mark: TaskMark, acknowledged: Iterable[Ack
     return mark.set_aside if cause.number <= mark.number else None
 
 
-def _build_task(entry: _Entry, key: str, mark: TaskMark, set_aside: SetAside | None) -> OperatorTask:
+def _build_task(
+    entry: _Entry, key: str, since: datetime, set_aside: SetAside | None, items: list[TaskItem]
+) -> OperatorTask:
     cause = entry.cause
     kind = IssueKind(cause.what)
-    since = min(mark.found_at, cause.since or mark.found_at)
     people = {person_id for part in (cause, *entry.misses) for person_id in part.person_ids} - {""}
     affected = {miss.person_ids[0] for miss in entry.misses}
     if len(affected) == 1 == cause.number:  # of two duplicate records, name the one that is waiting
         people = affected
     meaning = (cause.meaning or kind.meaning).rstrip(".")
     owner = Owner(cause.owner or kind.get_owner(cause.code))
+    own_page = items[0].page if len(items) == 1 else ""
     return OperatorTask(
         key=key,
         what=kind.value,
@@ -153,9 +178,18 @@ def _build_task(entry: _Entry, key: str, mark: TaskMark, set_aside: SetAside | N
         consequence=_describe_consequence(entry.misses, len(people)),
         text=f"{meaning[:1].upper()}{meaning[1:]}.",
         advice=cause.advice or kind.get_advice(cause.code),
-        page=cause.page or kind.page,
+        page=own_page or cause.page or kind.page,
         set_aside=set_aside,
+        items=items,
+        item_count=_count_items(cause, items),
     )
+
+
+def _count_items(cause: TaskCause, items: Sequence[TaskItem]) -> int:
+    """Count what a task could list. A service gives only the first of many records, except in a running list."""
+    if cause.items and not cause.items[0].key:
+        return max(cause.number, len(items))
+    return len(items)
 
 
 def _find_due_day(entry: _Entry, kind: IssueKind, since: datetime) -> date:

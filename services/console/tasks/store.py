@@ -28,8 +28,8 @@ async def load_tasks(connection: AsyncConnection, vpd: str, sources: TaskSources
 
 async def record_tasks(connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], now: datetime) -> None:
     """Record that these are all of a trust's tasks. One that is missing only during a retry keeps its mark."""
-    await _save_marks(connection, vpd, tasks, now)
-    has_ended = TASK_MARKS.c.ended_at.is_(None) & ~one_of(TASK_MARKS.c.key, [task.key for task in tasks])
+    keys = await _save_marks(connection, vpd, tasks, now)
+    has_ended = TASK_MARKS.c.ended_at.is_(None) & ~one_of(TASK_MARKS.c.key, keys)
     await connection.execute(update(TASK_MARKS).where(TASK_MARKS.c.vpd == vpd, has_ended).values(ended_at=now))
 
 
@@ -61,12 +61,17 @@ def _check_request(task: OperatorTask, request: SetAsideRequest) -> None:
         raise DecisionError(f"the whole issue {task.what} was acknowledged. Undo that acknowledgement instead")
 
 
-async def _save_marks(connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], now: datetime) -> None:
+async def _save_marks(connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], now: datetime) -> list[str]:
+    """Store the marks of these tasks, and of their entries that have their own ages. Return the keys."""
     await connection.execute(
         delete(TASK_MARKS).where(TASK_MARKS.c.vpd == vpd, TASK_MARKS.c.ended_at <= now - GRACE_PERIOD)
     )
-    columns = {name: [getattr(task, name) for task in tasks] for name in ("key", "since", "number")}
-    await connection.execute(_UPSERT, {"vpd": vpd, **columns})
+    entries = [item for task in tasks for item in task.items if item.key]
+    keys = [task.key for task in tasks] + [entry.key for entry in entries]
+    times = [task.since for task in tasks] + [entry.since for entry in entries]
+    numbers = [task.number for task in tasks] + [1] * len(entries)
+    await connection.execute(_UPSERT, {"vpd": vpd, "key": keys, "since": times, "number": numbers})
+    return keys
 
 
 _UPSERT: Final = text("""

@@ -26,7 +26,7 @@ from services.console.web.pages.go_live import plan, task_list
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.outcomes import misses
 from services.console.web.pages.oversight import audit, settings
-from services.console.web.pages.overview import acknowledge, resync, tonight
+from services.console.web.pages.overview import acknowledge, learning_home, resync, tonight
 from services.console.web.pages.people import duplicates, exemptions, training
 from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.recalls import recalls
@@ -45,7 +45,7 @@ log = structlog.get_logger(__name__)
 PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
-        *(sign_in, manual, tonight, tasks, acknowledge, resync, audit, settings),
+        *(sign_in, manual, tonight, learning_home, tasks, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, misses, lms),

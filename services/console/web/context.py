@@ -4,6 +4,7 @@ import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
@@ -25,6 +26,7 @@ from shared.common.clock import Clock
 from shared.common.credentials import SIGN_IN, use_credential
 from shared.common.request_context import use_request
 from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.attention.tasks import TaskTotals
 from shared.contracts.rights import Right
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -48,6 +50,14 @@ class PageError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
+class CountedTasks:
+    """A trust's tasks, as they were last counted."""
+
+    at: datetime
+    totals: TaskTotals
+
+
+@dataclass(frozen=True, slots=True)
 class ConsoleContext:
     """The dependencies shared by all pages."""
 
@@ -68,6 +78,8 @@ class ConsoleContext:
     """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
     person_ids: dict[str, dict[str, str]] = field(default_factory=dict)
     """A cache of each trust's person IDs, by the keyed hash that stands for them in URLs."""
+    counted_tasks: dict[str, CountedTasks] = field(default_factory=dict)
+    """A cache by VPD, for the page that lists all trusts."""
     templates: Environment = field(init=False, default_factory=create_environment)
 
     async def find_session(self, cookie: str, *, by_hand: bool) -> Session | None:

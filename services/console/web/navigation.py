@@ -25,6 +25,7 @@ class MenuEntry:
 # A user starts on the first entry of their header, so the order matters.
 MENU: Final = (
     MenuEntry("tonight", "Last night", "What arrived, and what needs attention.", ("operator", "viewer", "approver")),
+    MenuEntry("home", "Home", "The outcomes, and the learning team's tasks.", ("learning manager",)),
     MenuEntry(
         "people",
         "Find a person",
@@ -52,7 +53,7 @@ MENU: Final = (
         "Who is up to date, by subject and organisation.",
         ("learning manager", "manager", "viewer"),
     ),
-    MenuEntry("tasks", "Tasks", "What someone must decide or correct.", ("operator", "approver", "learning manager")),
+    MenuEntry("tasks", "Tasks", "What someone must decide or correct.", ("operator", "approver")),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(

@@ -1,6 +1,6 @@
 """Helpers for pages that call other services: auditing, error pages and form fields."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any, Final, ParamSpec, TypeVar
@@ -10,7 +10,9 @@ from starlette.responses import RedirectResponse, Response
 from services.console import store
 from services.console.audit_store import AuditStore
 from services.console.search_hashes import hash_staff_number
+from services.console.tasks.labels import fetch_staff_labels
 from services.console.web.context import PageError, PageRequest
+from shared.contracts.attention.tasks import LIST_TASKS, TaskItem
 from shared.contracts.operation import AnyOperation, Audit, Operation
 from shared.errors import DecisionError
 from shared.messaging.audit import Outcome
@@ -64,6 +66,19 @@ async def fetch_visible(
     if result is not None and fields.get("reveal"):
         await record_action(context, operation, fields, "done")
     return result
+
+
+def may_reveal(context: PageRequest) -> bool:
+    """Whether the user may see the names of the whole trust's people in a list."""
+    return context.caller.organisations_for(context.vpd, LIST_TASKS.reveal_right) is None
+
+
+async def fetch_people(context: PageRequest, person_ids: Collection[str], page: str) -> dict[str, TaskItem]:
+    """Return a label for each person ID. It has a name if the user has the right to it, and that is audited."""
+    labels = await fetch_staff_labels(context.site.client, context.vpd, set(person_ids), reveal=may_reveal(context))
+    if any(label.name for label in labels.values()):
+        await record_action(context, audit_as(LIST_TASKS, "revealed names", page).at(context.vpd), {}, "done")
+    return {person_id: TaskItem(person_id=person_id, **dict(labels.get(person_id, ()))) for person_id in person_ids}
 
 
 async def submit_action(

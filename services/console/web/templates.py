@@ -7,6 +7,9 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from services.console.web import formatting
 from services.console.web.manual import link_citations
+from services.console.web.outcome_figures import list_bars, summarise_outcome
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.task_wording import describe_item, describe_totals
 from shared.contracts.rights import Right
 from shared.contracts.staff.post_gaps import HOW_TO_SUPPLY, describe_missing
 
@@ -20,4 +23,6 @@ def create_environment() -> Environment:
     environment.lstrip_blocks = True
     environment.filters |= formatting.FILTERS | {"linked": link_citations}
     environment.globals |= {"Right": Right, "describe_missing": describe_missing, "HOW_TO_SUPPLY": HOW_TO_SUPPLY}
+    environment.globals |= {"IssueKind": IssueKind, "describe_item": describe_item, "describe_totals": describe_totals}
+    environment.globals |= {"summarise_outcome": summarise_outcome, "list_bars": list_bars}
     return environment

@@ -22,6 +22,24 @@ from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
 
+class StaffLabel(PersonLabel):
+    """Who a task is about. ``name`` and ``employee_number`` are empty unless personal values were revealed."""
+
+    employee_number: str = ""
+
+
+class TaskItem(StaffLabel):
+    """One of the records that a task is about."""
+
+    person_id: str = ""
+    subject: str = Field(default="", description="The training, if any. A list of tasks has its name, and not its ID.")
+    detail: str = Field(default="", description="What is known of it, such as its dates. It has no personal values.")
+    value: str = Field(default="", description="The value that is wrong. Empty unless it is revealed.")
+    page: str = Field(default="", description="The trust's page for this record alone, if it has one.")
+    key: str = Field(default="", description="Only in a list whose entries come and go, and so have their own ages.")
+    since: Timestamp | None = None
+
+
 class TaskCause(ResponseModel):
     """One thing to decide or correct, as a service stores it. What is left empty comes from its kind.
 
@@ -42,12 +60,7 @@ class TaskCause(ResponseModel):
     page: str = ""
     consequence: str = ""
     explained_by: str = ""
-
-
-class StaffLabel(PersonLabel):
-    """Who a task is about. ``name`` and ``employee_number`` are empty unless personal values were revealed."""
-
-    employee_number: str = ""
+    items: list[TaskItem] = Field(default_factory=list)
 
 
 class SetAside(ResponseModel):
@@ -77,6 +90,8 @@ class OperatorTask(StaffLabel):
     advice: str
     page: str
     set_aside: SetAside | None
+    items: list[TaskItem] = Field(default_factory=list, description="Its first 200 records or people.")
+    item_count: int = Field(default=0, description="How many there are in all.")
 
 
 class TaskTotals(ResponseModel):

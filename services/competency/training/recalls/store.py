@@ -143,7 +143,7 @@ _IS_AT_ORIGIN: Final = """COALESCE((
     ), false)"""
 
 FALSE_ORIGINALS: Final = f"""
-SELECT t.vpd FROM (
+SELECT t.vpd, t.person_id, t.source, t.certification, t.day FROM (
     SELECT DISTINCT e.vpd, e.person_id, r.* FROM competency.recalled_records e,
         jsonb_to_record(e.record) AS r(source text, key text, certification text, day text, is_mapping boolean)
     WHERE e.vpd = ANY(CAST(:vpds AS text[])) AND e.state = 'approved' AND NOT r.is_mapping

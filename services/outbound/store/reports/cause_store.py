@@ -9,21 +9,27 @@ from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKL
 from services.outbound.store.reports.report_store import REFUSED_LINKS
 from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, IS_QUESTION, REFUSED_LEARNING
 from shared.codes import AccountCode
+from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
-from shared.platform.task_causes import CauseQuery
+from shared.events import ConflictCode
+from shared.platform.task_causes import ALL_PEOPLE, CauseQuery, select_items
 
 _ONE_PERSON: Final = "person_id AS subject, ARRAY[person_id] AS person_ids"
-_ALL_PEOPLE: Final = "array_agg(DISTINCT person_id) AS person_ids, count(*) AS number"
+_DATES: Final = (
+    """concat('achieved on ', content->>'achieved_on', ', expires on ' || NULLIF(content->>'expires_on', ''))"""
+)
 
 
 def _explain_address(code: str) -> dict[str, str]:
     advice = "Enter a working e-mail address of their own in ESR. The password then follows by itself."
     if code == AccountCode.A107:
-        advice += " Correct everyone who has this address on the same day, or the last one's password is sent to it."
+        advice += " If it really is theirs alone, set a password for them in the LMS."
     return {"meaning": AccountCode[code].meaning, "advice": advice}
 
 
 def _explain_refusal(code: str) -> dict[str, str]:
+    if code == "idnumber-taken":
+        return {"meaning": "another account in the LMS has this person's ID number"}
     value = {"username-taken": "user name", "email-taken": "e-mail address"}.get(code)
     if value is None:
         return {}
@@ -46,6 +52,8 @@ def _explain_difference(code: str) -> dict[str, str]:
     return {"meaning": DifferenceCode(code).meaning, "advice": DifferenceCode(code).advice}
 
 
+_UNCLEARED_ITEMS: Final = select_items(detail="'clear the ' || name")
+
 ACCOUNTS: Final = (
     CauseQuery(
         IssueKind.MATCHES,
@@ -53,8 +61,8 @@ ACCOUNTS: Final = (
     ),
     CauseQuery(
         IssueKind.LINKS_REFUSED,
-        f"SELECT DISTINCT subject, ARRAY[subject] AS person_ids, why AS code FROM ({REFUSED_LINKS}) links "
-        "WHERE vpd = :vpd",
+        f"SELECT DISTINCT subject, ARRAY[subject] AS person_ids, why AS code, 'matches' AS page "
+        f"FROM ({REFUSED_LINKS}) links WHERE vpd = :vpd",
     ),
     CauseQuery(
         IssueKind.ACCOUNTS_REFUSED,
@@ -63,12 +71,13 @@ ACCOUNTS: Final = (
     ),
     CauseQuery(
         IssueKind.JOBS_REFUSED,
-        f"SELECT {_ALL_PEOPLE}, jobs_refused AS code FROM outbound.accounts "
+        f"SELECT {ALL_PEOPLE}, jobs_refused AS code FROM outbound.accounts "
         "WHERE vpd = :vpd AND jobs_refused <> '' GROUP BY jobs_refused",
     ),
     CauseQuery(
         IssueKind.VALUES_NOT_CLEARED,
-        f"SELECT {_ONE_PERSON}, count(*) AS number FROM outbound.accounts, jsonb_object_keys(uncleared) "
+        f"SELECT {_ONE_PERSON}, count(*) AS number, {_UNCLEARED_ITEMS} "
+        "FROM outbound.accounts, jsonb_object_keys(uncleared) AS name "
         "WHERE vpd = :vpd AND uncleared <> '{}' GROUP BY person_id",
     ),
     CauseQuery(
@@ -79,21 +88,34 @@ ACCOUNTS: Final = (
     ),
 )
 
+_REFUSED_ITEMS: Final = select_items(subject="content->>'competence_name'", detail=_DATES)
+
 TRAINING: Final = CauseQuery(
     IssueKind.LEARNING_REFUSED,
     f"""
-SELECT {_ALL_PEOPLE}, code, subject, 'the LMS rejected training for ' || subject AS meaning
+SELECT {ALL_PEOPLE}, {_REFUSED_ITEMS}, code, subject,
+    CASE subject WHEN 'evidence' THEN 'the LMS rejected evidence of training'
+        ELSE concat('the LMS rejected training for ''', subject, '''') END AS meaning
 FROM outbound.deliveries, COALESCE(NULLIF(content->>'certification', ''), 'evidence') AS subject
 WHERE vpd = :vpd AND {REFUSED_LEARNING} GROUP BY code, subject""",
+)
+
+_COMPLETION_ITEMS: Final = select_items(
+    subject="COALESCE(NULLIF(content->>'certification', ''), content->>'competence_name')",
+    detail=_DATES,
+    page="'completions/references/' || sent.reference",
 )
 
 COMPLETIONS: Final = CauseQuery(
     IssueKind.COMPLETIONS,
     f"""
-SELECT {_ALL_PEOPLE}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
+SELECT {ALL_PEOPLE}, {_COMPLETION_ITEMS}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
     WHEN code IN ('B204', 'B205', 'B210', 'B212') THEN COALESCE(content->>'competence_id', '')
     ELSE person_id END AS subject
-FROM outbound.completions c WHERE vpd = :vpd AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST} GROUP BY code, subject""",
+FROM outbound.completions c LEFT JOIN LATERAL (SELECT i.reference FROM outbound.items i
+    WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
+    ORDER BY i.file_number DESC, i.position DESC LIMIT 1) sent ON true
+WHERE vpd = :vpd AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST} GROUP BY code, subject""",
     _explain_completion,
     build_worklist_parameters,
 )
@@ -101,25 +123,50 @@ FROM outbound.completions c WHERE vpd = :vpd AND {COMPLETION_CASES} AND NOT {IS_
 
 WORKLIST: Final = CauseQuery(
     IssueKind.ESR_WORKLIST,
-    f"SELECT {_ONE_PERSON}, count(*) AS number, 'Make the changes on the worklist.' AS advice "
-    f"FROM {WORKLIST_ENTRIES} GROUP BY person_id",
+    f"""
+SELECT array_agg(person_id) AS person_ids, CAST(sum(entries) AS int) AS number,
+    jsonb_agg(jsonb_build_object('person_id', person_id, 'key', person_id) ORDER BY person_id) AS items,
+    'Make the changes on the worklist.' AS advice
+FROM (SELECT person_id, count(*) AS entries FROM {WORKLIST_ENTRIES} GROUP BY person_id) people HAVING count(*) > 0""",
     parameters=build_worklist_parameters,
 )
+"""The administrator types all of them at one sitting, so they are one task."""
+
+_HELD_ITEMS: Final = select_items(
+    subject=r"""CASE WHEN kind = 'repairs' THEN regexp_replace(change, '^\S+ ?| ?\d+-\d+-\d+$', '', 'g')
+        WHEN change = 'job adopted' THEN 'a job that an administrator entered'
+        WHEN kind NOT IN ('suspensions', 'erasures') THEN replace(change, 'idnumber', 'ID number') END""",
+    detail="""CASE WHEN kind IN ('esr-completions', 'lms-completions') THEN after
+        WHEN kind IN ('esr-withdrawals', 'lms-withdrawals') THEN 'achieved on ' || NULLIF(before, '')
+        WHEN kind = 'repairs' AND after = 'repaired' THEN before END""",
+)
+"""Other values may be personal, so only the hold's own page has them."""
 
 HOLDS: Final = CauseQuery(
     None,
     f"""
-SELECT what, {_ALL_PEOPLE}, min(since) AS since, 'guards/holds/' || kind AS page,
+SELECT what, {ALL_PEOPLE}, {_HELD_ITEMS}, min(since) AS since, 'guards/holds/' || kind AS page,
     concat(CAST(since AT TIME ZONE 'Europe/London' AS date)) AS subject
-FROM (SELECT what, kind, person_id, since FROM ({UNDECIDED_CHANGES}) changes UNION ALL
-    SELECT kind, kind, person_id, since FROM outbound.held_surges WHERE vpd = :vpd AND {IS_UNDECIDED}) held
+FROM (SELECT what, kind, person_id, since, subject AS change, before, after FROM ({UNDECIDED_CHANGES}) changes
+    UNION ALL SELECT kind, kind, person_id, since, subject, before, after
+    FROM outbound.held_surges WHERE vpd = :vpd AND {IS_UNDECIDED}) held
 GROUP BY what, kind, subject""",
 )
 """Each day's batch is a task, so that a second accident is news."""
 
+_DIFFERENCE_ITEMS: Final = select_items(
+    subject="""CASE WHEN kind = 'evidence' THEN (SELECT d.content->>'competence_name' FROM outbound.deliveries d
+        WHERE (d.vpd, d.person_id, d.key) = (listed.vpd, listed.source_person_id, listed.key)) ELSE reference END""",
+    detail="""concat_ws(', ', 'achieved on ' || NULLIF(completed_on, ''),
+        'the LMS has ' || NULLIF(lms_completed_on, ''))""",
+)
+_IS_FUTURE_IN_ESR: Final = f"code = '{ConflictCode.IMPOSSIBLE_DATE}' AND strpos(message, 'Date From in ESR') > 0"
+
 DIFFERENCES: Final = CauseQuery(
     IssueKind.DIFFERENCES,
-    f"SELECT {_ONE_PERSON}, code, count(*) AS number, COALESCE(min(message), '') AS meaning "
-    f"FROM ({OPEN_ENTRIES}) listed GROUP BY person_id, code",
+    f"""
+SELECT {_ONE_PERSON}, code, count(*) AS number, COALESCE(min(message), '') AS meaning, {_DIFFERENCE_ITEMS},
+    CASE WHEN bool_and({_IS_FUTURE_IN_ESR}) THEN '{Owner.ESR}' ELSE '' END AS owner
+FROM ({OPEN_ENTRIES}) listed GROUP BY person_id, code""",
     _explain_difference,
 )

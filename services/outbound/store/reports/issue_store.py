@@ -108,7 +108,8 @@ WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY 1, 2
 """
 
 UNDECIDED_CHANGES: Final = f"""
-SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}') AS what, kind, person_id, since
+SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}') AS what, kind, person_id, since,
+    subject, before, after
 FROM outbound.held_changes h
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
     AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}

@@ -124,6 +124,12 @@ def create_services(
             recorded_uploads.append((name, origin, await request.body()))
             return _respond("ingest", request, {"name": name})
 
+        @app.post("/v1/trusts/{vpd}/labels")
+        async def list_labels(vpd: str, request: Request) -> Any:
+            """It is no action, so it is not recorded. The stubbed names are returned only on request."""
+            wants_names = (await request.json()).get("reveal")
+            return _respond(name, request, responses.get(f"POST {name}/labels") if wants_names else {})
+
         @app.post("/v1/trusts/{vpd}/{path:path}")
         async def do(vpd: str, path: str, request: Request) -> Any:
             recorded_posts.append((f"{name}/{path}", await request.json()))

@@ -4,6 +4,8 @@ import re
 
 from tests.service.console.web.rig import open_console_rig
 from tests.support.console.completions import get_page
+from tests.support.console.reconciliation import ENTRY
+from tests.support.console.reconciliation import RESPONSES as RECONCILIATION
 from tests.support.console.tasks import PAGE, RESPONSES
 
 
@@ -29,8 +31,8 @@ async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, 
 
         await site.sign_in("viewer")
         site.responses["people/attention/causes"] = 503
-        assert "did not respond: people" in await get_page(site, PAGE)
-        assert not site.posted[-1][1].get("reveal")
+        body = await get_page(site, PAGE)
+        assert ("did not respond: people" in body, "Ada" in body) == (True, False)
         assert (await site.browser.get(f"{PAGE}/download")).status_code == 503
         assert (await site.browser.get(form)).status_code == 403
 
@@ -46,3 +48,50 @@ async def test_last_night_leads_with_outcomes_and_is_red_only_for_an_incident(mo
         site.responses["ingest/attention"] = [{"vpd": "991", "what": "feed-silent", "number": 1}]
         body = await get_page(site, "/trusts/991/tonight")
         assert ("app-verdict--act" in body, "1 incident needs attention" in body) == (True, True)
+
+        site.responses |= {"ingest/attention": 503, "ingest/files": 503}
+        assert "The status is not known." in await get_page(site, "/trusts/991/tonight")
+
+
+async def test_a_learning_manager_starts_with_the_outcomes_and_her_tasks(module_database, passwords):
+    async with open_console_rig(module_database, passwords["console"]) as site:
+        site.responses |= RESPONSES
+        await site.sign_in("learning manager")
+        assert (await site.browser.get("/")).headers["location"] == "/trusts/991/home"
+        body = await get_page(site, "/trusts/991/home")
+        assert body.index("2 miss out") < body.index("Not verified") < body.index("2 tasks are open")
+        assert ("may already have an account" in body, "e-mail" in body, "HR (1)" in body) == (True, False, True)
+
+
+async def test_each_task_opens_its_own_case(module_database, passwords):
+    rejected = [
+        {"person_id": f"900000{number}", "subject": "FIRE-2Y", "page": f"completions/references/L{number}"}
+        for number in (1, 2)
+    ]
+    causes = [
+        {"what": "completions", "code": "B205", "person_ids": ["9000001", "9000002"], "number": 2, "items": rejected},
+        {"what": "completions", "code": "B207", "person_ids": ["9000001"], "items": rejected[:1]},
+        {"what": "differences", "code": "copy-redated", "person_ids": ["9000001"]},
+    ]
+    async with open_console_rig(module_database, passwords["console"]) as site:
+        site.responses |= RESPONSES | RECONCILIATION | {"outbound/attention/causes": causes, "competency/attention": []}
+        site.responses["outbound/reconciliation/differences"] = [
+            ENTRY | {"reference": "FIRE-2Y"},
+            ENTRY | {"id": "77aa", "person_id": "9000002"},
+        ]
+        await site.sign_in("learning manager")
+        body = await get_page(site, "/trusts/991/home")
+        one, differences, several = sorted(re.findall(r'href="([^"]+)">Decide', body))
+        assert (one, "FIRE-2Y" in body) == ("/trusts/991/completions/references/L1", False)
+
+        body = await get_page(site, several)
+        assert re.findall(r'references/(\w+)">Decide', body) == ["L1", "L2"]
+        assert ("Ada" in body, body.count(">Fire safety<")) == (True, 2)
+
+        body = await get_page(site, differences)
+        assert ("Ada" in body, "Fire safety" in body, "9000002" in body) == (True, True, False)
+        assert "revealed names" in str(await site.audit_events())
+
+        await site.sign_in("viewer")
+        for url in (several, differences):
+            assert "Ada" not in await get_page(site, url)

@@ -6,13 +6,15 @@ import pytest
 
 from services.console.notifications.digest_rules import DigestHistory, list_owners, plan_task_message
 from services.console.notifications.recipients import list_channels
+from services.console.tasks.naming import name_training
 from services.console.tasks.rules import TaskMark, TaskSources, build_tasks
 from shared.common.clock import LONDON
 from shared.config.notifications import NotificationChannel
 from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
-from shared.contracts.attention.tasks import SetAside, TaskCause
+from shared.contracts.attention.task_wording import list_item_lines
+from shared.contracts.attention.tasks import SetAside, TaskCause, TaskItem
 from tests.support.trust_settings import NEWEST_VERSION, build_bridge_config
 
 NOW = datetime(2026, 3, 2, 8, tzinfo=LONDON)
@@ -121,6 +123,33 @@ def test_a_message_on_a_holiday_leaves_out_what_can_wait():
     (starter,) = build(cause("matches", "1"), starter_miss(3), now=in_april(3))
     message = plan_task_message(NotificationChannel(**MAIL), [overdue, starter], DigestHistory(), in_april(3))
     assert message.tasks == [starter]
+
+
+def test_a_running_list_is_as_old_as_its_oldest_entry():
+    def build_worklist(*people, marks=None, now=NOW):
+        items = [TaskItem(person_id=person, key=person) for person in people]
+        (task,) = build(TaskCause(what="esr-worklist", person_ids=people, items=items), marks=marks, now=now)
+        return task
+
+    first, later = build_worklist("1"), NOW + timedelta(days=7)
+    marks = {first.key: TaskMark(NOW), first.items[0].key: TaskMark(NOW)}
+    assert build_worklist("1", "2", marks=marks, now=later).due == first.due
+    assert build_worklist("2", marks=marks, now=later).due == first.due + timedelta(days=7)
+
+
+def test_training_has_its_name_and_other_words_stay_as_they_are():
+    item = TaskItem(person_id="1", subject="ESR", detail="achieved on 2026-03-01, as ESR-2026-03-01")
+    refused = cause("learning-refused", "1", meaning="ESR's course 'ESR' and 'Other'", items=[item])
+    missed = miss("1", "learning-refused").model_copy(update={"consequence": "lacks training (ESR)"})
+    (task,) = build(refused, missed)
+    task = name_training(task, {"ESR": "Using ESR"})
+    assert (task.text, task.consequence) == ("ESR's course 'Using ESR' and 'Other'.", "lacks training: Using ESR")
+    assert list_item_lines(task.to_json(), 3) == ["Using ESR, achieved on 1 March 2026, as ESR-2026-03-01"]
+
+
+def test_a_task_for_many_names_the_first_few():
+    (task,) = build(cause("jobs-refused", "1", "2", "3"), miss("3", "jobs-refused"))
+    assert list_item_lines(task.to_json(), 2) == ["Person 3, Person 1 and 1 more"]
 
 
 def test_a_task_keeps_its_age_and_stays_aside_until_it_grows():

@@ -5,13 +5,16 @@ from typing import Final
 
 from starlette.responses import Response
 
+from services.console.tasks.labels import fetch_training_names
 from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
+    fetch_people,
     form_field,
     parse_number,
     submit_action,
 )
+from services.console.web.pages.tasks.rows import find_task
 from shared.contracts.lms import reconciliation as contract
 from shared.contracts.rights import Right
 
@@ -57,10 +60,16 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     requested = form_field(context, "view") or context.query_param("view")
     view = next((name for name in VIEWS if name == requested), next(iter(VIEWS)))
     after = form_field(context, "after").replace("\0", "")
+    task = await find_task(context, context.query_param("task")) if context.query_param("task") else None
+    if task:
+        after = f"{task.person_id}/"
     current, entries = await asyncio.gather(
         fetch_optional(context, contract.GET_RECONCILIATION.at(context.vpd)),
         fetch_optional(context, contract.LIST_DIFFERENCES.at(context.vpd), view=view, after=after, limit=PAGE_SIZE + 1),
     )
+    if task and entries:
+        entries = [entry for entry in entries if (entry.person_id, entry.code) == (task.person_id, task.code)]
+    names = await fetch_training_names(context.site.client, context.vpd) if entries else {}
     return context.page(
         "accounts/reconciliation.html",
         status,
@@ -68,7 +77,10 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         current=current,
         entries=entries and entries[:PAGE_SIZE],
         next_cursor=entries[PAGE_SIZE - 1].cursor if entries and len(entries) > PAGE_SIZE else "",
-        after=after,
+        people=await fetch_people(context, [entry.person_id for entry in entries or ()], "differences"),
+        names=names,
+        is_one_task=task is not None,
+        after="" if task else after,
         view=view,
         views=VIEWS,
         problem=problem,

@@ -13,6 +13,7 @@ from services.console.web.page_helpers import (
     call_action,
     fetch,
     fetch_optional,
+    fetch_people,
     form_field,
     form_reason,
     load_person_hasher,
@@ -155,6 +156,7 @@ async def _render_completions(
         status,
         trust=context.trust,
         hash_person=await load_person_hasher(context),
+        people=await fetch_people(context, [completion.person_id for completion in completions], "completions"),
         histories=[
             {
                 "completion": completion,

@@ -11,6 +11,7 @@ from starlette.responses import RedirectResponse, Response
 from services.console import store
 from services.console.dead_letters import grouping, search, views
 from services.console.dead_letters.actions import DeadLetterCommands
+from services.console.dead_letters.explanation import Explanation, explain_record
 from services.console.dead_letters.search import Search, Selection
 from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import DeadLetterError
@@ -25,7 +26,6 @@ from services.console.web.page_helpers import (
     record_action,
     run_own_action,
 )
-from services.console.web.pages.dead_letters.explanation import Explanation, explain_record
 from shared.codes import LmsCode
 from shared.common.clock import LONDON
 from shared.contracts.administration import dead_letters as contract

@@ -1,9 +1,12 @@
 """Shows the outcomes' figures, and lists the people for whom one does not hold."""
 
+from functools import partial
 from typing import Final
 
 from starlette.responses import Response
 
+from services.console.tasks.labels import fetch_training_names
+from services.console.tasks.naming import name_subject
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import fetch, fetch_visible, load_person_hasher
 from shared.contracts.attention.issue_kinds import list_kinds
@@ -31,6 +34,7 @@ async def show_misses(context: PageRequest) -> Response:
         figures=figures,
         outcome=outcome or "",
         misses=misses[:PAGE_SIZE],
+        name_subject=partial(name_subject, names=await fetch_training_names(context.site.client, context.vpd)),
         after=after,
         has_more=len(misses) > PAGE_SIZE,
         kinds={kind.value: kind for kind in list_kinds()},

@@ -28,6 +28,7 @@ from services.console.web.navigation import find_start_page, list_entries
 from services.console.web.page_helpers import (
     fetch_optional,
 )
+from services.console.web.pages.overview.all_trusts import TrustFigures, read_figures
 from services.console.web.pages.overview.night_summary import (
     NightData,
     file_cursor,
@@ -38,8 +39,8 @@ from services.console.web.pages.overview.night_summary import (
 )
 from shared.config import TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
-from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.outcomes import OutcomeFigures
 from shared.contracts.attention.task_wording import describe_totals
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
@@ -62,13 +63,13 @@ class TrustRow:
     trust: TrustConfig
     issues: Sequence[Issue]
     nights: Sequence[Night]
-    has_tasks: bool
+    figures: TrustFigures
 
     @property
     def state(self) -> str:
-        """``act`` for an incident or an urgent issue, ``see`` for any other issue, ``good`` for none."""
+        """``act`` for an incident or an urgent issue, ``see`` for any other, or else ``good`` if verified."""
         if not self.issues:
-            return "good"
+            return "good" if _are_verified(self.figures.outcomes) else "unknown"
         return "act" if self.issues[0].is_incident or self.issues[0].what.is_urgent else "see"
 
     @property
@@ -91,11 +92,11 @@ async def home(context: PageRequest) -> Response:
         return context.page("overview/choose_trust.html", others=others)
     now = context.site.clock.now()
     needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
+    figures = await read_figures(context.site, trusts, needs)
     lines = []
     for trust in trusts:
         lasting = list_lasting(needs.of(trust.vpd), now)
-        has_tasks = any(issue.category is Category.TASK for issue in lasting)
-        lines.append(TrustRow(trust, select_alarms(trust, lasting), nights[trust.vpd], has_tasks))
+        lines.append(TrustRow(trust, select_alarms(trust, lasting), nights[trust.vpd], figures[trust.vpd]))
     lines.sort(key=_rank_trust)
     return context.page(
         "overview/home.html",
@@ -137,6 +138,7 @@ async def tonight(context: PageRequest) -> Response:
         "overview/tonight.html",
         trust=context.trust,
         outcomes=outcomes,
+        is_verified=_are_verified(outcomes),
         tasks=tasks,
         parts=sort_by_state(parts),
         problems=[part for part in parts if part.state == "act" and not data.of(part.key)],
@@ -146,6 +148,10 @@ async def tonight(context: PageRequest) -> Response:
         nights=nights[context.vpd],
         now=data.now,
     )
+
+
+def _are_verified(outcomes: Sequence[OutcomeFigures]) -> bool:
+    return bool(outcomes) and all(figures.verified for figures in outcomes)
 
 
 async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> dict[str, list[Night]]:
@@ -239,7 +245,7 @@ PAGES: Final = {
 
 
 def _rank_trust(line: TrustRow) -> tuple[object, ...]:
-    """Order trusts by their worst issue and then by how many they have. Those without any come last."""
+    """Order trusts by their worst issue and then by how many they have. The rest go by their overdue tasks."""
     if not line.issues:
-        return (1,)
+        return (1, -line.figures.tasks.overdue if line.figures.tasks else 0)
     return (0, rank_issue(line.issues[0]), -len(line.issues))

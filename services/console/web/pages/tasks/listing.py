@@ -1,12 +1,10 @@
 """Shows and downloads the tasks, and sets one aside."""
 
-from collections.abc import Sequence
 from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
 from services.console.tasks import store
-from services.console.tasks.collection import TaskReport, collect_tasks, label_tasks
 from services.console.tasks.rules import count_tasks, select_tasks
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
@@ -16,14 +14,13 @@ from services.console.web.page_helpers import (
     form_reason,
     load_person_hasher,
     parse_number,
-    record_action,
     run_own_action,
 )
+from services.console.web.pages.tasks.rows import add_labels, build_rows, find_task, read_tasks
 from shared.contracts.attention.declaration import Owner
-from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.tasks import LIST_TASKS, SET_TASK_ASIDE, OperatorTask, SetAsideRequest
+from shared.contracts.attention.tasks import LIST_TASKS, SET_TASK_ASIDE, SetAsideRequest
 from shared.errors import DecisionError
-from shared.sheets.task_sheet import build_sheet
+from shared.sheets.task_sheet import MAX_DETAILS, build_sheet
 
 PAGE_SIZE: Final = 25
 SUCCESS_MESSAGES: Final = {"aside": "The task has been set aside.", "back": "The task is back on the list."}
@@ -34,24 +31,20 @@ async def show_tasks(context: PageRequest) -> Response:
     owner = _read_owner(context)
     is_aside = context.query_param("view") == "aside"
     start = parse_number(context.query_param("start"))
-    report = await _collect(context)
+    report = await read_tasks(context)
     selected = select_tasks(report.tasks, owner, set_aside=is_aside)
     end = start + PAGE_SIZE
-    today = context.site.clock.today()
     return context.page(
         "tasks/listing.html",
         trust=context.trust,
-        tasks=await _label(context, selected[start:end]),
-        totals=count_tasks(report.tasks, today),
+        rows=await build_rows(context, selected[start:end]),
+        totals=count_tasks(report.tasks, context.site.clock.today()),
         unread=report.unread,
         owner=owner,
         owners=list(Owner),
         is_aside=is_aside,
         start=start,
         next_start=str(end) if end < len(selected) else "",
-        today=today,
-        get_kind=IssueKind,
-        hash_person=await load_person_hasher(context),
         done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
@@ -59,17 +52,24 @@ async def show_tasks(context: PageRequest) -> Response:
 async def download(context: PageRequest) -> Response:
     """Return all of an owner's open tasks as CSV."""
     owner = _read_owner(context)
-    report = await _collect(context)
+    report = await read_tasks(context)
     if report.unread:
         raise PageError(503, "A service did not respond, so the list would be incomplete. Try again in a moment.")
-    tasks = await _label(context, select_tasks(report.tasks, owner))
+    tasks = await add_labels(context, select_tasks(report.tasks, owner), MAX_DETAILS)
     name = f"tasks-{owner or 'all'}-{context.vpd}-{context.site.clock.today()}"
     return table_response(name, "csv", build_sheet(tasks))
 
 
+async def show_details(context: PageRequest) -> Response:
+    """Show the people and the records that a task is about."""
+    (task,) = await add_labels(context, [await find_task(context, context.request.path_params["key"])])
+    hash_person = await load_person_hasher(context)
+    return context.page("tasks/details.html", trust=context.trust, task=task, hash_person=hash_person)
+
+
 async def show_task(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show a task with the form that sets it aside or brings it back."""
-    (task,) = await _label(context, [await _find_task(context)])
+    (task,) = await add_labels(context, [await find_task(context, context.request.path_params["key"])], max_items=0)
     return context.page("tasks/task.html", status, trust=context.trust, task=task, problem=problem)
 
 
@@ -78,7 +78,7 @@ async def set_aside(context: PageRequest) -> Response:
     why = form_reason(context)
     if not why:
         return await show_task(context, 422, ("why", REASON_REQUIRED_MESSAGE))
-    task = await _find_task(context)
+    task = await find_task(context, context.request.path_params["key"])
     request = SetAsideRequest(who=context.caller.who, why=why, key=task.key, undo=bool(context.form.get("undo")))
     operation = SET_TASK_ASIDE.at(context.vpd)
     try:
@@ -88,27 +88,6 @@ async def set_aside(context: PageRequest) -> Response:
         return await show_task(context, 409, ("why", capitalise_first(error.sentence)))
     done = "back" if request.undo else "aside"
     return RedirectResponse(context.path("tasks", owner=context.query_param("owner"), done=done), 303)
-
-
-async def _collect(context: PageRequest) -> TaskReport:
-    issues = await context.site.fetch_issues([context.trust])
-    return await collect_tasks(context.site.client, context.site.work, context.trust, issues)
-
-
-async def _find_task(context: PageRequest) -> OperatorTask:
-    for task in (await _collect(context)).tasks:
-        if task.key == context.request.path_params["key"]:
-            return task
-    raise PageError(404, "This task has closed.")
-
-
-async def _label(context: PageRequest, tasks: Sequence[OperatorTask]) -> list[OperatorTask]:
-    """Add names if the user has the right to them. That is audited."""
-    reveal = context.caller.organisations_for(context.vpd, LIST_TASKS.reveal_right) is None
-    labelled = await label_tasks(context.site.client, context.site.work, context.vpd, tasks, reveal=reveal)
-    if any(task.name for task in labelled):
-        await record_action(context, LIST_TASKS.at(context.vpd), {"reveal": True}, "done")
-    return labelled
 
 
 def _read_owner(context: PageRequest) -> Owner | None:
@@ -123,5 +102,6 @@ PAGES: Final = {
     ("GET", _BASE_PATH): Page(show_tasks, LIST_TASKS.right),
     ("GET", f"{_BASE_PATH}/download"): Page(download, LIST_TASKS.right),
     ("GET", f"{_BASE_PATH}/{{key}}"): Page(show_task, SET_TASK_ASIDE.right),
+    ("GET", f"{_BASE_PATH}/{{key}}/details"): Page(show_details, LIST_TASKS.right),
     ("POST", f"{_BASE_PATH}/{{key}}"): Page(set_aside, SET_TASK_ASIDE.right),
 }

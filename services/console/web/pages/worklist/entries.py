@@ -6,33 +6,33 @@ from starlette.responses import Response
 
 from services.console.web.context import Page, PageRequest
 from services.console.web.downloads import table_response
-from services.console.web.page_helpers import fetch, form_field, submit_action
-from shared.contracts.completions.outbound import CLOSE_WORKLIST_ENTRY, LIST_WORKLIST
-from shared.sheets.worklist_sheet import build_sheet, fetch_all
+from services.console.web.page_helpers import fetch, fetch_people, form_field, parse_number, submit_action
+from shared.contracts.completions.outbound import CLOSE_WORKLIST_ENTRY, LIST_WORKLIST, WorklistEntry
+from shared.sheets.worklist_sheet import build_sheet, fetch_all, sort_for_typing
 
-PAGE_SIZE: Final = 50
-MAX_REFERENCE_LENGTH: Final = 50
+PAGE_SIZE: Final = 100
 
 
 async def show_worklist(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    """Show a page of entries."""
-    after = context.query_param("after")[:MAX_REFERENCE_LENGTH]
-    entries = await fetch(context, LIST_WORKLIST.at(context.vpd), after=after, limit=PAGE_SIZE + 1)
+    """Show a page of entries, in the order in which they are typed."""
+    start = parse_number(context.query_param("start"))
+    end = start + PAGE_SIZE
+    entries = sort_for_typing(await _fetch_entries(context))
     return context.page(
         "worklist/entries.html",
         status,
         trust=context.trust,
-        entries=entries[:PAGE_SIZE],
-        after=after,
-        has_more=len(entries) > PAGE_SIZE,
+        entries=entries[start:end],
+        people=await fetch_people(context, [entry.person_id for entry in entries[start:end]], "worklist"),
+        start=start,
+        next_start=str(end) if end < len(entries) else "",
         problem=problem,
     )
 
 
 async def download(context: PageRequest) -> Response:
     """Return every entry as CSV."""
-    operation = LIST_WORKLIST.at(context.vpd)
-    entries = await fetch_all(lambda after: fetch(context, operation, after=after))
+    entries = await _fetch_entries(context)
     return table_response(f"esr-worklist-{context.vpd}-{context.site.clock.today()}", "csv", build_sheet(entries))
 
 
@@ -43,6 +43,11 @@ async def close_entry(context: PageRequest) -> Response:
         return await show_worklist(context, 422, ("reference", "Select the entry that has been done"))
     done_url = context.path("worklist", done="closed")
     return await submit_action(context, CLOSE_WORKLIST_ENTRY, "why", show_worklist, done_url, reference=reference)
+
+
+async def _fetch_entries(context: PageRequest) -> list[WorklistEntry]:
+    operation = LIST_WORKLIST.at(context.vpd)
+    return await fetch_all(lambda after: fetch(context, operation, after=after))
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/worklist"

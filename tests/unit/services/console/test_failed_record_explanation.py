@@ -2,8 +2,8 @@
 
 import pytest
 
+from services.console.dead_letters.explanation import Explanation, explain_record
 from services.console.dead_letters.wording import advise_on_column, describe_kind
-from services.console.web.pages.dead_letters.explanation import Explanation, explain_record
 from shared import records
 from shared.esr.profile import load_profile
 from shared.lms.files.subjects import SUBJECTS
