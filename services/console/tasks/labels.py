@@ -63,7 +63,7 @@ async def fetch_training_names(client: ServiceClient, vpd: str) -> dict[str, str
         definitions = await client.call(LIST_DEFINITIONS.at(vpd))
     except ServiceError:
         return {}
-    return list_training_names(certifications, mappings.in_force.get("mappings", ()), definitions)
+    return list_training_names(certifications, mappings, definitions)
 
 
 def _add_labels(task: OperatorTask, labels: Mapping[str, StaffLabel], value: str) -> OperatorTask:

@@ -2,10 +2,11 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from typing import Final
 
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.tasks import OperatorTask
-from shared.contracts.training.mappings import Certification, CompetenceDefinition
+from shared.contracts.training.mappings import Certification, CompetenceDefinition, Mappings
 from shared.formats.cstf import format_competence_name
 
 _QUOTED: Final = re.compile(r"(?<!\w)'([^']+)'")
@@ -14,13 +15,15 @@ _SUBJECT_OF_MISS: Final = re.compile(r" \((.+)\)$")
 
 def list_training_names(
     certifications: Iterable[Certification],
-    mappings: Iterable[Mapping[str, Any]],
+    mappings: Mappings,
     definitions: Iterable[CompetenceDefinition],
 ) -> dict[str, str]:
     """Return names by ID number. Where the LMS lists none, the competence that is mapped to it lends its own."""
     competences = {definition.competence_id: definition.competence for definition in definitions}
-    names = {}
-    for mapping in mappings:
+    names = {
+        entry.key: entry.name for change in mappings.changes for entry in change.entries if entry.name != entry.key
+    }
+    for mapping in mappings.in_force.get("mappings", ()):
         competence = mapping.get("competence") or competences.get(mapping.get("competence_id", ""))
         if competence:
             names[mapping["certification"]] = format_competence_name(competence)
@@ -50,5 +53,6 @@ def name_training(task: OperatorTask, names: Mapping[str, str]) -> OperatorTask:
     for item in task.items:
         words = {"subject": name_subject(item.subject, names), "detail": name_miss(item.detail, names)}
         items.append(item.model_copy(update=words))
-    text = _QUOTED.sub(name_quoted, task.text)
+    # The catalogue's tasks quote names themselves, and may speak of an ID number that has gone to another course.
+    text = task.text if task.what == IssueKind.CATALOGUE_CHANGED else _QUOTED.sub(name_quoted, task.text)
     return task.model_copy(update={"text": text, "consequence": name_miss(task.consequence, names), "items": items})

@@ -27,6 +27,6 @@ def test_each_course_is_a_task_and_training_still_arrives(trust):
 
     tasks = trust.run("tasks list", "--owner", "learning", "--json")["tasks"]
     texts = sorted(task["text"] for task in tasks if "Course completion" in task["advice"])
-    assert texts == ["The course 'FIRE' cannot be renewed.", "The course 'SGA' cannot be renewed."]
+    assert texts == [f"The course '{name} training' cannot be renewed." for name in ("FIRE", "SGA")]
     assert (len(tasks), trust.report["exit"]) == (2, 0)
     assert show(trust, person) == (trust.ago(10), True)

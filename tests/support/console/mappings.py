@@ -42,7 +42,8 @@ MAPPINGS: dict[str, Any] = {
         {"kind": "certification", "name": "MOVE1", "competence_id": "", "records": 3, "people": 3},
     ],
     "competency/mappings/history": [
-        {"at": "2026-03-03T10:00:00+00:00", "action": "draft", "version": 4, "who": "sam", "why": "safeguarding"}
+        {"at": "2026-03-03T10:00:00+00:00", "action": "draft", "version": 4, "who": "sam", "why": "safeguarding"},
+        {"at": "2026-03-02T10:00:00+00:00", "action": "apply", "version": 2, "who": "bridge.yaml", "why": "a copy"},
     ],
     "competency/mappings/check": {"version": 4, "errors": 1, "findings": [FINDING]},
     "competency/mappings/preview": {

@@ -59,6 +59,7 @@ async def test_overview_shows_active_draft_unmapped_and_history(site: ConsoleRig
         "1,214",
         "MOVE1",
         "sam changed the draft,",
+        "a copy of the mappings that the trust began with",
         "for_esr",
     ):
         assert expected in body

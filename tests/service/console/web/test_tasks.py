@@ -1,8 +1,11 @@
 """The list of tasks, its download, and the pages that stay green beside it."""
 
 import re
+from dataclasses import replace
 
-from tests.service.console.web.rig import open_console_rig
+from services.console.issues.collection import list_lasting
+from services.console.web.access.local_link import SignInLinks
+from tests.service.console.web.rig import NOON, open_console_rig
 from tests.support.console.completions import get_page
 from tests.support.console.reconciliation import ENTRY
 from tests.support.console.reconciliation import RESPONSES as RECONCILIATION
@@ -95,3 +98,12 @@ async def test_each_task_opens_its_own_case(module_database, passwords):
         await site.sign_in("viewer")
         for url in (several, differences):
             assert "Ada" not in await get_page(site, url)
+
+
+async def test_a_folders_console_counts_an_outage_at_once_as_its_run_did(module_database, passwords):
+    async with open_console_rig(module_database, passwords["console"]) as site:
+        outage = {"vpd": "991", "what": "lms-waits", "code": "LMS_UNAVAILABLE", "number": 1, "since": NOON.isoformat()}
+        site.responses["outbound/attention"] = [outage]
+        in_folder = replace(site.site, links=SignInLinks("sam", print))
+        reports = [await console.fetch_issues(console.config.trusts) for console in (site.site, in_folder)]
+        assert [len(list_lasting(report.issues, NOON)) for report in reports] == [0, 1]

@@ -145,6 +145,8 @@ def test_training_has_its_name_and_other_words_stay_as_they_are():
     task = name_training(task, {"ESR": "Using ESR"})
     assert (task.text, task.consequence) == ("ESR's course 'Using ESR' and 'Other'.", "lacks training: Using ESR")
     assert list_item_lines(task.to_json(), 3) == ["Using ESR, achieved on 1 March 2026, as ESR-2026-03-01"]
+    (changed,) = build(cause("catalogue-changed", "1", meaning="'ESR' has gone"))
+    assert name_training(changed, {"ESR": "Its successor"}).text == "'ESR' has gone."
 
 
 def test_a_task_for_many_names_the_first_few():
