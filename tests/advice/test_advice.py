@@ -37,6 +37,7 @@ def run_shared(request, tmp_path_factory):
     return run
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("row", [row for row in list_rows() if not row.needs_services], ids=lambda row: row.name)
 def test_following_the_advice_ends_the_issue_and_loses_nothing(row, run_shared, tmp_path):
     if row.own_bridge:
