@@ -12,6 +12,7 @@ from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, Messag
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
 from shared.common.credentials import VIA_CONSOLE
+from shared.contracts.attention.task_wording import write_out_days
 from shared.contracts.base import Attributed
 from shared.contracts.completions.confirmation_codes import descriptions as answer_words
 from shared.esr.faults import FileCode, RecordCode
@@ -143,6 +144,7 @@ FILTERS: Final[dict[str, Callable[..., Any]]] = {
     "number": format_number,
     "day": format_date,
     "known_day": format_external_date,
+    "days_in_words": write_out_days,
     "age": format_age,
     "moment": format_timestamp,
     "plain": humanise,

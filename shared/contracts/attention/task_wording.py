@@ -25,7 +25,7 @@ def describe_totals(totals: Mapping[str, Any]) -> str:
 
 def describe_item(item: Mapping[str, Any]) -> str:
     """Return words such as ``Fire Safety, achieved on 3 March 2026`` for a ``TaskItem``, given as JSON."""
-    detail = _ISO_DAY.sub(_write_day, item.get("detail", ""))
+    detail = write_out_days(item.get("detail", ""))
     value = f"the record has '{item['value']}'" if item.get("value") else ""
     return ", ".join(filter(None, (item.get("subject"), detail, value)))
 
@@ -48,6 +48,11 @@ def _name_person(item: Mapping[str, Any]) -> str:
     if not item.get("person_id"):
         return ""
     return str(item.get("name") or f"Person {item['person_id']}")
+
+
+def write_out_days(text: str) -> str:
+    """Return a text with each date such as 2026-03-04 written as 4 March 2026."""
+    return _ISO_DAY.sub(_write_day, text)
 
 
 def _write_day(match: re.Match[str]) -> str:
