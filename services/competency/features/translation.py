@@ -93,14 +93,14 @@ async def _list_parked(request: StatusRequest) -> Json:
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.competency.training.decisions.api import add_decision_routes
+    from services.competency.training.employee_numbers.store import is_superseded_for_holder
     from services.competency.training.store.definitions import LIST_STATES
-    from services.competency.training.store.failed_lines import is_superseded
     from shared.contracts.feeds.stored_records import DEFINITION_STATES
     from shared.platform.stored_records import add_stored_records_route
     from shared.platform.superseded_lines import add_superseded_route
 
     add_decision_routes(router, context.reader)
-    add_superseded_route(router, context.work, is_superseded)
+    add_superseded_route(router, context.work, is_superseded_for_holder)
     add_stored_records_route(router, context.reader, context.work.service, **{DEFINITION_STATES: LIST_STATES})
 
 

@@ -6,8 +6,6 @@ from datetime import date
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import SCHEMA
-from services.competency.training.employee_numbers.store import find_holders
-from shared.common.number_references import PREFIX
 from shared.contracts.feeds.failed_lines import FailedLine
 from shared.db.facts import FactStore
 from shared.lms.files.plausible import find_impossible_date
@@ -19,8 +17,6 @@ async def is_superseded(connection: AsyncConnection, vpd: str, line: FailedLine,
     if line.entity not in ("completion", "certification"):
         return await has_newer_fact(SCHEMA, connection, vpd, line, today)
     person = (vpd, line.key.removeprefix(f"{vpd}-"))
-    if person[1].startswith(PREFIX):
-        person = (vpd, (await find_holders(connection, {person})).get(person, person[1]))
     facts = (await FactStore(SCHEMA).load_live(connection, [person])).get(person, [])
     newer = [fact for fact in facts if fact.entity == line.entity and fact.version.file_no > line.file_no]
     return any(corrects_line(fact.data, line, today) for fact in newer)
