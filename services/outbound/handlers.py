@@ -120,8 +120,7 @@ class OutboundHandlers:
         async with autocommit(self._work.engine) as connection:
             opened, closed = await self.barrier.open_ready(connection, self._work.metrics)
             for vpd in sorted({file.vpd for file in opened if file.stream in _STREAMS_OF_PEOPLE}):
-                await account_store.remember_shared_addresses(connection, vpd)
-                await news.note_news(connection, vpd, self._work.clock.today())
+                await account_store.note_whole_file(connection, vpd, self._work.clock.today())
         waiting = Counter(file.vpd for file in closed)
         for vpd in self._policies:
             self._work.metrics.gates_waiting.labels(vpd).set(waiting[vpd])

@@ -231,7 +231,7 @@ class TrustSync:
             self._session = await self._open_session(state, credentials)
         session = self._session
         await self._check_site(session, state)
-        if check and await session.checker.run_next(is_dry_run=True):
+        if check and state.has_dry_run and await session.checker.run_next(is_dry_run=True):
             state.circuit = state.circuit.after_success()
             return 1
         done = await session.deferred_results.run()

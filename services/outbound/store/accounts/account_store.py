@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.model.accounts import AccountResult, AccountRow
 from services.outbound.store.conditions import ACCOUNT_BARRIER, build_retry
+from services.outbound.store.outcomes.news import NOTE_NEWS
 from services.outbound.store.schema import USES_ADDRESS
 from shared.codes import AccountCode
 from shared.config import TrustConfig
@@ -178,9 +179,9 @@ async def requeue_changed_addresses(connection: AsyncConnection, vpd: str) -> in
     return (await connection.execute(_REQUEUE_CHANGED, {"vpd": vpd})).rowcount
 
 
-async def remember_shared_addresses(connection: AsyncConnection, vpd: str) -> None:
-    """Note the addresses that different people have after a file. Whoever is left with one does not own it."""
-    await connection.execute(_REMEMBER_SHARED, {"vpd": vpd})
+async def note_whole_file(connection: AsyncConnection, vpd: str, today: date) -> None:
+    """Have the outcomes judged again, and remember the shared addresses. Whoever is left with one does not own it."""
+    await connection.execute(_REMEMBER_SHARED, {"vpd": vpd, "day": today})
 
 
 async def remember_erased_suspensions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> None:
@@ -296,7 +297,7 @@ _WAS_SHARED: Final = f"""CASE WHEN (SELECT true FROM outbound.accounts
 """An address with the person's own name in it was typed on the other record by mistake, so it stays theirs."""
 
 _REMEMBER_SHARED: Final = text(f"""
-WITH sharing AS MATERIALIZED (
+WITH noted AS ({NOTE_NEWS}), sharing AS MATERIALIZED (
     SELECT a.person_id FROM outbound.accounts a
     WHERE a.vpd = :vpd AND {USES_ADDRESS} AND NOT {_IS_FILE_ARRIVING} AND a.shared_address IS DISTINCT FROM {_ADDRESS}
         AND {_ADDRESS} = ANY(ARRAY(

@@ -54,6 +54,7 @@ class LmsConnectionState:
     """Since when it has always had work due."""
     has_worked: bool = False
     """Whether this pass has done something that may change the outcomes."""
+    has_dry_run: bool = False
 
 
 async def load_states(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -87,6 +88,7 @@ def _to_state(row: Row[*tuple[Any, ...]]) -> LmsConnectionState:
         row.has_open_run,
         msgspec.convert(row.problems, tuple[SiteProblem, ...]),
         row.pending_since,
+        has_dry_run=row.has_dry_run,
     )
 
 
@@ -219,7 +221,9 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
     COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
         (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1),
         (SELECT true FROM outbound.outcome_checks c WHERE c.vpd = s.vpd AND {news.IS_DUE}), false)
-        AS has_open_run
+        AS has_open_run,
+    (SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND is_dry_run AND {OPEN_RUN} LIMIT 1) IS TRUE
+        AS has_dry_run
 FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
 """)
 
