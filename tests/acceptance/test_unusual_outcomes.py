@@ -104,7 +104,7 @@ def test_person_with_an_open_question_is_described_by_the_account_that_may_be_hi
     texts = [miss["text"] for miss in trust.run("outcomes", "--json")]
     assert texts == [
         "may be using an account that is not linked to them",
-        "has an unlinked account, if it is theirs, with training that ESR lacks",
+        "may have training in an unlinked account that is not sent to ESR",
     ]
     assert read_figures(trust, "lms-training-reaches-esr")["missed"] == 1
     assert {what for _, what, _, _ in list_tasks(trust)} == {"matches"}

@@ -106,3 +106,12 @@ def test_restored_lms_is_judged_after_its_repairs(trust):
     trust.run_nights()
     assert trust.run("outcomes", "--json") == []
     assert read_outcomes(trust)[0]["text"] == "2 of 2 starters are ready"
+
+
+def test_outcomes_are_not_verified_when_most_of_a_file_has_failed(trust):
+    trust.employ()
+    trust.run_nights()
+    for _ in range(10):
+        trust.esr.edit_person(trust.esr.add_employee(trust.clock.today()), hire_date="20261345")
+    trust.run_nights()
+    assert list_verified(trust) == [False] * 4

@@ -45,9 +45,12 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
     """Return the marks of the sources that a trust uses, as an event without a revision."""
     vpd = sources.trust.vpd
     position = await load_position(connection, vpd, sources.kinds)
-    late = await _list_late_origins(connection, sources.trust, now)
+    has_silent_part = bool(await issue_store.find_silent_parts(connection, [sources.trust], now))
     params = {
         "vpd": vpd,
+        "vpds": [vpd],
+        "incidents_only": [],
+        "now": now,
         "since": now - RECENT,
         "newest_on": position.newest_on if position else date.max,
         "unrelated": list_unrelated_kinds(vpd, sources.kinds),
@@ -57,17 +60,19 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
     for row in await connection.execute(_FILES, params):
         is_sent_by_lms = row.origin == "lms" and not sources.polled_at
         up_to = row.last_applied if is_sent_by_lms else now
+        is_late = row.is_late or (has_silent_part and row.origin == "esr")
         marks[_SOURCES[row.origin]] = SourceMark(
             source=_SOURCES[row.origin],
             up_to=_format_time(up_to),
             is_busy=row.is_busy or (is_sent_by_lms and row.first_of_day > sources.settled_before),
             rejected_files=row.rejected,
             failed_records=row.failed or {},
-            delay=_name_delay(has_unapplied=row.has_unapplied, is_late=row.origin in late),
+            delay=_name_delay(has_unapplied=row.has_unapplied, is_late=is_late),
         )
         feed_file_no = max(feed_file_no, row.feed_file_no or 0)
     if position or sources.has_unread or "esr" in marks:
-        feed = marks.get("esr", SourceMark(source="esr", delay=_name_delay(has_unapplied=False, is_late="esr" in late)))
+        without_recent_files = SourceMark(source="esr", delay="late" if position else "")
+        feed = marks.get("esr", without_recent_files)
         feed = replace(feed, up_to=_format_time(position.up_to if position else None))
         marks["esr"] = replace(feed, is_busy=feed.is_busy or sources.has_unread)
     if sources.polled_at:
@@ -83,15 +88,6 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
     )
 
 
-async def _list_late_origins(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> set[str]:
-    """Ask the issues' own queries, so that a source is late exactly while an issue says so."""
-    params = {"vpds": [trust.vpd], "incidents_only": [], "now": now}
-    late = set(await connection.scalars(_LATE_ORIGINS, params))
-    if await issue_store.find_silent_parts(connection, [trust], now):
-        late.add("esr")
-    return late
-
-
 def _name_delay(*, has_unapplied: bool, is_late: bool) -> str:
     if has_unapplied:
         return "unapplied"
@@ -102,14 +98,21 @@ def _format_time(moment: datetime | None) -> str:
     return moment.astimezone(LONDON).isoformat() if moment else ""
 
 
-_LATE_ORIGINS: Final = text(f"""
+_LATE_ORIGINS: Final = f"""
 SELECT 'esr' FROM ({issue_store.FILE_LATE}) late UNION ALL SELECT 'esr' FROM ({issue_store.FEED_SILENT}) silent
 UNION ALL SELECT 'lms' FROM ({SILENT_LMS.query}) silent
-""")  # noqa: S608 - made of constants
+"""  # noqa: S608 - made of constants
+"""These are the issues' own queries, so that a source is late exactly while an issue says so."""
 
 _IS_UNAPPLIED: Final = (
     f"(f.status = 'held' AND f.code <> '{FileCode.F017}' OR ({IS_REJECTED} OR {LEAVES_GAP}) AND NOT {IS_REPLACED})"
 )
+
+_FAILED: Final = f"CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)"
+
+_HAS_MOSTLY_FAILED: Final = f"""(f.origin = 'esr' AND f.received_at > CAST(:now AS timestamptz) - interval '4 days'
+    AND ({_FAILED} >= 10 AND {_FAILED} * 3 >= f.records OR {_FAILED} >= 100 AND {_FAILED} * 20 >= f.records))"""
+"""The limits are those of the incident ``records-failing``. Only the console knows when records are discarded."""
 
 _IS_DATED: Final = f"f.stream IN {FEED_STREAMS}"
 
@@ -132,15 +135,15 @@ WITH recent AS (
         bool_or(f.status IN ('received', 'ready', 'splitting', 'split') OR f.status = 'checked' AND NOT f.is_later)
             AS is_busy,
         count(*) FILTER (WHERE NOT f.is_later AND {_IS_UNAPPLIED}) AS rejected,
-        bool_or({_IS_UNAPPLIED}) AS has_unapplied,
-        sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)) AS failed,
+        bool_or({_IS_UNAPPLIED} OR {_HAS_MOSTLY_FAILED}) IS TRUE AS has_unapplied,
+        sum({_FAILED}) AS failed,
         min(f.received_at) AS first_of_day,
         max({_WRITTEN_AT}) FILTER (WHERE f.status = 'complete') AS last_applied,
         max(f.number) FILTER (WHERE f.status = 'complete' AND {_IS_DATED}) AS feed_file_no
     FROM files f GROUP BY 1, 2
 )
 SELECT origin, bool_or(is_busy) AS is_busy, CAST(sum(rejected) AS integer) AS rejected,
-    bool_or(has_unapplied) AS has_unapplied,
+    bool_or(has_unapplied) AS has_unapplied, origin IN ({_LATE_ORIGINS}) AS is_late,
     jsonb_object_agg(day, failed) FILTER (WHERE failed > 0) AS failed, max(first_of_day) AS first_of_day,
     max(last_applied) AS last_applied, max(feed_file_no) AS feed_file_no
 FROM days GROUP BY origin

@@ -53,8 +53,8 @@ class Miss(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_doubtful(self) -> bool:
-        """Whether the person may be ready after all. It is listed, and counted as not verified."""
-        return self.detail == MissDetail.UNLINKED and self.outcome is Outcome.STARTERS_READY
+        """Whether the outcome may hold after all. Such a person is listed, and counted as not verified."""
+        return self.detail == MissDetail.UNLINKED and not self.subject
 
 
 class Verdict(msgspec.Struct, frozen=True, gc=False):

@@ -49,7 +49,7 @@ class UnlinkedAccountReader(SyncWorker):
         }
 
     async def _read_training(self, accounts: Sequence[Candidate]) -> _Training:
-        """Return the training by ID number. A driver cannot read that of an account without one."""
+        """Return the training by ID number. Accounts without one are left out, as are all of Moodle's."""
         driver: object = self._site.learning
         idnumbers = sorted({account.idnumber for account in accounts} - {""})
         if not (idnumbers and isinstance(driver, SupportsTrainingListing) and driver.lists_lms_completions):
@@ -61,7 +61,7 @@ class UnlinkedAccountReader(SyncWorker):
                     training[record.idnumber].append(record)
         except ListingUnsupportedError:
             return {}
-        return {idnumber: training[idnumber] for idnumber in idnumbers}
+        return training
 
 
 def _describe(accounts: Sequence[Candidate], training: _Training) -> UnlinkedAccounts:

@@ -92,7 +92,7 @@ _PHRASES_BY_DETAIL: Final[dict[tuple[MissReason, str], str]] = {
     (
         MissReason.NOT_SENT,
         MissDetail.UNLINKED,
-    ): "has an unlinked account, if it is theirs, with training that ESR lacks",
+    ): "may have training in an unlinked account that is not sent to ESR",
     (MissReason.REJECTED, MissDetail.FUTURE_RECORD): "has training that ESR declined for a record dated in the future",
 }
 
@@ -213,7 +213,7 @@ class OutcomeMiss(ResponseModel):
     is_upcoming: bool = Field(description="Whether the person has yet to start. The figures leave them out.")
     detail: str = Field(
         default="",
-        description="not-hired, unlinked or future-record. The figures count an unlinked starter as not verified.",
+        description="not-hired, unlinked or future-record. An unlinked entry without a subject counts as not verified.",
     )
     cursor: str
 

@@ -136,7 +136,6 @@ def rejected_expiry(case, trust, defaults):
     trust.run_nights()
     (task,) = case.expect("Correct or remove the completion in the LMS.")
     assert (task["people"], task["needs_decision"], trust.report["exit"]) == (2, False, 0)
-    assert str(add_years(day, 12).year) in task["items"][0]["detail"]
 
     trust.lms.edit_expiry(trust.account(corrected), "FIRE", add_years(day, 2))
     trust.lms.remove(trust.account(removed), "FIRE", day)

@@ -26,7 +26,7 @@ def count_verdicts(outcome: Outcome, verdicts: Sequence[Verdict], today: date, b
     current = [verdict for verdict in verdicts if not (verdict.misses and verdict.misses[0].is_upcoming)]
     for verdict in current:
         is_counted = counts_everyone or is_recent(verdict.day, today)
-        if verdict.misses and verdict.misses[0].is_doubtful:
+        if verdict.misses and all(miss.is_doubtful for miss in verdict.misses):
             counts["unverified"] += 1
         elif verdict.misses:
             counts["missed"] += 1

@@ -48,7 +48,9 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
         # Training that has failed to arrive may make an incident, so what only waits neither hides nor re-dates it.
         by_subject = {miss.subject: miss for miss in (*waiting, *misses)}
         return Verdict(_OUTCOME, max(miss.due for miss in misses or waiting), list(by_subject.values()), fates=fates)
-    if gaps and _is_staff(facts.row.person):
+    # An unlinked account's passes are known only in the courses from which some have already gone to ESR.
+    is_unlinked = facts.unlinked is not None and facts.unlinked.is_in_use
+    if (gaps or is_unlinked) and _is_staff(facts.row.person):
         return Verdict(_OUTCOME, is_verified=False, fates=fates)
     if days:
         return Verdict(_OUTCOME, max(days), fates=fates)

@@ -6,7 +6,7 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.store.conditions import AWAITS_ADMISSION, TRAINING_FINGERPRINT
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.topics.lms import LEAVER_CORRECTION_DAYS
-from shared.platform.task_causes import CauseQuery, select_items
+from shared.platform.task_causes import CauseQuery
 
 _REJECTED: Final = "h.vpd = ANY(CAST(:vpds AS text[])) AND h.state = 'rejected'"
 _OWN_KEY: Final = "substr(h.key, length(h.person_id) + 2)"
@@ -20,7 +20,7 @@ def _select_last_day(record: str) -> str:
 
 
 _IN_LMS: Final = f"""
-SELECT h.vpd, h.kind, h.person_id, c.content->>'certification' AS subject, h.after
+SELECT h.vpd, h.kind, h.person_id, c.content->>'certification' AS subject
 FROM outbound.held_surges h
 JOIN outbound.completions c ON (c.vpd, c.person_id, c.key) = (h.vpd, h.person_id, {_OWN_KEY})
 WHERE {_REJECTED} AND h.kind = '{HoldKind.ESR_COMPLETIONS}' AND NOT c.withdrawn AND {_IS_STAFF} AND (
@@ -31,14 +31,14 @@ WHERE {_REJECTED} AND h.kind = '{HoldKind.ESR_COMPLETIONS}' AND NOT c.withdrawn 
 """Rejected completions that are valid in the LMS for longer than any other of the person's passes."""
 
 _IN_ESR: Final = f"""
-SELECT h.vpd, h.kind, h.person_id, d.content->>'certification', h.after
+SELECT h.vpd, h.kind, h.person_id, d.content->>'certification'
 FROM outbound.held_surges h
 JOIN outbound.deliveries d ON (d.vpd, d.person_id, d.key) = (h.vpd, h.person_id, {_OWN_KEY})
 WHERE {_REJECTED} AND h.kind = '{HoldKind.LMS_COMPLETIONS}' AND d.state = 'wanted' AND {_IS_STAFF}
     AND h.fingerprint = {TRAINING_FINGERPRINT} AND {_select_last_day("d.content")} >= {_TODAY}"""
 
 _LEAVERS: Final = f"""
-SELECT h.vpd, h.kind, h.person_id, CAST(day AS text), 'was to be suspended on ' || day
+SELECT h.vpd, h.kind, h.person_id, CAST(day AS text)
 FROM outbound.held_changes h JOIN outbound.accounts a ON (a.vpd, a.person_id) = (h.vpd, h.person_id),
     GREATEST(a.closes_on, CAST(h.since AT TIME ZONE 'Europe/London' AS date)) AS day
 WHERE {_REJECTED} AND h.kind = '{HoldKind.SUSPENSIONS}' AND {AWAITS_ADMISSION}
@@ -56,13 +56,11 @@ _MEANINGS: Final = f"""CASE kind
         THEN format('training for %L was rejected, but ESR still counts it', subject)
     ELSE 'a suspension was rejected, but ESR still says that the person has left' END"""
 
-_ITEMS: Final = select_items(subject=f"CASE WHEN kind <> '{HoldKind.SUSPENSIONS}' THEN subject END", detail="after")
-
 CAUSES: Final = CauseQuery(
     IssueKind.REJECTION_UNCORRECTED,
     f"""
 SELECT kind AS code, subject, array_agg(DISTINCT person_id) AS person_ids, count(*) AS number,
-    {_MEANINGS} AS meaning, 'guards/holds/' || kind AS page, {_ITEMS}
+    {_MEANINGS} AS meaning, 'guards/holds/' || kind AS page
 FROM {_UNCORRECTED} GROUP BY kind, subject""",
 )
 """One task for each course, and for each day's leavers."""

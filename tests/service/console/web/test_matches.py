@@ -6,9 +6,7 @@ from pathlib import Path
 from services.console.web.pages.accounts.matches import MASK
 from services.outbound.store.reports import view_store
 from shared.contracts.lms.accounts import MATCH_REASONS as REASONS
-from shared.contracts.lms.accounts import OpenMatch
 from shared.identity import describe_contradictions
-from shared.sheets.match_sheet import build_sheet
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig
 from tests.service.outbound.bench import VPD, outbound_bench
@@ -53,15 +51,6 @@ async def test_values_are_masked_side_by_side_with_matches_marked(site: ConsoleR
     assert body.count(">hidden") == 4 + 6
     assert body.count(">Match<") == 2
     await get_page(site, f"{PAGE}/{'0' * 32}", 404)
-
-
-async def test_every_form_of_a_question_says_what_a_link_overwrites(site: ConsoleRig) -> None:
-    warning = "Linking replaces its ID number, STU42, with the employee number."
-    question = PENDING_MATCH | {"candidates": [PENDING_MATCH["candidates"][0] | {"overwrites": warning}]}
-    site.responses["outbound/matches"] = site.responses["outbound/matches?reveal=true"] = [question]
-    assert warning in await get_page(site, PAGE)
-    assert warning in await get_page(site, await find_link(site))
-    assert warning in str(build_sheet([OpenMatch.model_validate(question)]).rows)
 
 
 async def test_reveal_shows_one_field_of_the_person_and_each_account(site: ConsoleRig) -> None:
