@@ -57,6 +57,13 @@ class Bridge:
             return False
         return True
 
+    def repair(self, vpd: str, code: str) -> int:
+        """Ask for the repair of the differences with this code, and return their number."""
+        entries = [entry for entry in self._run("reconciliation list", "--trust", vpd) if entry["code"] == code]
+        for entry in entries:
+            self._run("reconciliation repair", entry["id"], "--trust", vpd, *WHY)
+        return len(entries)
+
     def link(self, vpd: str, person_id: str, lms_id: int) -> bool:
         """Return whether the question was there to answer."""
         try:

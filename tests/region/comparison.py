@@ -139,7 +139,7 @@ class Comparison:
 
 def _is_doubtful(miss: dict) -> bool:
     """The figures count such a person as not verified."""
-    return (miss["outcome"], miss["detail"]) == (truth.STARTERS, "unlinked")
+    return miss["detail"] == "unlinked" and not miss["subject"]
 
 
 def _is_in_a_task(miss: dict, tasks: list[dict]) -> bool:

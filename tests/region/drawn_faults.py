@@ -11,6 +11,7 @@ from tests.region.hospital import Hospital
 CLEAR_DAYS = 6 * DAY
 """So long before a fault of ``FAULTS`` nothing is drawn, because that one has to be noticed by itself."""
 
+LOST_FILE = "lost file"
 RESTORE = "restored LMS"
 
 
@@ -28,21 +29,21 @@ def draw_fault(hospital: Hospital, dice: Dice, under_way: list[Fault]) -> Fault 
         "secret revoked": partial(interrupt, outage="secret", days=days),
         "no file": partial(interrupt, outage="feed", days=days),
     }
-    if not (hospital.lost_files or hospital.loses_next_file):
-        stages["lost file"] = partial(lose_file, days=days)
+    if all(fault.name != LOST_FILE for fault in under_way):
+        stages[LOST_FILE] = partial(lose_file, days=days)
     if _can_restore(hospital, under_way):
         stages[RESTORE] = partial(restore_lms, days=days)
-    name = dice.choice([name for name in stages for _ in range(1 + (name in ("lost file", RESTORE)))])
+    name = dice.choice([name for name in stages for _ in range(1 + (name in (LOST_FILE, RESTORE)))])
     return Fault(name, hospital.vpd, today, stages[name], is_drawn=True)
 
 
 def lose_file(hospital, dice, days):
     hospital.loses_next_file = True
     yield from range(days + 1)
-    while not hospital.has_file_on(hospital.today + DAY) or hospital.outages["feed"]:
-        yield
     hospital.loses_next_file = False
-    hospital.send_lost_files()
+    hospital.finds_lost_files = True
+    while hospital.finds_lost_files:
+        yield
 
 
 def restore_lms(hospital, dice, days):

@@ -34,6 +34,8 @@ class Hospital:
         self.is_disturbed = False
         """Whether a fault is under way, or files have yet to be exchanged after its repair."""
         self.loses_next_file = False
+        self.finds_lost_files = False
+        """Whether they come with ESR's next file."""
         self.has_file_after_gap = False
         self.lost_files: dict[Path, bytes] = {}
         self.links_due: dict[Member, date] = {}
@@ -53,7 +55,9 @@ class Hospital:
         self._password_addresses: set[str] = set()
         self._clock = clock
         self._lms_read_on = date.min
+        self._restored_on = date.min
         self._after_restore = []
+        self._suspended_by_restore: set[int] = set()
         (folder / "from-esr").mkdir(parents=True)
 
     @property
@@ -62,7 +66,8 @@ class Hospital:
 
     @property
     def can_learn(self) -> bool:
-        return not self.outages["maintenance"]
+        """After a restore, the site stays closed until the bridge has run."""
+        return not self.outages["maintenance"] and self._lms_read_on > self._restored_on
 
     @property
     def is_lms_reachable(self) -> bool:
@@ -79,8 +84,12 @@ class Hospital:
             self._catch_up()
 
     def restore_lms(self, backup: str) -> None:
+        were_open = {account.id for account in self.lms.read_accounts() if account.is_open}
         self.lms.site.restore(backup)
-        surviving = {account.id for account in self.lms.read_accounts()}
+        self._restored_on = self.today
+        restored = self.lms.read_accounts()
+        self._suspended_by_restore = were_open & {account.id for account in restored if not account.is_open}
+        surviving = {account.id for account in restored}
         self._owners = {key: owner for key, owner in self._owners.items() if key in surviving}
         self._catch_up()
         self.observe_lms(is_morning=False)
@@ -114,13 +123,10 @@ class Hospital:
     def read_esr_training(self, member: Member) -> set[Training]:
         return {_to_training(row) for row in self.esr.inspect().achievements(member.person_id)}
 
-    def has_file_on(self, day: date) -> bool:
-        return self._has_daily_files or is_working_day(day)
-
     def run_esr(self) -> None:
         now = self._clock.now()
         today = now.date()
-        if not self.has_file_on(today):
+        if not self._has_daily_files and not is_working_day(today):
             return
         outgoing = self._folder / "from-esr"
         if not self.outages["loading"]:
@@ -133,6 +139,8 @@ class Hospital:
             self.lost_files.clear()  # a full file overtakes them
         else:
             self._write_changes(outgoing)
+        if self.finds_lost_files:
+            self._send_lost_files()
         if self.lost_files:
             return
         if not self.outages["loading"]:
@@ -151,12 +159,11 @@ class Hospital:
         elif self.lost_files:
             self.has_file_after_gap = True
 
-    def send_lost_files(self) -> None:
-        """They come with ESR's next file."""
+    def _send_lost_files(self) -> None:
         for path, content in self.lost_files.items():
             path.write_bytes(content)
         self.lost_files.clear()
-        self.has_file_after_gap = False
+        self.has_file_after_gap = self.finds_lost_files = False
 
     def is_cut_off(self) -> bool:
         """Whether the bridge can tell that it does not know what one side holds."""
@@ -183,6 +190,10 @@ class Hospital:
 
     def list_open_accounts(self, member: Member) -> list[Account]:
         return [account for account in self.accounts[member] if account.is_open]
+
+    def list_lost_accounts(self, member: Member) -> list[Account]:
+        """Return those that a restore has suspended again. They keep their training."""
+        return [account for account in self.accounts[member] if account.id in self._suspended_by_restore]
 
     def find_usable_account(self, member: Member) -> Account | None:
         """Return an open account that they have used before, or whose password went to an address of their own."""

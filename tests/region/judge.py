@@ -11,7 +11,7 @@ from tests.region.hospital import Hospital
 from tests.region.people import NEVER
 from tests.region.questions import CATALOGUE_CHANGED, REPAIRS, Questions
 from tests.region.reader import Reader
-from tests.region.team import Team
+from tests.region.team import REHIRE_SUSPENDED, Team
 
 STAGED_HOLDS = {"requirements-jump", *(fault.hold for fault in FAULTS)}
 
@@ -74,8 +74,8 @@ class Judge:
         cases = list(truth.list_cases(hospital))
         self._tally(cases)
         self._comparison.compare(status["outcomes"], cases, self._tasks)
-        if self._is_restored() and any(issue["what"] == REPAIRS for issue in issues):
-            self._team.approve_restore()
+        if self._is_restored() and hospital.is_lms_reachable:
+            self._team.finish_restore({issue["what"] for issue in issues})
 
     def _is_restored(self) -> bool:
         return any(fault.name == RESTORE and day != NEVER for fault, day in self._repaired_on.items())
@@ -106,8 +106,8 @@ class Judge:
     def _check_falsehoods(self) -> None:
         fault = self._fault
         for falsehood in truth.list_falsehoods(self._hospital):
-            if self._is_restored() and falsehood.endswith(truth.SUSPENDED) and not self._hospital.was_lms_read_today():
-                continue  # the restore has lost the account, and the bridge cannot reach the site
+            if self._is_restored() and falsehood.endswith(truth.SUSPENDED):
+                continue  # the restore did that, and the repair may wait for the site or the team
             if fault and fault.has_parts and falsehood.endswith(truth.SUSPENDED):
                 self._let_through.add(falsehood)
                 self._findings.counts[f"suspended by the {fault.name}"] = len(self._let_through)
@@ -152,7 +152,8 @@ class Judge:
     def _is_drawn(self, task: dict) -> bool:
         member = self._hospital.by_person_id.get(task["person_id"])
         is_open_question = task["what"] == "matches" and member is not None and member.linked_on == NEVER
-        return is_open_question or (task["what"] == REPAIRS and self._is_restored())
+        is_repair = task["what"] == REPAIRS or task["code"] == REHIRE_SUSPENDED
+        return is_open_question or (is_repair and self._is_restored())
 
     def _is_about_a_typing_error(self, task: dict) -> bool:
         member = self._hospital.by_person_id.get(task["person_id"])

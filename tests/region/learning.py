@@ -113,6 +113,8 @@ class Learning:
         """Until the team has answered, the bridge can only list the person as a miss, which the judge checks."""
         if member.linked_on >= self._hospital.today:
             self._findings.counts["courses repeated before a link"] += 1
+        elif not self._hospital.was_lms_read_today():
+            self._findings.counts["courses repeated while the bridge could not reach the LMS"] += 1
         elif entry.is_settled_before(self._hospital.today):
             self._findings.disagree("training repeated", self._hospital, f"{member} {entry}")
         elif entry.looks_local:

@@ -7,6 +7,8 @@ from tests.region.diary import DAY, Diary, Dice
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
 
+REHIRE_SUSPENDED = "rehire-suspended"
+
 
 class Team:
     def __init__(
@@ -36,8 +38,13 @@ class Team:
                 member.linked_on = hospital.today
                 self._findings.counts["accounts linked by the team"] += 1
 
-    def approve_restore(self) -> None:
-        self._findings.counts["repairs approved after a restore"] += self._bridge.approve_repairs(self._hospital.vpd)
+    def finish_restore(self, issues: set[str]) -> None:
+        """Do what the morning's tasks say about a restore."""
+        vpd = self._hospital.vpd
+        if "repairs" in issues:
+            self._findings.counts["repairs approved after a restore"] += self._bridge.approve_repairs(vpd)
+        if "differences" in issues:
+            self._findings.counts["rehires reopened after a restore"] += self._bridge.repair(vpd, REHIRE_SUSPENDED)
 
     def _answer_all(self) -> None:
         hospital = self._hospital
@@ -80,7 +87,8 @@ class Team:
         for (entry, _), (key, answer, *_) in zip(asked, answers, strict=True):
             entry.key = key
             self._findings.counts[f"answers: {answer}"] += 1
-            entry.settled_on = min(entry.settled_on, hospital.today)
+            if not (answer == "ended" and entry.has_moved_idnumber):  # its passes have gone with it
+                entry.settled_on = min(entry.settled_on, hospital.today)
             if answer == "replaces-retrain":
                 entry.counts_from = hospital.today
 

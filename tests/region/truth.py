@@ -80,7 +80,7 @@ def _judge_leaver(hospital: Hospital, member: Member) -> Case:
 
 def _judge_esr_training(hospital: Hospital, member: Member) -> Iterator[Case]:
     """A person is judged in the courses that they see. If there is none for a subject, in those that they will get."""
-    accounts = hospital.list_open_accounts(member)
+    accounts = hospital.list_open_accounts(member) or hospital.list_lost_accounts(member)
     entries = {entry for account in accounts for entry in account.assigned if entry.teaches}
     for course in rates.COURSES.keys() - {course for entry in entries for course in entry.teaches}:
         offered = [entry for entry in hospital.lms.list_offered(course) if entry.is_settled_before(hospital.today)]
@@ -94,7 +94,7 @@ def _judge_esr_training(hospital: Hospital, member: Member) -> Iterator[Case]:
 
 def _judge_entry(hospital: Hospital, member: Member, entry: Entry) -> Case | None:
     today = hospital.today
-    accounts = hospital.list_open_accounts(member)
+    accounts = hospital.list_open_accounts(member) or hospital.list_lost_accounts(member)
     in_esr = _find_esr_validity(hospital, member, entry)
     is_settled = entry.is_settled_before(today)
     is_due = any(entry in account.due for account in accounts)
@@ -164,7 +164,7 @@ def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
         settled_on = passed.entry.settled_on
         is_in_esr = find_newest_in_esr(hospital, member, course) >= passed.training.day
         miss = "" if is_in_esr else f"{course} of {passed.training.day} in {passed.entry} is not in ESR"
-        if miss and member.linked_on != NEVER and _may_be_on_its_way(hospital, passed, member.linked_on):
+        if miss and _may_be_on_its_way(hospital, passed, member.linked_on):
             if max(settled_on, member.linked_on) >= passed.training.day or _is_delayed(hospital, passed):
                 yield Case(LMS_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
             continue
@@ -183,12 +183,15 @@ def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
 
 def _is_delayed(hospital: Hospital, passed: Pass) -> bool:
     """Whether a fault has kept it from ESR for longer than it should take. The bridge may say so at any point."""
-    return hospital.is_disturbed and hospital.today - passed.training.day > DAY
+    is_late = hospital.is_disturbed and hospital.today - passed.training.day > DAY
+    return is_late or passed.training in hospital.mass_training
 
 
 def _may_be_on_its_way(hospital: Hospital, passed: Pass, linked_on: date) -> bool:
     """An unexplained pass is not, so it is a miss at once, unless nobody could tell it from a local one."""
     entry = passed.entry
+    if linked_on == NEVER and entry.settled_on != NEVER:
+        return hospital.today - passed.training.day <= DAY  # Moodle's cron has yet to count it
     if entry.settled_on == NEVER:
         return entry.looks_local or (entry.has_moved_idnumber and not _has_had_time(hospital, passed.training.day))
     return not _has_had_time(hospital, max(passed.training.day, entry.settled_on, linked_on))
