@@ -52,6 +52,7 @@ def build_tasks(
     """Return the tasks by due date, including those set aside. ``secret`` keeps person IDs out of their keys."""
     entries = [_Entry(cause) for cause in sources.causes if not cause.consequence]
     entries += _list_undivided(sources, now)
+    entries = [entry for entry in entries if not _is_covered(entry.cause, sources.issues)]
     entries += _attach_misses(entries, sources)
     tasks = []
     for entry in entries:
@@ -97,6 +98,14 @@ def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
             cause.page = f"guards/upcoming/{issue.code}"
         entries.append(_Entry(cause))
     return entries
+
+
+def _is_covered(cause: TaskCause, issues: Iterable[Issue]) -> bool:
+    cover = IssueKind(cause.what).declaration.covered_by
+    if cover is None:
+        return False
+    codes = (cause.code,) if cover.has_same_code else cover.codes
+    return any(issue.what == cover.kind and (not codes or issue.code in codes) for issue in issues)
 
 
 def _attach_misses(entries: Sequence[_Entry], sources: TaskSources) -> list[_Entry]:

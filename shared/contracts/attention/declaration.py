@@ -74,6 +74,15 @@ class NextCommand(NamedTuple):
     options: str = ""
 
 
+class Cover(NamedTuple):
+    """An issue that has the same cause as a task, and says more."""
+
+    kind: str
+    codes: tuple[str, ...] = ()
+    """If there are any, it must have one of them."""
+    has_same_code: bool = False
+
+
 @dataclass(frozen=True, slots=True)
 class Alert:
     """A Prometheus alert. Its name is also its anchor in the runbook, and people route alerts by name and labels."""
@@ -115,6 +124,8 @@ class Declaration:
     """Who does it if it is a task."""
     owner_by_code: Mapping[str, Owner] = field(default_factory=dict)
     """The codes that have another owner."""
+    covered_by: Cover | None = None
+    """While that issue is open, the list of tasks leaves this kind out."""
     severity: Severity = Severity.NORMAL
     notify_after: timedelta = timedelta(minutes=10)
     """How long a notification waits, because many issues resolve themselves."""

@@ -2,7 +2,16 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+from shared.contracts.attention.declaration import (
+    Alert,
+    Category,
+    Cover,
+    Declaration,
+    NextCommand,
+    Owner,
+    Severity,
+    Topic,
+)
 
 RECORDS_FAILING: Final = Declaration(
     "records-failing",
@@ -55,6 +64,7 @@ DEAD_LETTERS: Final = Declaration(
     needs_decision=False,
     category=Category.TASK,
     owner=Owner.HOSTING,
+    covered_by=Cover("records-failing", has_same_code=True),
     alert=Alert(
         "DeadLettersWaitTooLong",
         after="5m",

@@ -3,7 +3,16 @@
 from datetime import timedelta
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+from shared.contracts.attention.declaration import (
+    Alert,
+    Category,
+    Cover,
+    Declaration,
+    NextCommand,
+    Owner,
+    Severity,
+    Topic,
+)
 
 CUT_OFF_CODES: Final = ("F013", "F025", "L010")
 """The codes of files that did not arrive whole. No change to a profile can make them readable."""
@@ -21,6 +30,7 @@ FILE_LATE: Final = Declaration(
     category=Category.TASK,
     owner=Owner.ESR,
     category_by_code={"missed-night": Category.INCIDENT},
+    covered_by=Cover("feed-silent"),
     alert=Alert("FileLate", after="5m"),
     topic=Topic.FILES,
     runbook="""

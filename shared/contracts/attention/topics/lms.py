@@ -3,12 +3,22 @@
 from datetime import timedelta
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+from shared.contracts.attention.declaration import (
+    Alert,
+    Category,
+    Cover,
+    Declaration,
+    NextCommand,
+    Owner,
+    Severity,
+    Topic,
+)
 
 LEAVER_CORRECTION_DAYS: Final = 7
 """How long ESR has to reverse a termination whose suspension was rejected, before that becomes a task."""
 
 _FOLLOW_THE_CODE: Final = "Do what docs/reference/lms-codes.md says for the error code. The bridge tries again daily."
+_UNKNOWN_CERTIFICATION: Final = ("certification-unknown", "unknown-certification")
 _CORRECT_THE_ID_NUMBER: Final = "Correct its ID number in the LMS, or the mapping."
 
 LMS_WAITS: Final = Declaration(
@@ -187,7 +197,7 @@ LEARNING_REFUSED: Final = Declaration(
     "learning-refused",
     meaning="the LMS rejected a training record",
     advice=_FOLLOW_THE_CODE,
-    advice_by_code=dict.fromkeys(("certification-unknown", "unknown-certification"), _CORRECT_THE_ID_NUMBER),
+    advice_by_code=dict.fromkeys(_UNKNOWN_CERTIFICATION, _CORRECT_THE_ID_NUMBER),
     page="lms",
     needs_decision=False,
     category=Category.TASK,
@@ -376,6 +386,7 @@ CERTIFICATION_MISSING: Final = Declaration(
     command=NextCommand("mappings check"),
     needs_decision=False,
     category=Category.TASK,
+    covered_by=Cover("learning-refused", _UNKNOWN_CERTIFICATION),
     alert=Alert("CertificationMissing"),
     topic=Topic.LMS,
     runbook="""

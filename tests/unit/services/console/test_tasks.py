@@ -47,7 +47,22 @@ def starter_miss(first_day):
 def test_every_task_kind_is_listed_and_no_incident_or_note():
     issues = [Issue("991", kind, 1, "2026-03-04") for kind in list_kinds()]
     expected = [issue.what for issue in issues if issue.category is Category.TASK]
-    assert sorted(task.what for task in build(issues=issues)) == sorted(expected)
+    assert sorted(task.what for issue in issues for task in build(issues=[issue])) == sorted(expected)
+
+
+@pytest.mark.parametrize(
+    ("task", "other", "is_listed"),
+    [
+        (("dead-letters", "R103"), ("records-failing", "R103"), False),
+        (("dead-letters", "R102"), ("records-failing", "R103"), True),
+        (("file-late", ""), ("feed-silent", "people"), False),
+        (("certification-missing", ""), ("learning-refused", "certification-unknown"), False),
+        (("certification-missing", ""), ("learning-refused", "future-date"), True),
+    ],
+)
+def test_task_does_not_double_an_issue_with_the_same_cause(task, other, is_listed):
+    issues = [Issue("991", IssueKind(what), 1, code) for what, code in (task, other)]
+    assert (task[0] in {item.what for item in build(issues=issues)}) == is_listed
 
 
 def test_a_miss_gives_its_cause_a_consequence_and_a_due_date():
