@@ -477,7 +477,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a full file is needed, after a discarded file or a new profile, or for people whose details are missing ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: a full file is needed, after a missing file or a new profile, or for people whose details are missing ({{ $value }} in total)"
           description: "Request a full file from ESR."
           runbook_url: docs/runbook.md#fullfileneeded
       - alert: JobsRefused

@@ -20,6 +20,9 @@ _FILE_ACTIONS: Final = {
 }
 
 
+_GAP_CODES: Final = ("F006", "F008", "F015")
+
+
 def next_step(what: str, target: str, vpd: str) -> str:
     """Return the command to run next, or an empty string."""
     # A newer console may report a kind that this release does not know.
@@ -34,6 +37,11 @@ def format_file_steps(
     file: Mapping[str, Any], files: Sequence[Mapping[str, Any]], target: str, vpd: str
 ) -> Iterator[str]:
     """Yield a line for each command that deals with one of ``files``. A file is never checked again by itself."""
+    if _is_replaced(file, files):
+        return
+    if file["code"] in _GAP_CODES and file["status"] in ("held", "refused"):
+        yield from _format_gap_steps(file, target, vpd)
+        return
     if file["status"] == "quarantined" and file["code"] in CUT_OFF_CODES:
         yield "    next: fetch the whole file again, and put it into the same folder"
         return
@@ -45,3 +53,23 @@ def format_file_steps(
         if sum(other["name"] == file["name"] for other in files) > 1:
             words += ["--sha256", file["sha256"][:12]]
         yield f"    {'or' if index else 'next'}: {shlex.join(words)} --why REASON  # {when}"
+
+
+def _format_gap_steps(file: Mapping[str, Any], target: str, vpd: str) -> Iterator[str]:
+    """Discarding the file would only widen the gap."""
+    request = f"{shlex.join(['esrbridge', 'files', 'request', target, '--trust', vpd])} --why REASON"
+    if file["status"] == "refused":
+        yield f"    next: {request}  # a full file has its changes"
+        return
+    release = shlex.join(["esrbridge", "files", "release", target, file["name"], "--trust", vpd])
+    yield "    next: get the missing file from ESR, and put it into the same folder"
+    yield f"    or: {request}  # if ESR no longer has it"
+    yield f"    or: {release} --why REASON  # only if ESR confirms that nothing is missing"
+
+
+def _is_replaced(file: Mapping[str, Any], files: Sequence[Mapping[str, Any]]) -> bool:
+    """Only ESR's files have a name of their own. An LMS may use the same one each night."""
+    is_from_esr = file["code"].startswith("F") and file.get("kind") != "staff_list"
+    if file["status"] != "quarantined" or not is_from_esr:
+        return False
+    return any(other["name"] == file["name"] and other["status"] == "complete" for other in files)

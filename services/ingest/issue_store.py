@@ -86,6 +86,13 @@ LEAVES_GAP: Final = (
     f"f.status = 'discarded' AND f.stream = '{FEED_STREAM}' AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}')"
 )
 
+SKIPS_CHANGES: Final = f"""(f.released AND f.status = 'complete' AND f.stream = '{FEED_STREAM}' AND f.mode = 'changes'
+    AND f.previous_run > (SELECT max(o.current_run) FROM ingest.files o
+        WHERE (o.vpd, o.stream, o.status) = (f.vpd, f.stream, 'complete') AND o.number < f.number)
+    AND NOT EXISTS (SELECT FROM ingest.files o
+        WHERE (o.vpd, o.stream, o.mode, o.status) = (f.vpd, f.stream, 'full', 'complete') AND o.number > f.number))"""
+"""SQL condition: ``f`` was released although a period before it is missing, and no full file has come since."""
+
 # The file was sent again, or a later full file supersedes it. An invalid file may have no number.
 IS_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
         AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND
@@ -120,7 +127,8 @@ GROUP BY f.vpd, f.code
 
 FULL_FILE_NEEDED: Final = f"""
 SELECT f.vpd, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {LEAVES_GAP} AND NOT {IS_REPLACED}
+FROM ingest.files f WHERE f.{_IN_TRUSTS}
+    AND ({LEAVES_GAP} AND NOT {IS_REPLACED} OR f.vpd = ANY(CAST(:incidents_only AS text[])) AND {SKIPS_CHANGES})
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd

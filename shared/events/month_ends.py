@@ -24,7 +24,9 @@ class SourceMark(msgspec.Struct, frozen=True, kw_only=True):
     failed_records: dict[str, int] = {}
     """The dead letters of recent files, by the ISO day that each file reports on."""
     delay: str = ""
-    """Why later data is missing: a file is ``late``, or one has come and is ``unapplied``. There may be others."""
+    """Why data is missing: a file is ``late`` or ``unapplied``, or most of it has ``failed``. There may be others."""
+    whole_up_to: str = ""
+    """With a delay, the time of the last file before the first that is unapplied or has failed."""
 
 
 class SourcesApplied(Event, frozen=True, kw_only=True):

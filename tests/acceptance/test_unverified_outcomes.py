@@ -113,5 +113,26 @@ def test_outcomes_are_not_verified_when_most_of_a_file_has_failed(trust):
     trust.run_nights()
     for _ in range(10):
         trust.esr.edit_person(trust.esr.add_employee(trust.clock.today()), hire_date="20261345")
+    known = f"known up to {trust.clock.today()}"
     trust.run_nights()
-    assert list_verified(trust) == [False] * 4
+    assert list_doubts(trust) == {f"not verified (many records from ESR have failed; {known})"}
+
+
+def test_release_across_a_lost_file_leaves_the_outcomes_unverified_until_a_full_file(trust):
+    trust.employ()
+    trust.run_nights()
+    known = f"known up to {trust.clock.today()}"
+    starter = trust.esr.add_employee(trust.clock.today())
+    write_next_file(trust).unlink()
+    trust.run_nights()
+    (held,) = (file["name"] for file in trust.report["trusts"][trust.vpd]["files"] if file["status"] == "held")
+    assert "files request" in trust.run_for_text("status", code=1)
+    trust.run("files release", held, "--why", "it looked safe", "--json", code=None)
+    trust.run_nights()
+    assert list_doubts(trust) == {f"not verified (a file from ESR has not been applied; {known})"}
+    assert [task["what"] for task in trust.run("tasks list", "--json")["tasks"]] == ["full-file-needed"]
+
+    trust.run("files request", "--why", "a file was lost", "--json", code=None)
+    trust.run_nights(2)
+    assert list_verified(trust) == [True] * 4
+    assert trust.lms.account(trust.account(starter))

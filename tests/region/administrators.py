@@ -243,6 +243,7 @@ class Administrators:
     def _assign(self, change: Change, entry: Entry, audience: frozenset[int]) -> Steps:
         self._note(change, f"assign {entry} to {('nobody', 'half', 'everyone')[len(audience)]}")
         self._lms.set_audience(entry, audience)
+        entry.assigned_on = self._hospital.today
         self._reveal_successors(entry)
         yield
 

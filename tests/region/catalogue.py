@@ -60,6 +60,7 @@ class Entry:
     needs_retraining: bool = False
     added_on: date = date.min
     launched_on: date = date.min
+    assigned_on: date = date.min
     """The last day on which this local course was given to people."""
     says_nothing: bool = False
     """Whether its name is neither a subject's nor its predecessor's."""

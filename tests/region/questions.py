@@ -122,9 +122,10 @@ class Questions:
         return any(part.settled_on <= day for part in parts for day in unseen_until)
 
     def _has_unseen_successor(self, change: Change) -> bool:
-        return any(
-            item.change is change and item.says_nothing and not item.is_offered for item in self._hospital.lms.catalogue
-        )
+        """The LMS's cron gives a course its learners only after the night's run."""
+        hospital = self._hospital
+        silent = [item for item in hospital.lms.catalogue if item.change is change and item.says_nothing]
+        return any(not item.is_offered or hospital.today - item.assigned_on <= DAY for item in silent)
 
     def _find_change(self, task: dict) -> Change | None:
         asked = self._list_asked(task)

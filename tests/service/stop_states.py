@@ -21,7 +21,7 @@ STOP_STATES = {
     "file: `refused`": "file-quarantined",
     "file: `discarded`, from ESR": "full-file-needed",
     "file: `discarded`, a surplus full file or not from ESR": "policy",  # an operator's decision
-    "file: released across a gap": "policy",  # an operator's decision
+    "file: released across a gap": "policy",  # an operator's decision. A missing period asks for a full file
     "file: misread, and the archive has no full file": "full-file-needed",
     "record: of a type that the profile does not know": "record-type-unknown",
     "record: `pending`": "retried",  # sent again if its file does not add up

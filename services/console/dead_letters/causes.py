@@ -52,7 +52,7 @@ async def find_causes(connection: AsyncConnection, trust: TrustConfig, now: date
 
 
 def _identify_error(vpd: str, row: AnyRow) -> str:
-    if row.message is None or row.code == LmsCode.L113:
+    if row.is_widespread or row.code == LmsCode.L113:
         return ""
     people = _list_people(vpd, row)
     if people and _OWNERS.get(row.type.partition(".")[0]) is Owner.HR:
@@ -63,17 +63,16 @@ def _identify_error(vpd: str, row: AnyRow) -> str:
 def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
     newest = rows[-1]
     cause = TaskCause(what=IssueKind.DEAD_LETTERS, code=newest.code, subject=subject, since=rows[0].first_at)
-    cause.meaning = f"{describe_kind(newest.type)} could not be applied: {newest.reason}"
+    explanation = explain_record(decode_current(newest), newest.code, newest.reason, (), is_edited=False)
+    cause.meaning = f"{describe_kind(newest.type)} could not be applied: {_reword(newest.reason, explanation)}"
     if newest.code == LmsCode.L113:
         cause.owner = Owner.LEARNING
         cause.advice = LmsCode.L113.advice
-    if newest.message is None or newest.code == LmsCode.L113:
+    if newest.is_widespread or newest.code == LmsCode.L113:
         cause.number = len(rows)
         return cause
     cause.page = f"dead-letters/{newest.id}"
     cause.person_ids = _list_people(vpd, newest)
-    explanation = explain_record(decode_current(newest), newest.code, newest.reason, (), is_edited=False)
-    cause.meaning = f"{describe_kind(newest.type)} could not be applied: {_reword(newest.reason, explanation)}"
     if explanation.subject or explanation.wrong:
         subject = explanation.subject.removeprefix("Certification ")
         cause.items = [TaskItem(person_id="".join(cause.person_ids), subject=subject)]
@@ -108,8 +107,10 @@ def _list_people(vpd: str, row: AnyRow) -> list[str]:
 
 _OPEN: Final = text(f"""
 SELECT id, type, code, reason, cause, subject, first_at, edited,
-    CASE WHEN count(*) OVER (PARTITION BY file, cause) <= {MAX_SEPARATE} THEN message END AS message
+    count(*) OVER alike > {MAX_SEPARATE} AS is_widespread,
+    CASE WHEN count(*) OVER alike <= {MAX_SEPARATE} OR row_number() OVER (alike ORDER BY first_at DESC, id DESC) = 1
+        THEN message END AS message
 FROM (SELECT * FROM console.dead_letters WHERE vpd = :vpd AND state = 'open'
     AND (hold_until IS NULL OR hold_until <= :now) ORDER BY first_at, id LIMIT {MAX_COUNTED}) letters
-ORDER BY first_at, id
+WINDOW alike AS (PARTITION BY file, cause) ORDER BY first_at, id
 """)  # noqa: S608 - constants

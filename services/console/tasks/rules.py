@@ -122,7 +122,9 @@ def _attach_misses(entries: Sequence[_Entry], sources: TaskSources) -> list[_Ent
         remedy = by_person.get((miss.explained_by, miss.person_ids[0])) or by_person.get((miss.explained_by, ""))
         if remedy:
             remedy.misses.append(miss)
-        elif not miss.explained_by:  # otherwise its task has been done since the night's check
+        elif miss.explained_by:
+            continue  # its task has been done since the night's check
+        elif miss.owner or not _is_covered(miss, sources.issues):  # with an owner, it has a cause of its own
             unexplained[miss.code, miss.subject].append(miss)
     return [_Entry(misses[0].model_copy(update={"number": len(misses)}), misses) for misses in unexplained.values()]
 

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest import issue_store
 from services.ingest.backlogs import SILENT_LMS
 from services.ingest.domain import FEED_STREAMS, FeedKind
-from services.ingest.issue_store import IS_REJECTED, IS_REPLACED, LEAVES_GAP, list_unrelated_kinds
+from services.ingest.issue_store import IS_REJECTED, IS_REPLACED, LEAVES_GAP, SKIPS_CHANGES, list_unrelated_kinds
 from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
 from shared.accounting import Fate
 from shared.common.clock import LONDON
@@ -67,7 +67,8 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
             is_busy=row.is_busy or (is_sent_by_lms and row.first_of_day > sources.settled_before),
             rejected_files=row.rejected,
             failed_records=row.failed or {},
-            delay=_name_delay(has_unapplied=row.has_unapplied, is_late=is_late),
+            delay=row.delay or ("late" if is_late else ""),
+            whole_up_to=_format_time(row.whole_up_to) if row.origin == "esr" else "",
         )
         feed_file_no = max(feed_file_no, row.feed_file_no or 0)
     if position or sources.has_unread or "esr" in marks:
@@ -86,12 +87,6 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
         feed_file_no=feed_file_no,
         first_file_on=position.first_on.isoformat() if position else "",
     )
-
-
-def _name_delay(*, has_unapplied: bool, is_late: bool) -> str:
-    if has_unapplied:
-        return "unapplied"
-    return "late" if is_late else ""
 
 
 def _format_time(moment: datetime | None) -> str:
@@ -124,7 +119,10 @@ _WRITTEN_AT: Final = """CASE WHEN to_timestamp(f.mtime_ns / 1e9) BETWEEN
 # A file of a later night than the last one applied says nothing about the time before the mark.
 _FILES: Final = text(f"""
 WITH recent AS (
-    SELECT f.*, CASE WHEN {_IS_DATED} THEN {EXTRACTED_AT} END AS extracted_at FROM ingest.files f
+    SELECT f.*, CASE WHEN {_IS_DATED} THEN {EXTRACTED_AT} END AS extracted_at,
+        CASE WHEN {_IS_UNAPPLIED} OR {SKIPS_CHANGES} THEN 'unapplied' WHEN {_HAS_MOSTLY_FAILED} THEN 'failed'
+        END AS delay
+    FROM ingest.files f
     WHERE f.vpd = :vpd AND f.received_at > :since AND f.stream <> '{ANSWER_STREAM}'
         AND (f.origin <> 'esr' OR f.stream <> '' OR f.status = 'received')
 ), files AS (
@@ -135,7 +133,7 @@ WITH recent AS (
         bool_or(f.status IN ('received', 'ready', 'splitting', 'split') OR f.status = 'checked' AND NOT f.is_later)
             AS is_busy,
         count(*) FILTER (WHERE NOT f.is_later AND {_IS_UNAPPLIED}) AS rejected,
-        bool_or({_IS_UNAPPLIED} OR {_HAS_MOSTLY_FAILED}) IS TRUE AS has_unapplied,
+        max(f.delay) AS delay,
         sum({_FAILED}) AS failed,
         min(f.received_at) AS first_of_day,
         max({_WRITTEN_AT}) FILTER (WHERE f.status = 'complete') AS last_applied,
@@ -143,7 +141,9 @@ WITH recent AS (
     FROM files f GROUP BY 1, 2
 )
 SELECT origin, bool_or(is_busy) AS is_busy, CAST(sum(rejected) AS integer) AS rejected,
-    bool_or(has_unapplied) AS has_unapplied, origin IN ({_LATE_ORIGINS}) AS is_late,
+    max(delay) AS delay, origin IN ({_LATE_ORIGINS}) AS is_late,
+    (SELECT max(extracted_at) AT TIME ZONE 'Europe/London' FROM files WHERE origin = 'esr' AND status = 'complete'
+        AND extracted_at < (SELECT min(extracted_at) FROM files WHERE origin = 'esr' AND delay <> '')) AS whole_up_to,
     jsonb_object_agg(day, failed) FILTER (WHERE failed > 0) AS failed, max(first_of_day) AS first_of_day,
     max(last_applied) AS last_applied, max(feed_file_no) AS feed_file_no
 FROM days GROUP BY origin

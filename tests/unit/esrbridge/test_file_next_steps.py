@@ -6,6 +6,7 @@ import pytest
 from typer.main import get_command
 
 from esrbridge.cli import app
+from esrbridge.reports.next_steps import format_file_steps
 from esrbridge.targets.target import Target
 from shared.contracts.attention.issues import IssueKind
 from tests.support.cli import run_cli
@@ -55,3 +56,16 @@ def test_files_with_the_same_odd_name_are_told_apart():
     report = printed(t951={"files": files, **with_issue(IssueKind.FILE_QUARANTINED, "F010")})
 
     assert list_commands(report) == [("recheck", "my file.DAT", letter * 12) for letter in "ab"]
+
+
+@pytest.mark.parametrize(("status", "code"), [("held", "F006"), ("held", "F008"), ("refused", "F015")])
+def test_a_gap_is_closed_by_a_full_file_and_never_by_a_discard(status, code):
+    file = make_file(status, code=code)
+    steps = "\n".join(format_file_steps(file, [file], "/srv/esr", "951"))
+    assert ("files request" in steps, "discard" in steps, "recheck" in steps) == (True, False, False)
+
+
+@pytest.mark.parametrize(("code", "has_steps"), [("F025", False), ("L010", True)])
+def test_a_file_that_esr_has_sent_again_needs_no_step(code, has_steps):
+    files = [make_file(status, code=code) for status in ("quarantined", "complete")]
+    assert bool(list(format_file_steps(files[0], files, "/srv/esr", "951"))) == has_steps

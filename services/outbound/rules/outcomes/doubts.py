@@ -60,6 +60,8 @@ def _list_check_faults(check: CheckState, now: datetime) -> Iterator[str]:
 
 
 def _describe_delay(delay: str, sender: str) -> str:
+    if delay == "failed":
+        return f"many records from {sender} have failed"
     return f"a file from {sender} is late" if delay == "late" else f"a file from {sender} has not been applied"
 
 

@@ -63,7 +63,7 @@ def _describe_sources(event: events.SourcesApplied) -> dict[str, object]:
         "revision": event.revision,
         "reported_at": event.at,
         "feed_file_no": event.feed_file_no,
-        "esr_up_to": esr.up_to.partition("T")[0] or None,
+        "esr_up_to": (esr.whole_up_to or esr.up_to).partition("T")[0] or None,
         "esr_delay": esr.delay,
         "lms_delay": files.delay,
         "is_lms_polled": "lms" in marks,

@@ -133,7 +133,9 @@ FROM (SELECT person_id, count(*) AS entries FROM {WORKLIST_ENTRIES} GROUP BY per
 """The administrator types all of them at one sitting, so they are one task."""
 
 _HELD_ITEMS: Final = select_items(
-    subject=r"""CASE WHEN kind = 'repairs' THEN regexp_replace(change, '^\S+ ?| ?\d+-\d+-\d+$', '', 'g')
+    subject=r"""CASE WHEN kind = 'repairs' AND change LIKE 'job-%' THEN 'a job'
+        WHEN kind = 'repairs' AND change LIKE 'account-%' THEN replace(regexp_replace(change, '^\S+ ?', ''), '_', ' ')
+        WHEN kind = 'repairs' THEN regexp_replace(change, '^\S+ ?| ?\d+-\d+-\d+$', '', 'g')
         WHEN change = 'job adopted' THEN 'a job that an administrator entered'
         WHEN kind NOT IN ('suspensions', 'erasures') THEN replace(change, 'idnumber', 'ID number') END""",
     detail="""CASE WHEN kind IN ('esr-completions', 'lms-completions') THEN after
@@ -156,7 +158,8 @@ GROUP BY what, kind, subject""",
 
 _DIFFERENCE_ITEMS: Final = select_items(
     subject="""CASE WHEN kind = 'evidence' THEN (SELECT d.content->>'competence_name' FROM outbound.deliveries d
-        WHERE (d.vpd, d.person_id, d.key) = (listed.vpd, listed.source_person_id, listed.key)) ELSE reference END""",
+        WHERE (d.vpd, d.person_id, d.key) = (listed.vpd, listed.source_person_id, listed.key))
+        WHEN kind = 'job' THEN 'a job' WHEN kind = 'account' THEN replace(reference, '_', ' ') ELSE reference END""",
     detail="""concat_ws(', ', 'achieved on ' || NULLIF(completed_on, ''),
         'the LMS has ' || NULLIF(lms_completed_on, ''))""",
 )

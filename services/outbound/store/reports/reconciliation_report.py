@@ -68,7 +68,11 @@ def _describe_repairs(run: Run) -> str:
     meanings = {code.value: code.meaning for code in DifferenceCode}
     kinds = [f"{meanings.get(code, code)} ({number:,})" for code, number in Counter(codes).most_common()]
     differences = format_count(sum(codes.values()), "difference")
-    return f"The check of the LMS on {day} found {differences}: {', '.join(results)}. Found: {'; '.join(kinds)}."
+    sentences = f"The check of the LMS on {day} found {differences}: {', '.join(results)}. Found: {'; '.join(kinds)}."
+    undecided = sum(states.get(state, 0) for state in ("conflict", "returned", "refused"))
+    if undecided:
+        sentences += f" {format_count(undecided, 'other was', 'others were')} not repaired, and may need a decision."
+    return sentences
 
 
 def _describe_part(checked: int | None, reason: str) -> Json:

@@ -264,7 +264,7 @@ RECORD_TYPE_UNKNOWN: Final = Declaration(
 
 FULL_FILE_NEEDED: Final = Declaration(
     "full-file-needed",
-    meaning="a full file is needed, after a discarded file or a new profile, or for people whose details are missing",
+    meaning="a full file is needed, after a missing file or a new profile, or for people whose details are missing",
     advice="Request a full file from ESR.",
     page="full-file",
     section="files",
@@ -275,7 +275,7 @@ FULL_FILE_NEEDED: Final = Declaration(
     alert=Alert("FullFileNeeded"),
     topic=Topic.FILES,
     runbook="""
-    An ESR file was discarded, so its changes are missing. With the code `moved-into-scope`, people
+    An ESR file was discarded or passed over, so its changes are missing. With the code `moved-into-scope`, people
     [whose details were not stored](reference/data-protection.md#people-out-of-scope) now need accounts. With
     `returned-after-erasure`, an [erased person is back](reference/data-protection.md#someone-comes-back) without their
     training. With `profile-changed`, the archive has no full file to

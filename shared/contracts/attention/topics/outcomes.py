@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Topic
+from shared.contracts.attention.declaration import Alert, Category, Cover, Declaration, NextCommand, Topic
 
 OUTCOME_FAILING: Final = Declaration(
     "outcome-failing",
@@ -32,6 +32,7 @@ OUTCOME_MISSED: Final = Declaration(
     command=NextCommand("reports outcomes"),
     needs_decision=False,
     category=Category.TASK,
+    covered_by=Cover("outcome-failing", has_same_code=True),
     alert=Alert("OutcomeMissed"),
     topic=Topic.RECONCILIATION,
     runbook="""

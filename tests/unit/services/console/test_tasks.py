@@ -217,3 +217,10 @@ def test_each_owner_has_a_channel(defaults, own, hosting, expected):
     config = build_bridge_config({"trusts": [trust], "console": {"notify": [MAIL | more for more in hosting]}})
     owners = [list_owners(channel, config.trusts[0], config) for channel in list_channels(config)]
     assert [" ".join(sorted(teams)) for teams in owners] == expected
+
+
+def test_unexplained_misses_are_the_incidents_while_their_outcome_fails():
+    unexplained = miss("1").model_copy(update={"code": "starters-ready"})
+    not_hired = miss("2").model_copy(update={"code": "starters-ready", "owner": "hr"})
+    tasks = build(unexplained, not_hired, issues=[Issue("991", IssueKind.OUTCOME_FAILING, 3, "starters-ready")])
+    assert [task.person_id for task in tasks] == ["2"]
