@@ -66,7 +66,7 @@ def load_and_map(checker, full_file):
     page.fill("#why", "as proposed")
     page.keyboard.press("Enter")
     page.wait_for_url("**/preview")
-    page.get_by_role("link", name="Tasks", exact=True).click()
+    page.get_by_role("link", name="Home", exact=True).click()
     page.get_by_role("link", name="everything on hold").click()
     checker.check("inbox-draft")
     page.get_by_role("link", name="Preview and apply the draft mappings").click()
@@ -91,7 +91,7 @@ def review(checker):
     expect(first.locator("strong")).not_to_contain_text("Person ")
     ward = first.locator(".app-aside").inner_text().rpartition(", person ")[0]
 
-    page.get_by_role("link", name="Tasks", exact=True).click()
+    page.get_by_role("link", name="Home", exact=True).click()
     page.get_by_role("link", name="everything on hold").click()
     checker.check("inbox-go-live")
     page.get_by_role("radio", name="Link account 4 ").check()

@@ -41,7 +41,7 @@ def test_renewal_counts_once_it_is_approved_or_its_course_is_chosen_but_not_if_i
     trust.settings["basis"] = {"courses": [{"certification": COURSE, "unknown": "keep-back"}]}
     trust.run_nights()
     assert (list_held(trust), trust.received_by_esr()) == (set(), sent)
-    assert "esr-completions" not in str(trust.report)
+    assert trust.report["trusts"][trust.vpd]["tasks"]["kinds"] == {"rejection-uncorrected": 1}
 
     trust.apply_mappings(basis={"courses": [{"certification": COURSE, "unknown": "send"}]})
     trust.run_nights(2)

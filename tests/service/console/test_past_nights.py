@@ -69,7 +69,7 @@ async def read_grid(trust) -> list[str]:
         await browser.post("/sign-in", data={"csrf": csrf, "account": "operator", "password": "a password"})
         page = await browser.get(f"/trusts/{trust.vpd}/tonight")
     assert page.status_code == 200
-    return re.findall(r'class="app-night app-night--(\w+)"', page.text)[::-1]
+    return re.findall(r'class="app-night app-night--(\w+)"', page.text)
 
 
 async def test_the_grid_comes_from_stored_files_although_no_console_was_running(tmp_path) -> None:

@@ -57,14 +57,16 @@ def _describe_check(trust: TrustConfig, check: CheckState | None, now: datetime)
     described = []
     for figures in check.figures:
         doubt = Doubt(figures.unreadable, None) if figures.unreadable else find_doubt(figures.outcome, check, now)
-        outcome = _describe_unverified(figures.outcome, doubt) if doubt else _describe(figures, check.judged_at)
+        outcome = _describe_unverified(figures.outcome, doubt) if doubt else _describe(figures)
+        if not figures.unreadable:
+            outcome.judged_on = check.judged_at.astimezone(LONDON).date()
         weeks = [week for week in check.weeks if week.outcome is figures.outcome]
         outcome.weeks = [OutcomeWeek(day=week.day, held=week.held, missed=week.missed) for week in weeks]
         described.append(outcome)
     return described
 
 
-def _describe(figures: Figures, judged_at: datetime) -> OutcomeFigures:
+def _describe(figures: Figures) -> OutcomeFigures:
     numbers = {name: getattr(figures, name) for name in ("held", "missed", "earlier", "unverified")}
     fates = None
     if figures.fates is not None:
@@ -76,7 +78,6 @@ def _describe(figures: Figures, judged_at: datetime) -> OutcomeFigures:
         fates=fates,
         judged=figures.held + figures.missed,
         text=describe_outcome(figures.outcome, **numbers),
-        judged_on=judged_at.astimezone(LONDON).date(),
         **numbers,
     )
 
