@@ -93,7 +93,7 @@ async def _list_parked(request: StatusRequest) -> Json:
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.competency.training.decisions.api import add_decision_routes
-    from services.competency.training.employee_numbers.failed_lines import is_superseded_for_holder
+    from services.competency.training.employee_numbers.store import is_superseded_for_holder
     from services.competency.training.store.definitions import LIST_STATES
     from shared.contracts.feeds.stored_records import DEFINITION_STATES
     from shared.platform.stored_records import add_stored_records_route

@@ -1,6 +1,7 @@
 """Queries for whose an employee number is, and for the facts that wait for its holder."""
 
 from collections.abc import Collection, Iterable
+from datetime import date
 from typing import Final
 
 from sqlalchemy import delete, text
@@ -9,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.schema import AWAITS_HOLDER, DECISIONS, FACTS, NUMBER_HASH, PEOPLE
 from services.competency.training.store.people import PersonKey
 from shared.common.number_references import HASHED_PREFIX, PREFIX
+from shared.contracts.feeds.failed_lines import FailedLine
 from shared.db.bulk import build_unnest, execute_bulk
 from shared.events import NON_STAFF_PREFIX, PersonEvent
 from shared.facts import Fact, Version
@@ -33,6 +35,16 @@ async def find_holders(connection: AsyncConnection, references: Collection[Perso
     """Return the person ID for each reference that has exactly one holder."""
     rows = await execute_bulk(connection, _FIND, ("vpd", "owner"), list(references))
     return {(row.vpd, row.owner): row.holder for row in rows}
+
+
+async def is_superseded_for_holder(connection: AsyncConnection, vpd: str, line: FailedLine, today: date) -> bool:
+    """Return whether a later file has the same record as a failed line, which may name its person by number."""
+    from services.competency.training.store.failed_lines import is_superseded  # noqa: PLC0415 - imports FastAPI
+
+    reference = (vpd, line.key.removeprefix(f"{vpd}-"))
+    if reference[1].startswith(PREFIX) and (holder := (await find_holders(connection, {reference})).get(reference)):
+        line = line.model_copy(update={"key": f"{vpd}-{holder}"})
+    return await is_superseded(connection, vpd, line, today)
 
 
 async def find_new_holders(connection: AsyncConnection, limit: int) -> dict[PersonKey, str]:
