@@ -252,7 +252,7 @@ class TrustSync:
             done += await self._run_parts(session, state, check=check and not done)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
         elif check:  # what it queues will be due
-            done = await session.planner.run_next()
+            done = await session.planner.run_next() if state.has_open_plan else 0
             if done:
                 session.idle_until = 0.0  # an approval can start resets although nothing is pending
             else:
@@ -282,7 +282,7 @@ class TrustSync:
         if not done:
             done = await _finish_pass(session, holds)
         state.has_worked |= done > 0
-        if check and not done:
+        if check and state.has_open_plan and not done:
             done = await session.planner.run_next()
         if busy is not None and not done:
             raise busy

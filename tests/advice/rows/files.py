@@ -176,7 +176,7 @@ def file_comes_after_newer_ones(case, trust):
     trust.run("files release", newer.name, *WHY, "--json")
     put_file(path, content)
     trust.run_nights()
-    case.expect("so it cannot be applied. Request a full file.", code="F015")
+    case.expect("so it cannot be applied. Request a full file.", code="F015", beside=[IssueKind.FULL_FILE_NEEDED])
 
     trust.run("files request", *WHY, "--json")
     trust.run_nights(2)

@@ -115,6 +115,7 @@ def names_that_differ_on_purpose(case, trust):
     case.expect("add 'confirmed: true' to a mapping whose names differ on purpose.")
 
     trust.settings["mappings"][0]["confirmed"] = True
+    trust.run_nights()
     trust.esr.add(person, FIRE, trust.ago(30))
     trust.run_nights()
     assert trust.lms.certified_on(trust.account(person), "CONF") == trust.ago(30)

@@ -55,6 +55,7 @@ class LmsConnectionState:
     has_worked: bool = False
     """Whether this pass has done something that may change the outcomes."""
     has_dry_run: bool = False
+    has_open_plan: bool = False
 
 
 async def load_states(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -89,6 +90,7 @@ def _to_state(row: Row[*tuple[Any, ...]]) -> LmsConnectionState:
         msgspec.convert(row.problems, tuple[SiteProblem, ...]),
         row.pending_since,
         has_dry_run=row.has_dry_run,
+        has_open_plan=row.has_open_plan,
     )
 
 
@@ -223,7 +225,8 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
         (SELECT true FROM outbound.outcome_checks c WHERE c.vpd = s.vpd AND {news.IS_DUE}), false)
         AS has_open_run,
     (SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND is_dry_run AND {OPEN_RUN} LIMIT 1) IS TRUE
-        AS has_dry_run
+        AS has_dry_run,
+    (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1) IS TRUE AS has_open_plan
 FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
 """)
 

@@ -272,6 +272,7 @@ FULL_FILE_NEEDED: Final = Declaration(
     needs_decision=False,
     category=Category.TASK,
     owner=Owner.ESR,
+    covered_by=Cover("file-quarantined", ("F015",)),
     alert=Alert("FullFileNeeded"),
     topic=Topic.FILES,
     runbook="""
