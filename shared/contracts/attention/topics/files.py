@@ -276,7 +276,7 @@ FULL_FILE_NEEDED: Final = Declaration(
     alert=Alert("FullFileNeeded"),
     topic=Topic.FILES,
     runbook="""
-    An ESR file was discarded or passed over, so its changes are missing. With the code `moved-into-scope`, people
+    An ESR file was discarded or skipped, so its changes are missing. With the code `moved-into-scope`, people
     [whose details were not stored](reference/data-protection.md#people-out-of-scope) now need accounts. With
     `returned-after-erasure`, an [erased person is back](reference/data-protection.md#someone-comes-back) without their
     training. With `profile-changed`, the archive has no full file to
