@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from shared.contracts.attention.failing_files import MIN_FAILED, RECENT_FAILURES, build_failing_condition
+
 MAX_COUNTED: Final = 10_000
 """The count of a trust's dead letters stops here, because a higher number would not change what to do."""
 
@@ -15,15 +17,12 @@ FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
 ) l WHERE l.number > 0
 """
 
-MIN_FAILED: Final = 10
-"""Fewer failed records of one file are only tasks."""
-
-# Four days outlast a long weekend. A record that a later file repeats is recent again.
+# A record that a later file repeats is recent again.
 _RECENT_LETTERS: Final = f"""(
     SELECT * FROM (SELECT d.file, d.code, d.first_at, d.last_at FROM console.dead_letters d
         WHERE d.vpd = t.vpd AND d.state = 'open' AND (d.hold_until IS NULL OR d.hold_until <= :now)
         ORDER BY d.first_at DESC LIMIT {MAX_COUNTED}
-    ) newest WHERE last_at > CAST(:now AS timestamptz) - interval '4 days'
+    ) newest WHERE last_at > CAST(:now AS timestamptz) - {RECENT_FAILURES}
 )"""
 
 UNMEASURED_FILES: Final = f"""
@@ -40,8 +39,7 @@ SELECT vpd, code, count(*) AS number, min(first_at) AS since, max(first_at) AS l
     JOIN console.failing_files f ON (f.vpd, f.file) = (t.vpd, l.file)
     WHERE l.code <> 'L113' OR f.failed = f.records
 ) counted
-WHERE failing >= {MIN_FAILED} AND failing * 3 >= records OR failing >= 100 AND failing * 20 >= records
-    OR failing * 2 >= {MAX_COUNTED}
+WHERE {build_failing_condition("failing", "records")} OR failing * 2 >= {MAX_COUNTED}
 GROUP BY vpd, code
 """
 """So many failed records mean that a format has changed. Rows without a number count only if all rows fail."""

@@ -17,6 +17,7 @@ from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
 from shared.accounting import Fate
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
+from shared.contracts.attention.failing_files import RECENT_FAILURES, build_failing_condition
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import ANSWER_STREAM
 from shared.events.month_ends import Source, SourceMark, SourcesApplied
@@ -105,9 +106,9 @@ _IS_UNAPPLIED: Final = (
 
 _FAILED: Final = f"CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)"
 
-_HAS_MOSTLY_FAILED: Final = f"""(f.origin = 'esr' AND f.received_at > CAST(:now AS timestamptz) - interval '4 days'
-    AND ({_FAILED} >= 10 AND {_FAILED} * 3 >= f.records OR {_FAILED} >= 100 AND {_FAILED} * 20 >= f.records))"""
-"""The limits are those of the incident ``records-failing``. Only the console knows when records are discarded."""
+_HAS_MOSTLY_FAILED: Final = f"""(f.origin = 'esr' AND f.received_at > CAST(:now AS timestamptz) - {RECENT_FAILURES}
+    AND {build_failing_condition(_FAILED, "f.records")})"""
+"""Only the console knows when records are discarded."""
 
 _IS_DATED: Final = f"f.stream IN {FEED_STREAMS}"
 
