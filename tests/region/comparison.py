@@ -7,6 +7,7 @@ from tests.region import fates, truth
 from tests.region.findings import Findings
 from tests.region.hospital import Hospital
 from tests.region.people import NEVER, Member
+from tests.region.questions import CATALOGUE_CHANGED
 from tests.region.reader import Reader
 
 Key = tuple[str, Member]
@@ -37,7 +38,7 @@ class Comparison:
         self._findings.counts["outcomes on a morning: not verified"] += len(figures) - len(verified)
         self._findings.counts["outcomes on a morning: verified during a fault"] += len(verified) * self._is_disturbed
         misses = self._read_misses(verified, tasks)
-        self._check_unverified_people(verified)
+        self._check_unverified_people(verified, tasks)
         self._compare_misses(verified, misses, cases)
         if len(verified) == len(figures) and not self._is_disturbed:
             self._compare_fates(figures)
@@ -56,14 +57,15 @@ class Comparison:
             if not (figure["verified"] or self._is_disturbed):
                 self._findings.disagree("not verified without a fault", hospital, figure["text"])
 
-    def _check_unverified_people(self, verified: dict[str, dict]) -> None:
+    def _check_unverified_people(self, verified: dict[str, dict], tasks: list[dict]) -> None:
         hospital = self._hospital
         first_mornings = self._count_first_mornings(verified)
         if self._is_disturbed:
             return
         questions = sum(member.linked_on == NEVER or member.is_ambiguous for member in hospital.members)
+        asks_about_courses = any(task["what"] == CATALOGUE_CHANGED for task in tasks)
         for outcome, figure in verified.items():
-            is_excused = hospital.changes and outcome in (truth.ESR_TRAINING, truth.LMS_TRAINING)
+            is_excused = asks_about_courses and outcome in (truth.ESR_TRAINING, truth.LMS_TRAINING)
             if figure["unverified"] > questions + first_mornings * (outcome == truth.STARTERS) and not is_excused:
                 self._findings.disagree("not verified without a fault", hospital, figure["text"])
 
