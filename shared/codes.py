@@ -249,7 +249,8 @@ class AccountCode(Code):
         "several people have this e-mail address, so the bridge does not use it and has no password sent to it",
         (
             "Add an address of their own in the source system. The account will update automatically. If these are "
-            "two records of one person, record that decision instead."
+            "two records of one person, record that decision instead. If the address is now theirs alone, enter it on "
+            "their account in the LMS."
         ),
     )
     A108 = (

@@ -85,6 +85,41 @@ def test_starter_still_misses_if_his_password_went_to_an_address_that_turned_out
     assert [email.address for email in trust.lms.emails()].count(AGENCY) == 1
 
 
+def test_address_that_was_shared_returns_to_the_person_for_whom_it_is_entered_in_the_lms(trust):
+    def share(address, *people):
+        for person in people:
+            trust.esr.edit_person(person, office_email=address)
+
+    def read_address(person):
+        return trust.lms.account(trust.account(person)).email
+
+    starter, nurse, invited, still_sharing, *others = (trust.esr.add_employee(trust.ago(1)) for _ in range(8))
+    addresses = {person: f"{person}@trust.example" for person in (starter, nurse, invited, still_sharing)}
+    share(addresses[starter], others[0])
+    share(addresses[still_sharing], others[3])
+    for person, address in addresses.items():
+        share(address, person)
+    trust.run_nights()
+    trust.lms.edit_account(trust.account(nurse), lastaccess=int(trust.clock.now().timestamp()))
+    share(addresses[nurse], others[1])
+    share(addresses[invited], others[2])
+    trust.run_nights()
+    for number, other in enumerate(others[:3]):
+        share(f"other{number}@trust.example", other)
+    trust.run_nights()
+    assert not any(read_address(person) == address for person, address in addresses.items())
+
+    for person, address in addresses.items():
+        trust.lms.edit_account(trust.account(person), email=address)  # a restore would do that to the invited one
+    trust.run_nights(2)
+    assert [read_address(person) for person in (starter, nurse)] == [addresses[starter], addresses[nurse]]
+    warned = trust.run("accounts waiting", "--warnings", "--json")
+    assert {row["person_id"] for row in warned} == {invited, still_sharing, others[3]}
+    sent = [email.address for email in trust.lms.emails()]
+    assert [sent.count(address) for address in addresses.values()] == [1, 1, 1, 0]
+    assert {miss[0] for miss in list_misses(trust)} == {invited, still_sharing, others[3]}
+
+
 def test_person_with_an_open_question_is_described_by_the_account_that_may_be_his(trust):
     trust.employ()
     trust.run_nights()

@@ -20,7 +20,11 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.modes.outcomes import OutcomeJudge
 from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
 from services.outbound.rules.accounts.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
-from services.outbound.rules.accounts.login_emails import has_edited_address, keeps_edited_address
+from services.outbound.rules.accounts.login_emails import (
+    has_edited_address,
+    has_reclaimed_address,
+    keeps_edited_address,
+)
 from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.rules.reconciliation.drift import ObservedState, decide_drift
 from services.outbound.rules.reconciliation.tracking import track
@@ -252,6 +256,7 @@ class Reconciler(SiteObserver):
         changed = {}
         usernames = {}
         addresses = {}
+        reclaimed = {}
         today = self._work.clock.today()
         for subject in page:
             row = subject.row
@@ -264,11 +269,14 @@ class Reconciler(SiteObserver):
             is_edited = observed and has_edited_address(self._trust, row, observed, today)
             if observed and is_edited and keeps_edited_address(self._trust, row):
                 addresses[row.person_id] = observed.email
-        if changed or usernames or addresses:
+            if observed and has_reclaimed_address(row, observed):
+                reclaimed[row.person_id] = bool(observed.last_login)
+        if changed or usernames or addresses or reclaimed:
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.OBSERVE, changed)
                 await account_store.apply(connection, self._vpd, Transition.TELL_USERNAME, usernames)
                 await account_store.apply(connection, self._vpd, Transition.INVITE_AT_ADDRESS, addresses)
+                await account_store.forget_shared_addresses(connection, self._vpd, reclaimed)
 
     async def _update_convention(self, tally: IdnumberTally, stored: IdnumberConvention | None) -> None:
         convention = tally.find_convention(make_idnumber(self._vpd, ""))

@@ -22,11 +22,13 @@ def upgrade() -> None:
     op.add_column("outcome_checks", sources, schema=SCHEMA)
     op.add_column("outcome_misses", sa.Column("detail", sa.Text, nullable=False, server_default=""), schema=SCHEMA)
     op.add_column("accounts", address, schema=SCHEMA)
-    # The next file may correct all but one of those who share an address now.
-    op.execute(
-        "UPDATE outbound.accounts SET shared_address = lower(btrim(person->>'email')) "
-        "WHERE strpos(warnings, 'A107') > 0 AND NOT dirty"
-    )
+    # The next file may correct all but one of those who share an address now. One name is probably one person.
+    op.execute("""
+        UPDATE outbound.accounts SET shared_address = lower(btrim(person->>'email'))
+        WHERE strpos(warnings, 'A107') > 0 AND NOT dirty AND (vpd, lower(btrim(person->>'email'))) IN (
+            SELECT vpd, lower(btrim(person->>'email')) FROM outbound.accounts WHERE person->>'state' <> 'leaver'
+            GROUP BY 1, 2 HAVING count(DISTINCT lower(concat(person->>'first_name', person->>'last_name'))) > 1)
+    """)
 
 
 def downgrade() -> None:

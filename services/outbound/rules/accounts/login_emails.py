@@ -52,6 +52,13 @@ def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate,
     return is_new and is_unused and not is_shared
 
 
+def has_reclaimed_address(row: AccountRow, observed: Candidate) -> bool:
+    """Whether someone has replaced the account's placeholder with the address that the person shared."""
+    if row.seen is None or not is_stand_in_address(row.seen.email):
+        return False
+    return row.has_shared_address and observed.email.strip().casefold() == row.person.email.strip().casefold()
+
+
 def keeps_edited_address(trust: TrustConfig, row: AccountRow) -> bool:
     """Whether an address that is entered in the LMS stays, instead of being repaired."""
     is_from_esr = row.seen is not None and is_work_address_from_esr(row, row.seen.email)

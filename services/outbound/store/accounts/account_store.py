@@ -184,6 +184,13 @@ async def note_whole_file(connection: AsyncConnection, vpd: str, today: date) ->
     await connection.execute(_REMEMBER_SHARED, {"vpd": vpd, "day": today})
 
 
+async def forget_shared_addresses(connection: AsyncConnection, vpd: str, is_used: Mapping[str, bool]) -> None:
+    """Give these people their addresses back, unless someone else still has them. Each says if the account is used."""
+    if is_used:
+        params = {"vpd": vpd, "people": list(is_used), "used": [person for person in is_used if is_used[person]]}
+        await connection.execute(_FORGET_SHARED, params)
+
+
 async def remember_erased_suspensions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> None:
     """Record which of these people's accounts the bridge has suspended. Call it before deleting their rows."""
     await connection.execute(_REMEMBER, {"vpd": vpd, "people": person_ids})
@@ -311,9 +318,25 @@ WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM sharing))
 """)
 """Records with the same name are left out, because they are probably one person's."""
 
-HAS_SHARED_ADDRESS: Final = f"""((SELECT true FROM outbound.accounts
-    WHERE vpd = a.vpd AND lower(btrim(person->>'email')) = {_ADDRESS} AND {USES_ADDRESS} OFFSET 1 LIMIT 1) IS NOT NULL
-    OR {_WAS_SHARED} OR {_IS_LISTED} AND {_IS_FILE_ARRIVING})"""
+_IS_SHARED: Final = f"""(SELECT true FROM outbound.accounts
+    WHERE vpd = a.vpd AND lower(btrim(person->>'email')) = {_ADDRESS} AND {USES_ADDRESS} OFFSET 1 LIMIT 1)
+    IS NOT NULL"""
+
+_FORGET_SHARED: Final = text(f"""
+WITH changed AS MATERIALIZED (
+    SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND shared_address = ANY(ARRAY(
+        SELECT {_ADDRESS} FROM outbound.accounts a
+        WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) AND NOT ({_IS_SHARED})
+            AND (a.person_id = ANY(CAST(:used AS text[]))
+                OR lower(a.seen->'previous'->>'email') IS DISTINCT FROM {_ADDRESS})))
+    ORDER BY person_id FOR UPDATE
+)
+UPDATE outbound.accounts SET shared_address = NULL
+WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM changed))
+""")
+"""A restored LMS shows the previous address again, where an unused account would be sent a password."""
+
+HAS_SHARED_ADDRESS: Final = f"({_IS_SHARED} OR {_WAS_SHARED} OR {_IS_LISTED} AND {_IS_FILE_ARRIVING})"
 """SQL condition on the account ``a``: at least two people use its person's address, or have used it.
 
 A shared address stays shared while a file is arriving, because the rest of the file may give it to someone else.
