@@ -141,7 +141,9 @@ def test_person_with_an_open_question_is_described_by_the_account_that_may_be_hi
         "may be using an account that is not linked to them",
         "may have training in an unlinked account that is not sent to ESR",
     ]
-    assert read_figures(trust, "lms-training-reaches-esr")["missed"] == 1
+    figures = read_figures(trust, "lms-training-reaches-esr")
+    assert figures["missed"] == 1
+    assert {fate["fate"]: fate["number"] for fate in figures["fates"]} == {"miss": 1, "not-verified": 1}
     assert {what for _, what, _, _ in list_tasks(trust)} == {"matches"}
 
 

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from tests.region import truth
 from tests.region.diary import DAY
 from tests.region.hospital import Hospital
-from tests.region.people import LoggedPass
+from tests.region.people import NEVER, LoggedPass
+from tests.region.sites import Totara
 
 UNMAPPABLE_DAYS = 400 * DAY
 """The plugins list passes in entries that cannot be mapped for so long."""
@@ -48,7 +49,9 @@ def _count_passes(hospital: Hospital) -> dict[str, Span]:
     spans = {name: Span() for name in ("passes", "passes in ESR", "local passes")}
     for item in hospital.pass_log:
         is_certain = _is_listed(hospital, item)
-        spans["passes"].add(is_certain=is_certain)
+        is_unlinked = item.member.linked_on == NEVER
+        spans["passes"].add(is_certain=is_certain and (not is_unlinked or _is_read_unlinked(hospital, item)))
+        is_certain &= not is_unlinked  # the person is not verified, and nor are their passes
         if item.entry.has_moved_idnumber and item.entry.looks_local:  # it may come back under another key
             for name in ("passes", "passes in ESR"):
                 spans[name].add(is_certain=False)
@@ -72,6 +75,11 @@ def _is_listed(hospital: Hospital, item: LoggedPass) -> bool:
     is_mappable = entry.idnumber and entry.kind == "certification"
     is_plain = not (item.is_mistake or entry.is_deleted or item.member.is_ambiguous)
     return is_plain and bool(is_mappable or is_recent) and hospital.has_sent(item.member.employment.hire_entered_on)
+
+
+def _is_read_unlinked(hospital: Hospital, item: LoggedPass) -> bool:
+    """Only Totara lists an account's training before its link, and only certifications."""
+    return isinstance(hospital.lms, Totara) and bool(item.entry.idnumber) and item.entry.kind == "certification"
 
 
 def _count_achievements(hospital: Hospital) -> Span:

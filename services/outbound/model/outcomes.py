@@ -115,6 +115,12 @@ class UnlinkedAccounts(NamedTuple):
     has_unread_training: bool = False
     """Whether one of them has completions that could not be read."""
 
+    def list_passes(self) -> list[ObservedTraining]:
+        """Return the completions that are not the bridge's copies, oldest first."""
+        completions = [record for record in self.training if record.kind == "certification" and not record.is_removed]
+        passes = [record for record in completions if record.origin != "bridge"]
+        return sorted(passes, key=lambda record: record.completed_on)
+
 
 class PersonFacts(NamedTuple):
     """What ESR says of a person, what the LMS was seen to hold, and what they missed last time."""

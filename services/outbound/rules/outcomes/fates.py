@@ -46,6 +46,8 @@ def _list_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[tuple[_Pass, s
     records = facts.records
     if not site.has_training or records.is_handed_over:
         return
+    if facts.unlinked:
+        yield from (((item.reference, item.completed_on), FateRule.UNKNOWN) for item in facts.unlinked.list_passes())
     copies = {(item.certification, item.completed_on) for item in records.deliveries}
     copies |= {(item.certification, item.completed_on) for item in records.left_over}
     for record in records.observed_training:

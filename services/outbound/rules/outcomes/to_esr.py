@@ -42,7 +42,8 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     unlinked = list(_find_unlinked(facts, site))
     fates: Mapping[str, int] = {}
     if site.counts_fates:
-        fates = count_passes(facts, site, {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped)})
+        missed = {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped, *unlinked)}
+        fates = count_passes(facts, site, missed)
     waiting = [*_find_uncounted(facts, site), *unmapped, *unlinked]
     if misses or waiting:
         # Training that has failed to arrive may make an incident, so what only waits neither hides nor re-dates it.
@@ -143,11 +144,10 @@ def _find_unlinked(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:
     if facts.unlinked is None or not _is_staff(facts.row.person):
         return
     unsent = {"": site.day} if facts.unlinked.has_unread_training else {}
-    for record in sorted(facts.unlinked.training, key=lambda record: record.completed_on):
-        is_pass = record.kind == "certification" and record.origin != "bridge" and not record.is_removed
+    for record in facts.unlinked.list_passes():
         is_due = record.reference in site.for_esr and site.is_valid(record.expires_on)
         in_esr = [item.completed_on for item in facts.records.deliveries if item.certification == record.reference]
-        if is_pass and is_due and max(in_esr, default="") < record.completed_on <= site.iso_day:
+        if is_due and max(in_esr, default="") < record.completed_on <= site.iso_day:
             unsent[record.reference] = date.fromisoformat(record.completed_on)
     for certification, day in unsent.items():
         miss = _build_unsent(facts, site, certification, day)
