@@ -169,6 +169,20 @@ def test_renewal_that_esr_declines_for_a_record_in_the_future_misses_until_that_
     assert [max(trust.esr.days(person, FIRE)) for person in (far, near)] == [trust.ago(2)] * 2
 
 
+def test_pass_that_is_rejected_and_sent_again_in_one_night_misses_until_esr_has_it(trust):
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.complete(trust.account(person), "FIRE", trust.clock.today())
+    trust.run_nights()
+    trust.esr.edit_person(person, last_name="Newname")
+    trust.run_nights()
+    assert list_misses(trust) == {(person, "rejected", "on-its-way", "")}
+    assert list_tasks(trust) == set()
+    trust.run_nights()
+    assert list_misses(trust) == set()
+    assert trust.esr.days(person, FIRE)
+
+
 def test_returner_who_is_hired_without_an_offer_keeps_her_account(trust):
     retired, stranger = trust.employ(), trust.employ()
     trust.run_nights()

@@ -88,6 +88,8 @@ class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
     written_on: date | None = None
     is_outranked: bool = False
     """Whether ESR has declined it for a record that is dated in the future, and so does not count."""
+    was_rejected: bool = False
+    """Whether it is on its way again, after ESR rejected the last attempt."""
 
 
 class KeptBack(msgspec.Struct, frozen=True, gc=False):

@@ -87,6 +87,8 @@ def _find_delay(completion: CompletionProgress, miss: Miss, facts: PersonFacts, 
         # Sending the same again puts nothing right until ESR has answered.
         if earlier.key == miss.key and earlier.due == miss.due and earlier.reason is not MissReason.NOT_SENT:
             return replace(earlier, cause=ON_ITS_WAY, is_ordinary=True, detail="")
+    if completion.was_rejected:  # and sent again before any check saw that
+        return replace(miss, reason=MissReason.REJECTED, cause=ON_ITS_WAY, is_ordinary=True)
     return None
 
 

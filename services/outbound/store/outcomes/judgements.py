@@ -79,11 +79,17 @@ _IS_OUTRANKED: Final = f"""(code = 'B209' AND EXISTS ({_ESR_RECORDS} AND d.conte
     AND NOT EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' BETWEEN c.content->>'achieved_on' AND :today))"""
 """SQL condition: the only newer record for which ESR declined the completion ``c`` is dated in the future."""
 
+_WAS_REJECTED: Final = """CASE WHEN state IN ('written', 'sent') THEN (
+    SELECT i.state = 'rejected' AND i.code <> 'B213' AND i.content->>'achieved_on' = c.content->>'achieved_on'
+    FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
+    ORDER BY i.file_number DESC, i.position DESC OFFSET 1 LIMIT 1) END IS TRUE"""
+"""B213 only says that a correction found nothing to replace."""
+
 _COMPLETIONS: Final = f"""
 SELECT * FROM (
     SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
         waits_for, {HAS_TASKS} AS is_on_worklist, {_IS_OUTRANKED} AS is_outranked,
-        {COMPLETION_CASES} AS is_case,
+        {COMPLETION_CASES} AS is_case, {_WAS_REJECTED} AS was_rejected,
         {_IS_CONFIRMED} AND NOT {_IS_OUTRANKED} OR {_IS_SUPERSEDED_IN_ESR}
             OR (state = 'rejected' AND {IS_ON_ANOTHER_RECORD}) AS is_in_esr,
         CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
