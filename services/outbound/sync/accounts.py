@@ -19,7 +19,6 @@ from services.outbound.rules.accounts.unique_values import (
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.accounts.people_store import AccountSelection
-from services.outbound.store.holds import suspension_store
 from services.outbound.sync.account_results import AccountRecorder
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute
@@ -27,7 +26,7 @@ from services.outbound.sync.idnumbers import IdnumberWriter
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.takeover import AccountTakeover
-from shared.config.defaults import ANNOUNCED_LEAVERS, SITE_IDNUMBERS
+from shared.config.defaults import SITE_IDNUMBERS
 from shared.db.engine import autocommit
 
 Decisions = dict[str, AccountDecision]
@@ -66,15 +65,9 @@ class AccountSync(SyncWorker):
         if await self._find_convention_first(rows):
             rows = await self._load(AccountSelection.PENDING)
         await self._judge_suspensions_first(rows)
-        await self._note_leaving_dates(rows)
+        await self._context.note_leaving_dates(rows)
         await self._sync(rows)
         return len(rows)
-
-    async def _note_leaving_dates(self, rows: Sequence[AccountRow]) -> None:
-        people = [row.person_id for row in rows if row.has_notice or row.person.leaving or row.person.termination_date]
-        if people and self._trust.has_default(ANNOUNCED_LEAVERS):
-            async with self._work.engine.begin() as connection:
-                await suspension_store.save_notices(connection, self._trust, self._work.clock.today(), people)
 
     async def _sync(self, rows: Sequence[AccountRow]) -> None:
         day = self._work.clock.today()

@@ -80,6 +80,9 @@ class AccountLinker(SyncWorker):
             for row, match in zip(undecided, matches, strict=True)
         }
         saved = await self._save_unless_changed(rows, stored, changes)
+        # Otherwise someone who is linked just before leaving would not wait with the others of their day.
+        asked = {key for key, match in saved.items() if match.state == "asked"}
+        await self._context.note_leaving_dates([row for row in rows if row.person_id in asked])
         await self._confirm_links([row for row in rows if row.person_id in saved], saved, survey)
         self._survey = survey if len(rows) == batch_size else None
         return len(rows)

@@ -4,13 +4,15 @@ from datetime import timedelta
 from itertools import count
 
 import pytest
+from msgspec.structs import replace
 from sqlalchemy import text
 
 from shared.contracts.base import Reason
 from shared.events import Leaving
 from tests.service.outbound.accounts.conftest import count_suspended
-from tests.service.outbound.bench import NOON, make_person
+from tests.service.outbound.bench import NOON, VPD, make_person
 from tests.service.outbound.decisions import count_issues, decide
+from tests.support.outbound.links import FERN, add_existing_account
 
 REVISIONS = count(1)
 DOCTORS = range(6)
@@ -86,6 +88,19 @@ async def test_they_wait_above_the_ceiling_or_with_earlier_defaults(outbound, nu
     assert await count_issues(outbound) == {"upcoming-suspensions": number}
     await run_night(outbound, 8, leave(range(number), 7))
     assert await count_issues(outbound) == {"suspensions": number}
+
+
+async def test_someone_who_is_linked_after_the_announcement_waits_with_the_others(outbound):
+    add_existing_account(outbound.lms)
+    announced = replace(FERN, leaving=Leaving(str(day(8)), str(day(7))))
+    batch = [*range(9), FERN.person_id]
+    await run_night(outbound, 0, [*announce(range(9), 7), announced])
+    await run_night(outbound, 6)
+    assert (await count_issues(outbound))["matches"] == 1
+    await outbound.commands.decide_match(VPD, FERN.person_id, "link", "it is hers", "41", is_confirmed=True)
+    await outbound.reconcile()
+    await run_night(outbound, 8, leave(batch, 7))
+    assert (count_suspended(outbound), await count_issues(outbound)) == (0, {"suspensions": 10})
 
 
 async def test_announced_accident_in_daily_parts_meets_the_ceiling(outbound):
