@@ -204,6 +204,25 @@ def test_part_whose_name_says_nothing_is_found_after_the_other_part_is_settled(t
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
 
 
+def test_those_who_may_repeat_training_in_an_old_course_of_another_name_are_not_verified(trust):
+    people = [trust.employ() for _ in range(3)]
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(100))
+    trust.lms.add_certification("HOME", 2, name="Staying Safe in Homes")
+    trust.run_nights()
+    assign(trust, people, "FIRE", "HOME")
+    trust.run_nights()
+    trust.lms.hide("FIRE")
+    trust.run_nights()
+    (figures,) = [item for item in trust.report["trusts"][trust.vpd]["outcomes"] if item["outcome"] == TO_LMS]
+    assert (figures["unverified"], list_misses(trust)) == (3, set())
+    assert "(HOME) is not mapped, and seems to replace 'FIRE" in get_only_task(trust)["text"]
+
+    settle(trust, "HOME not-for-esr")
+    trust.run_nights()
+    assert not any(item["unverified"] for item in trust.report["trusts"][trust.vpd]["outcomes"])
+
+
 def test_deleted_certification_is_one_task_and_nothing_remains_of_it(trust):
     brought, passed = trust.employ(), trust.employ()
     trust.esr.add(brought, FIRE, trust.ago(100))

@@ -52,6 +52,7 @@ def find_gaps(
         _find_lost_passes(findings, catalogue, presumption)
         _find_repeats(findings, decided, to_do, assignments, presumption)
     if person.state != "leaver":
+        to_do = {key for key in to_do if not presumption.entries[key].is_doubtful}
         to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
         findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, assignments, catalogue, presumption))
     return findings
@@ -89,7 +90,8 @@ def _list_entries_to_do(assignments: Assignments, presumption: Presumption) -> s
         entry = presumption.entries[key]
         # People stay enrolled for years in old versions, and take the one that is mapped.
         is_left_over = not entry.change and any(map(assignments.is_assigned, entry.predecessors))
-        if assignments.is_to_do(key) and not (entry.is_hidden or entry.is_deleted or entry.is_doubtful or is_left_over):
+        is_only_a_name = entry.is_doubtful and not entry.has_taken_over
+        if assignments.is_to_do(key) and not (entry.is_hidden or entry.is_deleted or is_only_a_name or is_left_over):
             keys.add(key)
     return keys
 
@@ -154,11 +156,13 @@ def _find_repeats(
         if not (name in to_do or is_version) or assignments.is_spared(name):
             continue
         entry = COMPETENCE_PREFIX + decision.competence_id if is_version else name
+        is_doubtful = not is_version and presumption.entries[name].is_doubtful
         last_day = _find_last_certified_day(name, decided, assignments)
         if last_day < (parse_optional_day(decision.valid_until) or date.max):
             first_day = max(decision.achieved_on, (last_day + timedelta(days=1)).isoformat())
-            findings.gaps.add(TrainingGap(False, name, first_day, decision.valid_until, entry))
-        findings.repeated[decision.key.partition("|")[0]] = name
+            findings.gaps.add(TrainingGap(False, name, first_day, decision.valid_until, entry, is_doubtful))
+        if not is_doubtful:
+            findings.repeated[decision.key.partition("|")[0]] = name
 
 
 def _find_last_certified_day(certification: str, decided: Iterable[Decision], assignments: Assignments) -> date:

@@ -56,6 +56,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     misses = _find_repeats(facts, site) | misses
     fates = count_achievements(facts, site, misses) if site.counts_fates else {}
     is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
+    is_verified &= not any(gap.is_doubtful for gap in _list_gaps(facts, site))
     is_judged = bool(valid or misses) or not is_verified
     if not (is_judged or fates):
         return None
@@ -84,8 +85,13 @@ def judge_unread_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None
 
 
 def _find_repeats(facts: PersonFacts, site: SiteFacts) -> dict[str, Miss]:
-    gaps = [gap for gap in facts.records.coverage.gaps if not gap.is_for_esr and gap.day <= site.iso_day]
-    return {gap.certification: _describe_gap(gap, facts, site) for gap in gaps if site.is_valid(gap.until)}
+    certain = [gap for gap in _list_gaps(facts, site) if not gap.is_doubtful]
+    return {gap.certification: _describe_gap(gap, facts, site) for gap in certain}
+
+
+def _list_gaps(facts: PersonFacts, site: SiteFacts) -> list[TrainingGap]:
+    gaps = [gap for gap in facts.records.coverage.gaps if not gap.is_for_esr]
+    return [gap for gap in gaps if gap.day <= site.iso_day and site.is_valid(gap.until)]
 
 
 def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss:

@@ -43,6 +43,8 @@ class MappedCourse:
     """Whether it has gone, although the mappings rely on it."""
     is_handed_over: bool
     """Whether it has settled successors, and they have all its learners."""
+    has_empty_successor: bool
+    """Whether a settled successor has yet to be given to anyone."""
     has_recovered: bool
     """Whether it is still in use and has all its learners, so that nothing has taken its place after all."""
 
@@ -104,6 +106,7 @@ class _Observer:
             is_retired=is_retired,
             is_deleted=is_in_use and remembered.was_listed and self._catalogue.lacks(key),
             is_handed_over=self._catalogue.has_successor(key) and not orphans,
+            has_empty_successor=is_successor_empty,
             has_recovered=is_in_use and not has_lost,
         )
 

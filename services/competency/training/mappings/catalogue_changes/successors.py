@@ -72,7 +72,7 @@ class SuccessorFinder:
     ) -> Iterator[UnsettledEntry]:
         taken = takeovers.taken.get(entry.key, set())
         named = [self._mapped[key] for key in name.keys]
-        is_certain = reading.is_whole or (bool(taken) and entry.key not in takeovers.rivals)
+        is_certain = reading.is_whole or (bool(taken) and entry.key not in takeovers.doubtful)
         if named and not (is_certain or entry.is_hidden):
             is_certain = stands_in(self._entries.get_learners(entry), self._list_related(named), self._employees)
         could_succeed = self._entries.is_recent(entry) and not takeovers.without_successor.isdisjoint(name.keys)

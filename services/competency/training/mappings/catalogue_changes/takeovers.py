@@ -1,7 +1,7 @@
 """Finds the entries that take the learners whom a mapped certification has lost. No I/O."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations
 
@@ -32,8 +32,8 @@ class Takeovers:
 
     taken: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     """The certifications that each entry has taken over."""
-    rivals: set[str] = field(default_factory=set)
-    """Entries with silent names that have taken the same people, so that only one of them can be the successor."""
+    doubtful: set[str] = field(default_factory=set)
+    """Those of these entries that may as well be local courses for the same people."""
     without_successor: set[str] = field(default_factory=set)
     """The certifications that have closed with nothing to follow them."""
 
@@ -47,17 +47,34 @@ def find_takeovers(candidates: Sequence[Candidate], mapped: Mapping[str, MappedC
             takers = _find_takers(course, candidates, takers)
             if course.is_retired and not (takers or _list_namesakes(course, candidates)):
                 found.without_successor.add(course.key)
-        guesses = {
-            item.key: item for item in takers if not (course.key in item.named and (item.is_whole or item.is_recent))
-        }
-        for pair in combinations(guesses.values(), 2):
-            found.rivals.update(item.key for item in pair if _are_rivals(*pair))
+        found.doubtful.update(item.key for item in _list_doubtful(course, takers))
         for candidate in takers:
             found.taken[candidate.key].add(course.key)
     for key, taken in found.taken.items():
         # An entry that waits for its answer may have seemed to take a course for which another was then settled.
         found.taken[key] = {name for name in taken if not mapped[name].is_handed_over} or taken
     return found
+
+
+def _list_doubtful(course: MappedCourse, takers: Sequence[Candidate]) -> Iterator[Candidate]:
+    guesses = {
+        item.key: item for item in takers if not (course.key in item.named and (item.is_whole or item.is_recent))
+    }
+    for pair in combinations(guesses.values(), 2):
+        if _are_rivals(*pair):
+            yield from pair
+    for guess in guesses.values():
+        # Local courses are often given to everyone, and successors are rarely built months ahead.
+        if course.has_empty_successor or not (guess.is_recent or guess.is_generic):
+            yield guess
+    yield from (item for item in takers if not item.is_whole and _is_superfluous(item, course, takers))
+
+
+def _is_superfluous(candidate: Candidate, course: MappedCourse, takers: Sequence[Candidate]) -> bool:
+    """Whether it has only a few of the lost learners, and they have another course in place of the lost one."""
+    others = [item for item in takers if item.key != candidate.key]
+    is_small = 4 * len(candidate.learners.assigned) < len(course.orphans)
+    return is_small and bool(others) and not _count_taken(candidate, _list_left(course, others))
 
 
 def _find_takers(

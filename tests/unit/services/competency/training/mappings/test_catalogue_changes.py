@@ -493,6 +493,36 @@ def test_settled_successor_has_a_night_to_get_its_learners():
     assert site.check() == []
 
 
+def test_old_course_whose_name_says_nothing_is_asked_about_but_makes_no_miss():
+    site = Site(NUTRITION="Nutrition Awareness")
+    site.learners["NUTRITION"] = Learners(list(STAFF), untrained=len(STAFF))
+    site.check()
+    site.edit("FIRE", is_hidden=True)
+    assert (site.check(), site.find("NUTRITION").is_doubtful) == ([["NUTRITION"]], True)
+
+
+def test_new_local_course_makes_no_miss_while_a_settled_successor_has_no_learners():
+    site = Site()
+    site.add("FIRE27", "Fire Safety 2027")
+    site.add("PARK", "Car Parking", STAFF)
+    site.check()
+    site.unassign("FIRE", STAFF[::2])
+    assert site.check() == [["FIRE27"]]
+    site.mappings = site.answer("FIRE27", "replaces")
+    assert (site.check(5), site.find("PARK").is_doubtful) == ([["PARK"]], True)
+
+
+@pytest.mark.parametrize(("successors_people", "is_doubtful"), [(STAFF, True), (STAFF[6:], False)])
+def test_partial_name_with_few_learners_makes_no_miss_if_they_have_another_successor(successors_people, is_doubtful):
+    site = Site()
+    site.edit("FIRE", is_hidden=True)
+    site.add("SAFE", "Staying Safe", successors_people)
+    site.check()
+    site.add("PANEL", "Fire Alarm Panels", STAFF[:6])
+    assert site.check() == [["PANEL", "SAFE"]]
+    assert (site.find("PANEL").is_doubtful, site.find("SAFE").is_doubtful) == (is_doubtful, False)
+
+
 def test_courses_that_are_deleted_together_are_one_change():
     site = Site(OLD="Fire Safety 2019")
     del site.listed["FIRE"], site.listed["GAS"]
