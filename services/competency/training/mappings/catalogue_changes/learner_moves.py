@@ -45,6 +45,8 @@ class MappedCourse:
     """Whether it has settled successors, and they have all its learners."""
     has_empty_successor: bool
     """Whether a settled successor has yet to be given to anyone."""
+    is_fresh_copy: bool
+    """Whether a copy has taken its ID number so lately that the LMS may not have given it its learners yet."""
     has_recovered: bool
     """Whether it is still in use and has all its learners, so that nothing has taken its place after all."""
 
@@ -107,6 +109,7 @@ class _Observer:
             is_deleted=is_in_use and remembered.was_listed and self._catalogue.lacks(key),
             is_handed_over=self._catalogue.has_successor(key) and not orphans,
             has_empty_successor=is_successor_empty,
+            is_fresh_copy=self._day - (remembered.copied_on or date.min) < _ASSIGNING_TIME,
             has_recovered=is_in_use and not has_lost,
         )
 
@@ -138,6 +141,7 @@ class _Observer:
         is_handed_over = is_copied or (has_lost and self._catalogue.has_successor(key))
         return MappedMemory(
             handed_over_on=self._day if is_handed_over else earlier.handed_over_on,
+            copied_on=self._day if is_copied else earlier.copied_on,
             name=listed.name if listed else earlier.name,
             lms_id=listed.id if listed else earlier.lms_id,
             was_listed=listed is not None or is_closed,

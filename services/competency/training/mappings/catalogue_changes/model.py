@@ -57,6 +57,8 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     """When it was last closed, or lost many learners."""
     handed_over_on: date | None = None
     """When it was last in an open change, a copy took its ID number, or it lost its learners to a settled successor."""
+    copied_on: date | None = None
+    """When a copy last took its ID number."""
 
 
 class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):

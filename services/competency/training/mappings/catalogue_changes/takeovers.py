@@ -87,7 +87,7 @@ def _find_takers(
     earlier = [item for item in earlier if not _count_taken(item, served)]
     takers = [*whole, *(item for item in earlier if course.key in item.named and item.is_recent)]
     takers += [item for item in named if item.is_recent and _count_taken(item, _list_left(course, takers))]
-    if _list_namesakes(course, candidates) and not takers:
+    if (course.is_fresh_copy or _list_namesakes(course, candidates)) and not takers:
         return []  # it is about to get the learners
     # An entry that is wholly of another subject is no successor, however many of the same people it has.
     unnamed = [item for item in candidates if item.may_take and course.key not in item.named and not item.is_whole]

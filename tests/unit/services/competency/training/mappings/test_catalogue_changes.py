@@ -234,6 +234,16 @@ def test_course_that_gives_its_id_number_to_a_copy_is_an_old_version():
     assert (site.check(), [entry.key for entry in site.unsettled]) == ([], ["course:1"])
 
 
+def test_copy_that_takes_an_id_number_has_a_night_to_get_its_learners():
+    site = Site()
+    site.add("SAFE", "Staying Safe", STAFF)
+    site.check()
+    site.edit("FIRE", id=99)
+    site.unassign("FIRE")
+    assert site.check() == site.check() == []
+    assert site.check() == [["SAFE"]]
+
+
 def test_old_course_that_keeps_its_learners_takes_over_the_task_of_the_copy_that_got_its_id_number():
     site = Site()
     site.unmappable = [UnmappableEntry("course", 99, "Fire Safety 2027")]
