@@ -177,6 +177,8 @@ def test_a_correction_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust):
     assert sorted(
         (entry["person_id"], entry["action"], entry["date_from"], entry["new_date_from"]) for entry in entries
     ) == [(person, "change", str(wrong), str(day)) for person, day in right.items()]
+    trust.run_nights(8)  # by then, a record that ESR keeps is otherwise a difference
+    assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"]
 
     for person, day in right.items():
         (element,) = trust.esr.elements(person, FIRE)

@@ -19,7 +19,7 @@ from services.outbound.model.copies import Delivery
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.store import decision_store
 from services.outbound.store.accounts.handover_store import IS_HANDED_OVER
-from services.outbound.store.conditions import IS_LIVE, IS_REJECTED_REPAIR, UNWANTED_COPIES
+from services.outbound.store.conditions import IS_LIVE, IS_REJECTED_REPAIR, NOT_EMPLOYED_CODES, UNWANTED_COPIES
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.reconciliation import difference_store, run_store
 from services.outbound.store.schema import HAS_LOST_BOOKINGS, UNWANTED_IN_LMS
@@ -167,6 +167,10 @@ _IS_WORKLIST_MATTER: Final = f"""EXISTS (
         WHEN '{ConflictCode.STILL_IN_ESR}' THEN EXISTS (SELECT FROM jsonb_array_elements(w.tasks) task
             WHERE task->'held'->>'competence_id' = c->>'competence_id'
                 AND task->'held'->>'achieved_on' = c->>'achieved_on')
+            OR w.state = 'rejected' AND w.code IN {NOT_EMPLOYED_CODES} AND NOT (w.withdrawn OR w.barred)
+            AND EXISTS (SELECT FROM outbound.items i
+                WHERE (i.vpd, i.person_id, i.key, i.state) = (w.vpd, w.person_id, w.key, 'confirmed')
+                AND i.content->>'competence_id' = c->>'competence_id' AND i.content->>'achieved_on' = c->>'achieved_on')
         WHEN '{ConflictCode.CHANGED_IN_ESR}' THEN w.key = c->>'key' AND (w.tasks <> '[]'
             OR w.amendments <> '{{}}' AND (w.state <> 'confirmed' OR NOT EXISTS (
                 SELECT FROM outbound.esr_records r WHERE (r.vpd, r.person_id, r.competence_id, r.achieved_on) =
