@@ -32,7 +32,8 @@ class Questions:
                 self._findings.counts["local courses that looked like a successor"] += 1
                 return True
         elif hospital.changes and task["owner"] == "learning":
-            change = max(hospital.changes, key=lambda change: change.stepped_on)
+            refills = self._list_refills() if task["what"] == REPAIRS else []
+            change = max(refills or hospital.changes, key=lambda change: change.stepped_on)
         else:
             return False
         if change is None:
@@ -94,6 +95,12 @@ class Questions:
                 for entry in hospital.lms.catalogue:
                     if entry.change is change and entry.replaces:
                         entry.settled_on = min(entry.settled_on, hospital.today)
+
+    def _list_refills(self) -> list[Change]:
+        """Return the changes in which a copy has taken an ID number, and so needs everyone's training."""
+        hospital = self._hospital
+        moved = [entry for entry in hospital.lms.catalogue if entry.has_moved_idnumber]
+        return [entry.change for entry in moved if entry.change in hospital.changes]
 
     def _allow_question(self, change: Change, reason: str) -> None:
         if (change, reason) not in self._allowed:
