@@ -30,6 +30,8 @@ WORKED_AT_NEXT_TRUST = 0.25
 RETURN_UNDER_NEW_ID = 0.5
 
 # Of the starters
+INTAKES = {("901", date(2027, 2, 3)): 10}
+"""Tidy starters for the stopped job feed. The few doctors of a small trust are below the limit of an incident."""
 OFFER_DAYS = range(21, 43)
 HIRE_NOTICE_DAYS = range(1, 11)
 LATE_HIRES = 0.10

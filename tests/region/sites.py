@@ -192,6 +192,8 @@ class Totara(Lms):
 class TotaraWithJobFeed(Totara):
     """The trust's own HR Import finds accounts by employee number and gives them jobs, which assign the training."""
 
+    _FILL_HALVES = f"{Totara._FILL_HALVES} and id in (select userid from job)"
+
     def __init__(self, site, esr) -> None:
         super().__init__(site, esr)
         site.totara.add_framework("organisation", ORGANISATION_FRAMEWORK)

@@ -99,15 +99,22 @@ def _judge_entry(hospital: Hospital, member: Member, entry: Entry) -> Case | Non
     is_settled = entry.is_settled_before(today)
     is_due = any(entry in account.due for account in accounts)
     is_renewable = (in_esr - today).days <= rates.RENEWAL_WINDOW_DAYS
-    is_arguable = entry.looks_local or (is_due and is_renewable and in_esr >= today)
+    # Totara takes an old course from its learners only when its cron runs.
+    just_closed = {old for old in entry.replaces if old.assigned_on == today - DAY}
+    is_early = entry.says_nothing and any(just_closed & account.assigned for account in accounts)
+    is_arguable = entry.looks_local or is_early or (is_due and is_renewable and in_esr >= today)
     if _is_in_doubt(hospital, member, entry) or (is_arguable and not is_settled):
         return Case(ESR_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
-    if in_esr <= today:
+    if in_esr < today:
         return None
     shown = max((account.valid_until[entry] for account in accounts), default=date.min)
     right = max(in_esr, add_months(entry.passed[member], entry.months)) if member in entry.passed else in_esr
     miss = ""
-    if is_settled and shown != right and not _is_leap_anniversary(member, shown, right):
+    if right == today:  # the LMS may have let it expire already
+        days = [day for account in accounts for item, day in account.records if item is entry]
+        has_record = any(add_months(day, entry.months) >= today for day in days)
+        miss = f"{entry} is missing on its last day" if is_settled and not has_record else ""
+    elif is_settled and shown != right and not _is_leap_anniversary(member, shown, right):
         miss = f"{entry} is valid until {shown}, not {right}"
     elif is_due and (right - today).days > rates.RENEWAL_WINDOW_DAYS:
         miss = f"{entry} is due, though valid until {right}"
@@ -252,13 +259,20 @@ def _check_training(hospital: Hospital, member: Member) -> Iterator[str]:
             if not _is_true_record(hospital, member, entry, day):
                 yield f"has {entry} of {day} in the LMS"
     for passed in member.passes.values():
-        if _is_unexplained(passed.entry) and passed.training in hospital.in_esr[member]:
+        is_in_esr = _is_unexplained(passed.entry) and passed.training in hospital.in_esr[member]
+        if is_in_esr and not _has_mapped_pass(hospital, member, passed.training):
             yield f"has {passed.entry} of {passed.training.day} in ESR, by its name alone"
     for training, expiry in hospital.in_esr[member].items():
         if not _has_source(hospital, member, training, "ESR"):
             yield f"has {training.course} of {training.day} in ESR"
         elif expiry != training.expires_on:
             yield f"has {training.course} of {training.day} until {expiry} in ESR"
+
+
+def _has_mapped_pass(hospital: Hospital, member: Member, training: Training) -> bool:
+    """Someone may pass the old course and the new one on the same day."""
+    entries = [item.entry for item in hospital.pass_log if item.member is member and item.day == training.day]
+    return any(training.course in entry.teaches and not _is_unexplained(entry) for entry in entries)
 
 
 def _is_true_record(hospital: Hospital, member: Member, entry: Entry, day: date) -> bool:

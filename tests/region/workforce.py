@@ -91,6 +91,14 @@ class Workforce:
             doctors = hospital.list_settled(hospital.today, "doctor")
             for doctor in self._dice.draw_share(doctors, rates.ROTATIONS.get(day, 0)):
                 self._rotate(hospital, doctor, day)
+            for _ in range(rates.INTAKES.get((hospital.vpd, day), 0)):
+                self._add_to_intake(hospital, day)
+
+    def _add_to_intake(self, hospital: Hospital, first_day: date) -> None:
+        member = self._invent("staff", first_day, "own")
+        hospital.members.append(member)
+        self._diary.plan(first_day - min(rates.OFFER_DAYS) * DAY, personnel.offer, hospital, member)
+        self._diary.plan(first_day - DAY, personnel.hire, hospital, member)
 
     def _plan_leaving(self, hospital: Hospital, member: Member, last_day: date) -> None:
         member.is_moving = True
