@@ -150,12 +150,16 @@ def test_a_linked_account_with_a_placeholder_address_is_a_task(trust):
     assert [(task["person_id"], task["consequence"]) for task in list_tasks(trust)] == [(person, "cannot sign in")]
 
 
-def test_a_returners_earlier_training_is_on_the_worklist_and_is_no_miss_of_the_lms(trust):
+@pytest.mark.parametrize("is_hired", [True, False])
+def test_a_returners_earlier_training_is_on_the_worklist_and_is_no_miss_of_the_lms(trust, is_hired):
     (leaver,) = start(trust)
     trust.esr.add(leaver, FIRE, trust.ago(100))
     trust.esr.terminate(leaver, trust.ago(0))
     trust.run_nights()
-    trust.esr.add_employee(trust.ago(-1), same_person_as=leaver)
+    if is_hired:
+        trust.esr.add_employee(trust.ago(-1), same_person_as=leaver)
+    else:
+        trust.esr.add_applicant(trust.ago(-20), same_person_as=leaver)
     trust.run_nights(4)
     assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"]
     assert trust.run("outcomes", "--json") == []

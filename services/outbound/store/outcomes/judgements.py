@@ -60,7 +60,9 @@ _IS_MEANT_FOR_ESR: Final = (
 """SQL condition: it is not of non-staff, outdated history, rejected by an operator or kept back as no training."""
 
 _IS_FROM_EARLIER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts a
-    WHERE (a.vpd, a.person_id) = (:vpd, progress.person_id) AND a.own_person->>'hire_date' > progress.achieved_on)"""
+    WHERE (a.vpd, a.person_id) = (:vpd, progress.person_id) AND progress.achieved_on < CASE
+        WHEN a.own_person->>'state' <> 'applicant' THEN a.own_person->>'hire_date'
+        WHEN a.own_person IS NOT NULL THEN COALESCE(NULLIF(a.own_person->>'projected_hire_date', ''), '9999') END)"""
 """SQL condition: it predates one of a person's several records, so ESR had it before, or it is judged on the other."""
 
 _IS_SUPERSEDED_IN_ESR: Final = """(EXISTS (SELECT FROM outbound.mirrors m
