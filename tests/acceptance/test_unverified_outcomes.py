@@ -136,3 +136,17 @@ def test_release_across_a_lost_file_leaves_the_outcomes_unverified_until_a_full_
     trust.run_nights(2)
     assert list_verified(trust) == [True] * 4
     assert trust.lms.account(trust.account(starter))
+
+
+def test_correction_that_a_stopped_feed_cannot_show_is_no_difference(trust):
+    person = trust.employ()
+    trust.run_nights()
+    wrong = trust.ago(10)
+    trust.lms.complete(trust.account(person), "FIRE", wrong)
+    trust.run_nights(2)
+    trust.lms.redate(trust.account(person), "FIRE", wrong, trust.ago(2))
+    trust.run_nights()
+    write_next_file(trust).unlink()
+    trust.clock.set(trust.clock.now() + timedelta(days=7))
+    trust.run_nights()
+    assert {issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]} == {"file-held"}

@@ -162,13 +162,21 @@ A copy is taken to be valid for as long as the delivery's latest content, or lon
 calculates its own expiry, so it does not follow one that ESR has shortened.
 """
 
+_IS_REJECTED_FOR_LEAVER: Final = (
+    f"w.state = 'rejected' AND w.code IN {NOT_EMPLOYED_CODES} AND NOT (w.withdrawn OR w.barred)"
+)
+
+_IS_AHEAD_OF_FEED: Final = """EXISTS (SELECT FROM outbound.outcome_checks k JOIN outbound.items i USING (vpd)
+    WHERE (i.vpd, i.person_id, i.key) = (w.vpd, w.person_id, w.key) AND k.sources->>'esr_delay' <> ''
+        AND date(i.written_at AT TIME ZONE 'Europe/London') >= CAST(k.sources->>'esr_up_to' AS date))"""
+"""SQL condition: ESR's feed has stopped, and so cannot have shown the last change of the completion ``w``."""
+
 _IS_WORKLIST_MATTER: Final = f"""EXISTS (
     SELECT FROM outbound.completions w WHERE (w.vpd, w.person_id) = (h.vpd, h.person_id) AND CASE c->>'code'
         WHEN '{ConflictCode.STILL_IN_ESR}' THEN EXISTS (SELECT FROM jsonb_array_elements(w.tasks) task
             WHERE task->'held'->>'competence_id' = c->>'competence_id'
                 AND task->'held'->>'achieved_on' = c->>'achieved_on')
-            OR w.state = 'rejected' AND w.code IN {NOT_EMPLOYED_CODES} AND NOT (w.withdrawn OR w.barred)
-            AND EXISTS (SELECT FROM outbound.items i
+            OR ({_IS_REJECTED_FOR_LEAVER} OR {_IS_AHEAD_OF_FEED}) AND EXISTS (SELECT FROM outbound.items i
                 WHERE (i.vpd, i.person_id, i.key, i.state) = (w.vpd, w.person_id, w.key, 'confirmed')
                 AND i.content->>'competence_id' = c->>'competence_id' AND i.content->>'achieved_on' = c->>'achieved_on')
         WHEN '{ConflictCode.CHANGED_IN_ESR}' THEN w.key = c->>'key' AND (w.tasks <> '[]'
@@ -177,7 +185,7 @@ _IS_WORKLIST_MATTER: Final = f"""EXISTS (
                     (w.vpd, w.person_id, c->>'competence_id', c->>'achieved_on')
                 AND r.revision > (SELECT max(COALESCE(CAST(i.context->>'feed_revision' AS bigint), 0))
                     FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (w.vpd, w.person_id, w.key))))) END)"""
-"""SQL condition: conflict ``c`` only repeats an entry of the worklist, or reports that it was carried out.
+"""SQL condition: conflict ``c`` only repeats an entry of the worklist or a stopped feed, or an entry was carried out.
 
 A completion that is sent again can have a conflict again once ESR has shown it.
 """
