@@ -223,6 +223,40 @@ def test_those_who_may_repeat_training_in_an_old_course_of_another_name_are_not_
     assert not any(item["unverified"] for item in trust.report["trusts"][trust.vpd]["outcomes"])
 
 
+def test_returner_under_a_new_id_is_listed_for_a_successor_and_gets_both_kinds_of_training(trust):
+    leaver = trust.employ()
+    trust.run_nights()
+    trust.esr.terminate(leaver, trust.ago(0))
+    trust.run_nights()
+    returner = trust.esr.add_employee(trust.ago(-1), same_person_as=leaver)
+    trust.esr.add(returner, SAFEGUARDING, trust.ago(100))
+    trust.run_nights(2)
+    account, passed_on = trust.account(leaver), trust.clock.today()
+    assign(trust, [leaver], "FIRE", "SGA")
+    trust.lms.complete(account, "FIRE", passed_on)
+    trust.run_nights(2)
+    assert trust.esr.days(returner, FIRE) == [passed_on]
+
+    trust.lms.add_certification("FIRE27", 2, name="Fire Safety 2027")
+    trust.lms.add_certification("SGA27", 3, name="Safeguarding Adults Level 1 2027")
+    for old in ("FIRE", "SGA"):
+        replace(trust, [leaver], old, f"{old}27")
+        trust.lms.hide(old)
+    trust.run_nights()
+    assert list_misses(trust) == {(leaver, TO_LMS, name, CAUSE) for name in ("FIRE27", "SGA27")}
+
+    settle(trust, "FIRE27 replaces", "SGA27 replaces")
+    trust.run_nights(2)
+    assert trust.lms.certified_on(account, "FIRE27") == passed_on
+    assert trust.lms.certified_on(account, "SGA27") == trust.esr.days(returner, SAFEGUARDING)[0]
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert (trust.esr.days(returner, FIRE), trust.esr.days(leaver, FIRE)) == ([passed_on], [])
+
+    trust.lms.remove(account, "FIRE", passed_on)
+    trust.run_nights(3)
+    assert (trust.esr.days(returner, FIRE), trust.lms.certified_on(account, "FIRE27")) == ([], None)
+
+
 def test_deleted_certification_is_one_task_and_nothing_remains_of_it(trust):
     brought, passed = trust.employ(), trust.employ()
     trust.esr.add(brought, FIRE, trust.ago(100))

@@ -42,7 +42,8 @@ def find_gaps(
     findings = Findings()
     keys = _sort_passes(person, passes, presumption, findings)
     to_do: set[str] = set()
-    if person.state != "leaver":
+    may_learn = person.state != "leaver" or person.links.is_duplicate  # a returner's old record keeps the account
+    if may_learn:
         to_do = _list_entries_to_do(assignments, presumption)
         keys |= to_do | _list_versions(decided, presumption)
     catalogue = presumption.catalogue
@@ -51,7 +52,7 @@ def find_gaps(
         findings.presumed = decide(catalogue)
         _find_lost_passes(findings, catalogue, presumption)
         _find_repeats(findings, decided, to_do, assignments, presumption)
-    if person.state != "leaver":
+    if may_learn:
         to_do = {key for key in to_do if not presumption.entries[key].is_doubtful}
         to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
         findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, assignments, catalogue, presumption))
@@ -193,7 +194,8 @@ def _find_unreturned(
         day = decision.achieved_on or decision.provenance.day
         newest[decision.certification] = max(newest.get(decision.certification, ""), day)
     for decision in decided:
-        is_sent = decision.verdict == "to_esr" and decision.certification not in presumption.entries
+        is_for_esr = decision.verdict == "to_esr" or decision.why == "other_record"
+        is_sent = is_for_esr and decision.certification not in presumption.entries
         if not is_sent or decision.provenance.is_uncounted or "" < decision.expires_on < today:
             continue
         definition = catalogue.definitions[decision.competence_id]

@@ -59,8 +59,9 @@ def _is_covered(training: SharedTraining, link: RecordLink) -> bool:
 
 def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[SharedTraining]:
     by_element: dict[str, SharedTraining] = {}
+    returned = _list_returned_passes(source, link)
     for decision in source.decisions:
-        is_own = not (decision.provenance.is_copy or decision.provenance.shared_from)
+        is_own = not (decision.provenance.is_copy or decision.provenance.shared_from) or decision.key in returned
         if decision.source == "esr" and decision.achieved_on and is_own and decision.why not in _NO_LONGER_TRUE:
             element = decision.key.partition("|")[0]
             by_element[element] = SharedTraining(
@@ -76,6 +77,27 @@ def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[Sha
                 meaning=_describe_meaning(source.catalogue.definitions.get(decision.competence_id)),
             )
     return by_element.values()
+
+
+def _list_returned_passes(source: TrainingSource, link: RecordLink) -> set[str]:
+    """Return the keys of ESR's records of the linked account's passes, where they count for a successor there.
+
+    A returner's account stays with their old record, whose own ESR never shows those passes.
+    """
+    if link.purpose != "duplicate":
+        return set()
+    passed_in = {
+        (decision.competence_id, decision.achieved_on): decision.certification
+        for decision in source.decisions
+        if decision.source == "lms" and decision.provenance.shared_from == link.key
+    }
+    keys = set()
+    for decision in source.decisions:
+        course = passed_in.get((decision.competence_id, decision.achieved_on), decision.certification)
+        is_elsewhere = decision.source == "esr" and decision.verdict == "mirror" and course != decision.certification
+        if is_elsewhere and any(row.settled for row in source.catalogue.list_rows(decision.certification)):
+            keys.add(decision.key)
+    return keys
 
 
 def _list_completions(
