@@ -164,7 +164,10 @@ def test_renewal_that_esr_declines_for_a_record_in_the_future_misses_until_that_
 
     trust.esr.edit(elements[far], date_from=trust.ago(400), date_to=trust.ago(-330))
     trust.esr.delete(elements[near])
-    trust.run_nights(2)
+    trust.esr.delete(elements[newer])
+    trust.run_nights()
+    assert list_misses(trust) == {(person, "rejected", "on-its-way", "") for person in days}
+    trust.run_nights()
     assert (list_misses(trust), list_tasks(trust)) == (set(), set())
     assert [max(trust.esr.days(person, FIRE)) for person in (far, near)] == [trust.ago(2)] * 2
 

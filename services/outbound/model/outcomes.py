@@ -89,7 +89,7 @@ class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
     is_outranked: bool = False
     """Whether ESR has declined it for a record that is dated in the future, and so does not count."""
     was_rejected: bool = False
-    """Whether it is on its way again, after ESR rejected the last attempt."""
+    """Whether it is on its way again, after ESR rejected or declined the last attempt."""
 
 
 class KeptBack(msgspec.Struct, frozen=True, gc=False):

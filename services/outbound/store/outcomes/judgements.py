@@ -82,10 +82,11 @@ _IS_OUTRANKED: Final = f"""(code = 'B209' AND EXISTS ({_ESR_RECORDS} AND d.conte
 """SQL condition: the only newer record for which ESR declined the completion ``c`` is dated in the future."""
 
 _WAS_REJECTED: Final = """CASE WHEN state IN ('written', 'sent') THEN (
-    SELECT i.state = 'rejected' AND i.code <> 'B213' AND i.content->>'achieved_on' = c.content->>'achieved_on'
+    SELECT (i.state = 'rejected' AND i.code <> 'B213' OR i.code = 'B209')
+        AND i.content->>'achieved_on' = c.content->>'achieved_on'
     FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
     ORDER BY i.file_number DESC, i.position DESC OFFSET 1 LIMIT 1) END IS TRUE"""
-"""B213 only says that a correction found nothing to replace."""
+"""B213 only says that a correction found nothing to replace. B209 declined it for a record that has since gone."""
 
 _COMPLETIONS: Final = f"""
 SELECT * FROM (
