@@ -48,11 +48,11 @@ class Bridge:
         """Return what the bridge calls each certification, by its name."""
         return {item["name"]: item["idnumber"] for item in self._run("mappings certifications", "--trust", vpd)}
 
-    def approve_repairs(self, vpd: str) -> bool:
+    def approve(self, vpd: str, hold: str) -> bool:
         """Return whether there were any."""
         try:
-            checksum = self._run("approvals show", "repairs", "--trust", vpd)["checksum"]
-            self._run("approvals approve", "repairs", "--checksum", checksum, "--trust", vpd, *WHY)
+            checksum = self._run("approvals show", hold, "--trust", vpd)["checksum"]
+            self._run("approvals approve", hold, "--checksum", checksum, "--trust", vpd, *WHY)
         except AssertionError:
             return False
         return True

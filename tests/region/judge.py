@@ -152,7 +152,7 @@ class Judge:
     def _is_drawn(self, task: dict) -> bool:
         member = self._hospital.by_person_id.get(task["person_id"])
         is_open_question = task["what"] == "matches" and member is not None and member.linked_on == NEVER
-        is_repair = task["what"] == REPAIRS or task["code"] == REHIRE_SUSPENDED
+        is_repair = task["what"] in (REPAIRS, "account-updates") or task["code"] == REHIRE_SUSPENDED
         return is_open_question or (is_repair and self._is_restored())
 
     def _is_about_a_typing_error(self, task: dict) -> bool:

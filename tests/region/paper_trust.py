@@ -136,7 +136,7 @@ class Rules:
     def list_keys(self, vpd: str) -> dict[str, str]:
         return {item.name: key for key, item in self._listed.items()}
 
-    def approve_repairs(self, vpd: str) -> bool:
+    def approve(self, vpd: str, hold: str) -> bool:
         return False
 
     def settle(self, vpd: str, answers: list[tuple[str, ...]]) -> str:

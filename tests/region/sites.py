@@ -78,7 +78,10 @@ class Lms:
         return next((entry for entry in self.catalogue if name in (entry.name, *entry.former_names)), None)
 
     def list_offered(self, course: str) -> list[Entry]:
-        return [entry for entry in self.catalogue if course in entry.teaches and entry.is_offered]
+        return [entry for entry in self.list_teaching(course) if entry.is_offered]
+
+    def list_teaching(self, course: str) -> list[Entry]:
+        return [entry for entry in self.catalogue if course in entry.teaches]
 
     def read_accounts(self) -> list[Account]:
         query = (

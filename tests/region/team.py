@@ -42,7 +42,9 @@ class Team:
         """Do what the morning's tasks say about a restore."""
         vpd = self._hospital.vpd
         if "repairs" in issues:
-            self._findings.counts["repairs approved after a restore"] += self._bridge.approve_repairs(vpd)
+            self._findings.counts["repairs approved after a restore"] += self._bridge.approve(vpd, "repairs")
+        if "account-updates" in issues:  # an ID number that a link replaced is back
+            self._findings.counts["ID numbers approved after a restore"] += self._bridge.approve(vpd, "account-updates")
         if "differences" in issues:
             self._findings.counts["rehires reopened after a restore"] += self._bridge.repair(vpd, REHIRE_SUSPENDED)
 
@@ -53,7 +55,7 @@ class Team:
             return
         self._has_planned = False
         if any(entry.has_moved_idnumber and entry.change in hospital.changes for entry in hospital.lms.catalogue):
-            self._findings.counts["repairs approved for a copy"] += self._bridge.approve_repairs(hospital.vpd)
+            self._findings.counts["repairs approved for a copy"] += self._bridge.approve(hospital.vpd, "repairs")
         keys = self._bridge.list_keys(hospital.vpd)
         for entry in hospital.lms.catalogue:
             entry.key = keys.get(entry.name, entry.key)

@@ -85,7 +85,8 @@ def _judge_esr_training(hospital: Hospital, member: Member) -> Iterator[Case]:
     for course in rates.COURSES.keys() - {course for entry in entries for course in entry.teaches}:
         offered = [entry for entry in hospital.lms.list_offered(course) if entry.is_settled_before(hospital.today)]
         entries.update(entry for entry in offered if entry.audience == EVERYONE or not accounts)
-        if not (offered or accounts):
+        is_moved = any(item.has_moved_idnumber and item.is_visible for item in hospital.lms.list_teaching(course))
+        if not offered and (is_moved or not accounts):  # the ID number has gone to a copy that nobody has yet
             yield Case(ESR_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
     for entry in entries:
         if case := _judge_entry(hospital, member, entry):
