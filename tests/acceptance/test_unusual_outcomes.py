@@ -147,6 +147,24 @@ def test_person_with_an_open_question_is_described_by_the_account_that_may_be_hi
     assert {what for _, what, _, _ in list_tasks(trust)} == {"matches"}
 
 
+def test_new_last_name_does_not_close_a_question_about_an_account_that_is_in_use(trust):
+    trust.employ()
+    trust.run_nights()
+    person = trust.esr.add_employee(trust.ago(1))
+    details = trust.esr.details(person)
+    trust.lms.add_account("old-7", "old7", details["first_name"], details["last_name"], last_login=trust.ago(1))
+    trust.run_nights()
+    for last_name in ("Newname", "Thirdname"):
+        trust.esr.edit_person(person, last_name=last_name)
+        trust.run_nights()
+        assert trust.lms.account(trust.account(person)) is None
+        assert list_misses(trust) == {(person, "no-account", "matches", "unlinked")}
+
+    trust.esr.edit_person(person, first_name="Otherfirst", preferred_name="")
+    trust.run_nights()
+    assert trust.lms.account(trust.account(person))
+
+
 def test_renewal_that_esr_declines_for_a_record_in_the_future_misses_until_that_is_corrected(trust):
     far, near, newer = (trust.employ() for _ in range(3))
     days = {far: date(2062, 1, 5), near: trust.ago(-20), newer: trust.ago(1)}

@@ -1,4 +1,4 @@
-"""Recognises a question that is not worth locking a starter out for. The old account can still be linked later."""
+"""Decides whether a question about accounts that share only names with a person is worth asking."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta
@@ -17,10 +17,20 @@ _FROM_NAMES: Final = FIRST_NAMES | LAST_NAMES | {"email_local_part", "home_email
 
 
 def has_only_dormant_namesakes(person: Person, match: Match, candidates: Sequence[Candidate], today: date) -> bool:
-    """Whether a starter is asked about accounts that nobody uses, and that share nothing with them but names."""
+    """Whether a starter is asked about accounts that nobody uses, and that share nothing with them but names.
+
+    That is not worth locking them out for. The old account can still be linked later.
+    """
     if match.verdict != "ask" or not is_starter(person, today):
         return False
     return all(_is_dormant(item, today) and _shares_only_names(match.evidence[item.lms_id]) for item in candidates)
+
+
+def differs_by_new_last_name(earlier: Evidence, now: Evidence) -> bool:
+    """Whether a change of last name is all that has come between a person and an account that they were offered."""
+    lost = {*earlier.agrees, *earlier.similar}.difference(now.agrees, now.similar)
+    is_renamed = "last_name" in now.differs and "first_name" not in now.differs
+    return is_renamed and lost <= _FROM_NAMES and set(now.differs) <= {*earlier.differs, "last_name"}
 
 
 def _is_dormant(account: Candidate, today: date) -> bool:

@@ -11,7 +11,11 @@ from services.outbound.matching.matcher import (
     has_bridge_idnumber,
     match_conflict,
 )
-from services.outbound.matching.namesakes import DORMANT_NAMESAKE, has_only_dormant_namesakes
+from services.outbound.matching.namesakes import (
+    DORMANT_NAMESAKE,
+    differs_by_new_last_name,
+    has_only_dormant_namesakes,
+)
 from services.outbound.model.accounts import AccountResult, AccountRow, MatchState
 from services.outbound.model.changes import build_link_change
 from services.outbound.model.keys import make_idnumber
@@ -41,6 +45,7 @@ _MATCHED_BY_STATE = {"asked": "asked", "returning": "asked", "chosen": "", "link
 """The value of ``accounts.matched`` for each state of a match. A chosen link stays queued until it is confirmed."""
 
 _RULE_REASONS = ("all-agree", DOUBTFUL_LINK)
+_ASKED_BY_NAME = ("likely-account", "several-candidates", "several-claimants", "name-differs")
 _REVIEW_PAGE_SIZE = 1_000
 
 log = structlog.get_logger(__name__)
@@ -75,10 +80,11 @@ class AccountLinker(SyncWorker):
         decided = {key: match for key, match in stored.items() if match.is_decided}
         undecided = [row for row in rows if row.person_id not in decided]
         matches = await survey.match(undecided, stored)
-        changes = decided | {
-            row.person_id: _to_stored_match(self._to_attempt(row, match, survey), stored.get(row.person_id))
-            for row, match in zip(undecided, matches, strict=True)
-        }
+        changes = dict(decided)
+        for row, match in zip(undecided, matches, strict=True):
+            earlier = stored.get(row.person_id)
+            attempt = self._to_attempt(row, _keep_question(row, match, earlier, survey), survey)
+            changes[row.person_id] = _to_stored_match(attempt, earlier)
         saved = await self._save_unless_changed(rows, stored, changes)
         # Otherwise someone who is linked just before leaving would not wait with the others of their day.
         asked = {key for key, match in saved.items() if match.state == "asked"}
@@ -326,6 +332,22 @@ def _with_account(row: AccountRow, match: StoredMatch, account: Candidate, surve
         evidence = {**match.evidence, account.lms_id: survey.explain(row, account)}
         match = replace(match, candidates=(account, *others), evidence=evidence)
     return replace(match, idnumber_before=account.lms_idnumber)
+
+
+def _keep_question(row: AccountRow, match: Match, earlier: StoredMatch | None, survey: SiteSurvey) -> Match:
+    """Go on asking about an account if only a new last name speaks against it. They may be using it."""
+    if match.reason != "no-candidate" or earlier is None or earlier.state != "asked":
+        return match
+    if earlier.reason not in _ASKED_BY_NAME:
+        return match
+    kept = {}
+    for lms_id, evidence in earlier.evidence.items():
+        account = survey.accounts.get(lms_id)
+        if account and not account.suspended and survey.is_claimable(account) and lms_id not in earlier.excluded:
+            current = survey.explain(row, account)
+            if differs_by_new_last_name(evidence, current):
+                kept[lms_id] = current
+    return Match("ask", "name-differs", among=tuple(kept), evidence=kept) if kept else match
 
 
 def _to_stored_match(attempt: MatchAttempt, earlier: StoredMatch | None) -> StoredMatch:
