@@ -58,8 +58,9 @@ def _count_passes(hospital: Hospital) -> dict[str, Span]:
         if item.entry.looks_local:
             spans["local passes"].add(is_certain=False)
         if not item.entry.teaches:
-            # The team may have declared it to be local, which is another rule.
-            spans["local passes"].add(is_certain=is_certain and not item.entry.is_settled_before(hospital.today))
+            # While the team is asked about it, it is not verified. Their answer is another rule.
+            is_asked = item.entry.looks_local or item.entry.is_settled_before(hospital.today)
+            spans["local passes"].add(is_certain=is_certain and not is_asked)
         elif all(truth.find_newest_in_esr(hospital, item.member, course) >= item.day for course in item.entry.teaches):
             days = {training.day for training in hospital.in_esr[item.member] if training.course in item.entry.teaches}
             spans["passes in ESR"].add(is_certain=is_certain and item.entry.is_offered and max(days) == item.day)
