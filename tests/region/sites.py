@@ -163,7 +163,8 @@ class Totara(Lms):
 
     def complete(self, account: Account, entry: Entry, day: date) -> None:
         if entry.kind == "certification":
-            self.site.totara.learner_studies(account.username, entry.label, to_timestamp(day), "activity")
+            username = self.site.account(account.id).username  # a link may have changed it since the morning
+            self.site.totara.learner_studies(username, entry.label, to_timestamp(day), "activity")
         else:
             self.site.pass_learning(account.id, entry.label, day)
 
