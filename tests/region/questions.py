@@ -32,8 +32,7 @@ class Questions:
                 self._findings.counts["local courses that looked like a successor"] += 1
                 return True
         elif hospital.changes and task["owner"] == "learning":
-            refills = self._list_refills() if task["what"] == REPAIRS else []
-            change = max(refills or hospital.changes, key=lambda change: change.stepped_on)
+            change = max(self._list_causes(task) or hospital.changes, key=lambda change: change.stepped_on)
         else:
             return False
         if change is None:
@@ -96,10 +95,12 @@ class Questions:
                     if entry.change is change and entry.replaces:
                         entry.settled_on = min(entry.settled_on, hospital.today)
 
-    def _list_refills(self) -> list[Change]:
-        """Return the changes in which a copy has taken an ID number, and so needs everyone's training."""
+    def _list_causes(self, task: dict) -> list[Change]:
+        """Return the changes that lead to this kind of task. A copy that takes an ID number needs repairs."""
         hospital = self._hospital
-        moved = [entry for entry in hospital.lms.catalogue if entry.has_moved_idnumber]
+        if task["what"] == "requirements-jump":
+            return list(filter(self._has_unseen_successor, hospital.changes))
+        moved = [entry for entry in hospital.lms.catalogue if entry.has_moved_idnumber and task["what"] == REPAIRS]
         return [entry.change for entry in moved if entry.change in hospital.changes]
 
     def _allow_question(self, change: Change, reason: str) -> None:
