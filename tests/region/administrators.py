@@ -203,6 +203,7 @@ class Administrators:
             for entry in entries:
                 self._note(change, f"delete {entry}")
                 self._lms.delete(entry)
+                entry.deleted_on = self._hospital.today
 
     def _hand_over(self, change: Change, olds: list[Entry], news: dict[Entry, frozenset[int]]) -> Steps:
         """Build the new entries. Then assign them and retire the old ones, in any order."""
@@ -256,6 +257,7 @@ class Administrators:
     def _delete(self, change: Change, entry: Entry) -> Steps:
         self._note(change, f"delete {entry}")
         self._lms.delete(entry)
+        entry.deleted_on = self._hospital.today
         self._reveal_successors(entry)
         yield
 

@@ -62,6 +62,7 @@ class Entry:
     launched_on: date = date.min
     assigned_on: date = date.min
     """The last day on which this local course was given to people."""
+    deleted_on: date = date.max
     says_nothing: bool = False
     """Whether its name is neither a subject's nor its predecessor's."""
     looks_local: bool = False

@@ -174,6 +174,8 @@ def _is_leap_anniversary(member: Member, shown: date, right: date) -> bool:
 
 def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
     for course, passed in member.passes.items():
+        if passed.entry.deleted_on < member.linked_on:
+            continue  # the LMS lost it before anyone had said whose it was
         settled_on = passed.entry.settled_on
         is_in_esr = find_newest_in_esr(hospital, member, course) >= passed.training.day
         miss = "" if is_in_esr else f"{course} of {passed.training.day} in {passed.entry} is not in ESR"
