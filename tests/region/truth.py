@@ -100,7 +100,7 @@ def _judge_entry(hospital: Hospital, member: Member, entry: Entry) -> Case | Non
     is_settled = entry.is_settled_before(today)
     is_due = any(entry in account.due for account in accounts)
     is_renewable = (in_esr - today).days <= rates.RENEWAL_WINDOW_DAYS
-    is_arguable = _looks_local(hospital, member, entry) or (is_due and is_renewable and in_esr >= today)
+    is_arguable = _looks_local(hospital, entry) or (is_due and is_renewable and in_esr >= today)
     if _is_in_doubt(hospital, member, entry) or (is_arguable and not is_settled):
         return Case(ESR_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
     if in_esr < today:
@@ -125,12 +125,13 @@ def _judge_entry(hospital: Hospital, member: Member, entry: Entry) -> Case | Non
     return Case(ESR_TRAINING, member, miss, is_known, is_allowed)
 
 
-def _looks_local(hospital: Hospital, member: Member, entry: Entry) -> bool:
+def _looks_local(hospital: Hospital, entry: Entry) -> bool:
     """Totara takes an old course from its learners only when its cron runs, so until then they keep it."""
     if entry.looks_local or not entry.says_nothing:
         return entry.looks_local
     just_closed = {old for old in entry.replaces if old.assigned_on == hospital.today - DAY}
-    return any(just_closed & account.assigned for account in hospital.accounts[member])
+    accounts = (account for own in hospital.accounts.values() for account in own)
+    return bool(just_closed) and any(just_closed & account.assigned for account in accounts)
 
 
 def _find_esr_validity(hospital: Hospital, member: Member, entry: Entry) -> date:
@@ -179,7 +180,7 @@ def _judge_lms_training(hospital: Hospital, member: Member) -> Iterator[Case]:
         settled_on = passed.entry.settled_on
         is_in_esr = find_newest_in_esr(hospital, member, course) >= passed.training.day
         miss = "" if is_in_esr else f"{course} of {passed.training.day} in {passed.entry} is not in ESR"
-        if miss and _may_be_on_its_way(hospital, member, passed):
+        if miss and _may_be_on_its_way(hospital, passed, member.linked_on):
             if max(settled_on, member.linked_on) >= passed.training.day or _is_delayed(hospital, passed):
                 yield Case(LMS_TRAINING, member, "", is_known=False, is_allowed=False, is_unclear=True)
             continue
@@ -202,14 +203,14 @@ def _is_delayed(hospital: Hospital, passed: Pass) -> bool:
     return is_late or passed.training in hospital.mass_training
 
 
-def _may_be_on_its_way(hospital: Hospital, member: Member, passed: Pass) -> bool:
+def _may_be_on_its_way(hospital: Hospital, passed: Pass, linked_on: date) -> bool:
     """An unexplained pass is not, so it is a miss at once, unless nobody could tell it from a local one."""
-    entry, linked_on = passed.entry, member.linked_on
+    entry = passed.entry
     if linked_on == NEVER and entry.settled_on != NEVER:
         return hospital.today - passed.training.day <= DAY  # Moodle's cron has yet to count it
     if entry.settled_on == NEVER:
         is_moved = entry.has_moved_idnumber and not _has_had_time(hospital, passed.training.day)
-        return is_moved or _looks_local(hospital, member, entry)
+        return is_moved or _looks_local(hospital, entry)
     return not _has_had_time(hospital, max(passed.training.day, entry.settled_on, linked_on))
 
 
