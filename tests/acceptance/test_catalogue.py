@@ -223,7 +223,7 @@ def test_those_who_may_repeat_training_in_an_old_course_of_another_name_are_not_
     assert not any(item["unverified"] for item in trust.report["trusts"][trust.vpd]["outcomes"])
 
 
-def test_returner_under_a_new_id_is_listed_for_a_successor_and_gets_both_kinds_of_training(trust):
+def test_returner_under_a_new_id_misses_in_a_successor_until_it_is_settled(trust):
     leaver = trust.employ()
     trust.run_nights()
     trust.esr.terminate(leaver, trust.ago(0))
@@ -245,10 +245,15 @@ def test_returner_under_a_new_id_is_listed_for_a_successor_and_gets_both_kinds_o
     trust.run_nights()
     assert list_misses(trust) == {(leaver, TO_LMS, name, CAUSE) for name in ("FIRE27", "SGA27")}
 
+    renewed_on = trust.clock.today()
+    trust.lms.complete(account, "SGA27", renewed_on)
+    trust.run_nights()
+    assert list_misses(trust) == {(leaver, TO_LMS, "FIRE27", CAUSE), (leaver, TO_ESR, "SGA27", CAUSE)}
+
     settle(trust, "FIRE27 replaces", "SGA27 replaces")
     trust.run_nights(2)
     assert trust.lms.certified_on(account, "FIRE27") == passed_on
-    assert trust.lms.certified_on(account, "SGA27") == trust.esr.days(returner, SAFEGUARDING)[0]
+    assert max(trust.esr.days(returner, SAFEGUARDING)) == renewed_on
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
     assert (trust.esr.days(returner, FIRE), trust.esr.days(leaver, FIRE)) == ([passed_on], [])
 

@@ -50,12 +50,13 @@ def find_gaps(
     if keys:
         catalogue = presumption.presume(keys)
         findings.presumed = decide(catalogue)
-        _find_lost_passes(findings, catalogue, presumption)
+        _find_lost_passes(findings, person, catalogue, presumption)
         _find_repeats(findings, decided, to_do, assignments, presumption)
     if may_learn:
         to_do = {key for key in to_do if not presumption.entries[key].is_doubtful}
         to_do |= {name for name in assignments.statuses if assignments.is_to_do(name)} - presumption.entries.keys()
-        findings.gaps.update(_find_unreturned(findings.presumed or decided, to_do, assignments, catalogue, presumption))
+        known = findings.presumed or decided
+        findings.gaps.update(_find_unreturned(person, known, to_do, assignments, catalogue, presumption))
     return findings
 
 
@@ -117,11 +118,20 @@ def explain_unsent(decision: Decision, catalogue: Catalogue) -> FateRule:
     return FateRule.RECALLED if decision.why == RECALLED or would_be_sent else FateRule.ONE_WAY
 
 
-def _find_lost_passes(findings: Findings, catalogue: Catalogue, presumption: Presumption) -> None:
+def _goes_to_esr(decision: Decision, person: PersonState) -> bool:
+    """A pass on a returner's old record goes there by way of the current one."""
+    return decision.verdict == "to_esr" or (decision.why == "other_record" and person.links.is_duplicate)
+
+
+def _find_lost_passes(findings: Findings, person: PersonState, catalogue: Catalogue, presumption: Presumption) -> None:
     definitions = catalogue.definitions
     newest_sent: dict[tuple[str, ...], str] = {}
     for decision in findings.presumed:
-        if decision.verdict == "to_esr" and (decision.certification, decision.achieved_on) not in findings.pass_rules:
+        is_unsettled = (decision.certification, decision.achieved_on) in findings.pass_rules
+        is_sent = _goes_to_esr(decision, person) and not is_unsettled
+        # What the current record has is not compared with the old record's passes when they are decided.
+        is_on_current_record = person.links.is_duplicate and decision.source == "esr" and decision.achieved_on
+        if (is_sent or is_on_current_record) and decision.competence_id in definitions:
             subject = version_family(definitions[decision.competence_id])
             newest_sent[subject] = max(newest_sent.get(subject, ""), decision.achieved_on)
     for decision in findings.presumed:
@@ -130,7 +140,7 @@ def _find_lost_passes(findings: Findings, catalogue: Catalogue, presumption: Pre
             continue
         if decision.verdict == "held_by_esr":
             findings.pass_rules[key] = FateRule.NEWER if decision.why == "told" else FateRule.IN_ESR
-        elif decision.verdict != "to_esr":
+        elif not _goes_to_esr(decision, person):
             findings.pass_rules[key] = explain_unsent(decision, catalogue)
         elif decision.provenance.is_kept_back:
             findings.pass_rules[key] = FateRule.KEPT_BACK
@@ -179,6 +189,7 @@ def _find_last_certified_day(certification: str, decided: Iterable[Decision], as
 
 
 def _find_unreturned(
+    person: PersonState,
     decided: Collection[Decision],
     to_do: Collection[str],
     assignments: Assignments,
@@ -194,8 +205,7 @@ def _find_unreturned(
         day = decision.achieved_on or decision.provenance.day
         newest[decision.certification] = max(newest.get(decision.certification, ""), day)
     for decision in decided:
-        is_for_esr = decision.verdict == "to_esr" or decision.why == "other_record"
-        is_sent = is_for_esr and decision.certification not in presumption.entries
+        is_sent = _goes_to_esr(decision, person) and decision.certification not in presumption.entries
         if not is_sent or decision.provenance.is_uncounted or "" < decision.expires_on < today:
             continue
         definition = catalogue.definitions[decision.competence_id]
