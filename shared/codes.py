@@ -250,7 +250,7 @@ class AccountCode(Code):
         (
             "Add an address of their own in the source system. The account will update automatically. If these are "
             "two records of one person, record that decision instead. If the address is now theirs alone, enter it on "
-            "their account in the LMS."
+            "their account in the LMS. If this warning stays, set a password for them there."
         ),
     )
     A108 = (

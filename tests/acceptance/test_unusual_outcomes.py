@@ -93,10 +93,13 @@ def test_address_that_was_shared_returns_to_the_person_for_whom_it_is_entered_in
     def read_address(person):
         return trust.lms.account(trust.account(person)).email
 
-    starter, nurse, invited, still_sharing, *others = (trust.esr.add_employee(trust.ago(1)) for _ in range(8))
-    addresses = {person: f"{person}@trust.example" for person in (starter, nurse, invited, still_sharing)}
+    starter, nurse, invited, still_sharing, imported, *others = (
+        trust.esr.add_employee(trust.ago(1)) for _ in range(10)
+    )
+    addresses = {person: f"{person}@trust.example" for person in (starter, nurse, invited, still_sharing, imported)}
     share(addresses[starter], others[0])
-    share(addresses[still_sharing], others[3])
+    share(addresses[imported], others[3])
+    share(addresses[still_sharing], others[4])
     for person, address in addresses.items():
         share(address, person)
     trust.run_nights()
@@ -104,20 +107,21 @@ def test_address_that_was_shared_returns_to_the_person_for_whom_it_is_entered_in
     share(addresses[nurse], others[1])
     share(addresses[invited], others[2])
     trust.run_nights()
-    for number, other in enumerate(others[:3]):
+    for number, other in enumerate(others[:4]):
         share(f"other{number}@trust.example", other)
     trust.run_nights()
     assert not any(read_address(person) == address for person, address in addresses.items())
 
     for person, address in addresses.items():
         trust.lms.edit_account(trust.account(person), email=address)  # a restore would do that to the invited one
+    trust.lms.edit_account(trust.account(imported), is_imported=True)  # the trust's own import copies ESR's address
     trust.run_nights(2)
     assert [read_address(person) for person in (starter, nurse)] == [addresses[starter], addresses[nurse]]
     warned = trust.run("accounts waiting", "--warnings", "--json")
-    assert {row["person_id"] for row in warned} == {invited, still_sharing, others[3]}
+    assert {row["person_id"] for row in warned} == {invited, still_sharing, imported, others[4]}
     sent = [email.address for email in trust.lms.emails()]
-    assert [sent.count(address) for address in addresses.values()] == [1, 1, 1, 0]
-    assert {miss[0] for miss in list_misses(trust)} == {invited, still_sharing, others[3]}
+    assert [sent.count(address) for address in addresses.values()] == [1, 1, 1, 0, 0]
+    assert {miss[0] for miss in list_misses(trust)} == {invited, still_sharing, imported, others[4]}
 
 
 def test_person_with_an_open_question_is_described_by_the_account_that_may_be_his(trust):

@@ -129,7 +129,7 @@ def _find_lost_passes(findings: Findings, person: PersonState, catalogue: Catalo
     for decision in findings.presumed:
         is_unsettled = (decision.certification, decision.achieved_on) in findings.pass_rules
         is_sent = _goes_to_esr(decision, person) and not is_unsettled
-        # What the current record has is not compared with the old record's passes when they are decided.
+        # An old record's passes are decided without the current record's training, which may be newer.
         is_on_current_record = person.links.is_duplicate and decision.source == "esr" and decision.achieved_on
         if (is_sent or is_on_current_record) and decision.competence_id in definitions:
             subject = version_family(definitions[decision.competence_id])

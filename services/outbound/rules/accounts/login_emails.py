@@ -53,8 +53,11 @@ def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate,
 
 
 def has_reclaimed_address(row: AccountRow, observed: Candidate) -> bool:
-    """Whether someone has replaced the account's placeholder with the address that the person shared."""
-    if row.seen is None or not is_stand_in_address(row.seen.email):
+    """Whether someone has replaced the account's placeholder with the address that the person shared.
+
+    An import copies ESR's address, whoever owns it, so an account that one manages proves nothing.
+    """
+    if row.seen is None or observed.is_imported or not is_stand_in_address(row.seen.email):
         return False
     return row.has_shared_address and observed.email.strip().casefold() == row.person.email.strip().casefold()
 

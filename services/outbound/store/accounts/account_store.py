@@ -185,7 +185,7 @@ async def note_whole_file(connection: AsyncConnection, vpd: str, today: date) ->
 
 
 async def forget_shared_addresses(connection: AsyncConnection, vpd: str, is_used: Mapping[str, bool]) -> None:
-    """Give these people their addresses back, unless someone else still has them. Each says if the account is used."""
+    """Give these people their addresses back, unless someone else still has them. ``is_used`` is by person ID."""
     if is_used:
         params = {"vpd": vpd, "people": list(is_used), "used": [person for person in is_used if is_used[person]]}
         await connection.execute(_FORGET_SHARED, params)
