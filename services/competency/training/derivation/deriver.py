@@ -207,7 +207,8 @@ class DecisionDeriver:
         )
         decided = decide_person(person.facts, person.catalogue)
         keep_arrivals(decided, earlier)
-        publisher.awaited = list_awaited(decided, active_decisions(stored), person.catalogue)
+        approved = [entry.decision for entry in stored.values() if entry.is_approved]
+        publisher.awaited = list_awaited(decided, active_decisions(stored), approved, person.catalogue)
         changes.holdings[publisher.key] = compute_holdings(person.catalogue, decided, person.state.recalls)
         _apply_decisions(publisher, decided, stored)
         history = self.summarise(person.vpd, decided.values(), chain(earlier.values(), decided.values()))

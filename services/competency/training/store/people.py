@@ -46,6 +46,8 @@ class StoredDecision(msgspec.Struct, frozen=True, gc=False):
     """The summary of ESR's answer to the last item sent, or that it is overdue."""
     confirmed_day: str = ""
     """The day of the training in that item, if ESR loaded it."""
+    is_approved: bool = False
+    """Whether this revision was published as needing no approval."""
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -173,11 +175,11 @@ async def load_decisions(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     )
     by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
-    for vpd, person_id, revision, encoded, is_withdrawn, refused, answer, confirmed_day in rows.all():
+    for vpd, person_id, revision, encoded, is_withdrawn, refused, answer, confirmed_day, is_approved in rows.all():
         decision = _DECISION.decode(encoded)
         refusal = refused[1] if refused and get_remedy(refused[0]) == "content" else ""
         by_person[vpd, person_id][decision.identity] = StoredDecision(
-            decision, revision, is_withdrawn, refusal, answer, confirmed_day
+            decision, revision, is_withdrawn, refusal, answer, confirmed_day, is_approved
         )
     return by_person
 
@@ -208,7 +210,7 @@ async def mark_recalls_derived(connection: AsyncConnection, people: Collection[P
 
 
 async def mark_approved(connection: AsyncConnection, approved: Sequence[tuple[PersonKey, Decision]]) -> None:
-    """Note that a recall caused the stored revision of these decisions, so that a resync says so too."""
+    """Note that the stored revision of these decisions needs no approval, so that a resync says so too."""
     rows = [(*key, *decision.identity) for key, decision in approved]
     await execute_bulk(connection, _APPROVE, ("vpd", "person_id", "source", "key"), rows)
 
@@ -352,7 +354,7 @@ _CONFIRMED_DAY: Final = f"""CASE WHEN d.answer NOT LIKE 'confirmed%' AND d.answe
 
 _DECISIONS: Final = text(
     f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED}, d.answer, "
-    f"{_CONFIRMED_DAY} "
+    f"{_CONFIRMED_DAY}, d.approved_revision IS NOT DISTINCT FROM d.revision "
     f"FROM {_KEYS} CROSS JOIN LATERAL ("
     "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
 )
