@@ -76,6 +76,8 @@ class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     achievements: tuple[UncopiedAchievement, ...] = ()
     deleted: tuple[str, ...] = ()
     """The certifications in which the person had training, and which the LMS no longer has."""
+    unnumbered: tuple[str, ...] = ()
+    """Those of them that have only lost their ID number, and whose passes are not listed under another key."""
 
 
 FULL_COVERAGE: Final = TrainingCoverage()

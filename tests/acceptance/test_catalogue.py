@@ -98,6 +98,43 @@ def test_successor_is_one_task_and_its_answer_certifies_and_sends_what_waited(tr
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
 
 
+def test_passes_that_waited_need_no_approval_when_they_come_back_for_another_course(trust):
+    trust.settings["surges"] = {"max_completions_always": 1, "max_completions_factor": 0}
+    people = [trust.employ() for _ in range(3)]
+    trust.run_nights()
+    trust.lms.add_certification("C0412", 2, name="Fire Safety 2027")
+    assign(trust, people, "FIRE", "C0412")
+    trust.run_nights()
+    passed_on = trust.clock.today()
+    for person in people:
+        trust.lms.complete(trust.account(person), "C0412", passed_on)
+    trust.run_nights()
+    settle(trust, "C0412 new")
+    trust.run_nights(3)
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert {trust.lms.certified_on(trust.account(person), "FIRE") for person in people} == {passed_on}
+
+
+def test_course_whose_id_number_is_cleared_is_called_that_and_keeps_its_passes(trust):
+    passed = trust.employ()
+    trust.run_nights()
+    assign(trust, [passed], "FIRE")
+    trust.lms.complete(trust.account(passed), "FIRE", trust.ago(10))
+    trust.run_nights(2)
+    name = trust.run("mappings certifications", "--json")[0]["name"]
+    trust.lms.change_idnumber("FIRE", "")
+    trust.run_nights()
+    (task,) = (task for task in list_tasks(trust) if task["what"] == CAUSE)  # Moodle's plugin reports it too
+    assert task["text"].startswith(f"'{name}' is mapped as FIRE, but now has no ID number")
+    assert "give it an ID number" in task["advice"]
+    assert count_fates(trust, TO_ESR) == {"in-esr": 1}
+
+    trust.lms.change_idnumber(name, "FIRE")
+    trust.run_nights()
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+    assert count_fates(trust, TO_ESR) == {"in-esr": 1}
+
+
 def test_copy_without_an_id_number_is_seen_and_everyone_can_be_made_to_retrain(trust):
     people = nurse, colleague = [trust.employ() for _ in range(2)]
     trust.esr.add(nurse, FIRE, trust.ago(100))

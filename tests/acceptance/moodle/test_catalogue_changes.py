@@ -6,6 +6,7 @@ import pytest
 
 from tests.acceptance.test_catalogue import (
     test_copy_without_an_id_number_is_seen_and_everyone_can_be_made_to_retrain,
+    test_course_whose_id_number_is_cleared_is_called_that_and_keeps_its_passes,
     test_deleted_certification_is_one_task_and_nothing_remains_of_it,
     test_mappings_may_follow_an_edited_id_number,
     test_merged_course_is_found_by_its_learners_and_needs_every_subject,

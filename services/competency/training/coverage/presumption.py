@@ -26,6 +26,8 @@ class Presumption:
         unsettled = [entry for entry in catalogue.unsettled if is_open(entry, catalogue, day)]
         self.entries = {entry.key: entry for entry in unsettled if entry.competence_ids}
         self.deleted = {entry.key for entry in unsettled if not entry.competence_ids}
+        # Totara lists such a certification's passes again under its new key. Moodle does not.
+        self.unnumbered = {entry.mapped_as for entry in unsettled if entry.unmappable_kind == "course"}
         self._catalogues: dict[frozenset[str], Catalogue] = {}
 
     @cached_property

@@ -59,11 +59,13 @@ def build_coverage(
         _describe_achievement(element_id, own, presumed.get(element_id, ()), findings, presumption)
         for element_id, own in by_element.items()
     ]
+    deleted = _list_deleted(decided, presumption)
     return TrainingCoverage(
         gaps=tuple(sorted(findings.gaps)),
         passes=tuple(sorted(_describe_passes(passes, findings, catalogue))),
         achievements=tuple(sorted(filter(None, achievements))),
-        deleted=tuple(sorted(_list_deleted(decided, presumption))),
+        deleted=tuple(sorted(deleted)),
+        unnumbered=tuple(sorted(deleted & presumption.unnumbered)),
     )
 
 

@@ -32,6 +32,8 @@ class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether an earlier answer has mapped it, but only from the LMS to ESR."""
     has_passed_on_idnumber: bool = False
     """Whether it is an old course whose ID number a copy has taken."""
+    mapped_as: str = ""
+    """The mapped certification that it was, until no mapping could name it."""
     is_hidden: bool = False
     is_deleted: bool = False
     is_asked: bool = False

@@ -37,7 +37,7 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
             fates[gap.certification, gap.day] = FateRule.UNKNOWN if site.is_valid(gap.until) else FateRule.EXPIRED
     fates.update((key, Fate.MISS) for key in missed if key in fates)
     # What the LMS no longer has is counted only while something is still to happen to it.
-    gone = records.coverage.deleted
+    gone = set(records.coverage.deleted).difference(records.coverage.unnumbered)
     return Counter(fate for key, fate in fates.items() if key[0] not in gone or fate in (Fate.MISS, Fate.ON_ITS_WAY))
 
 

@@ -81,7 +81,8 @@ def _list_handovers(memory: CatalogueMemory, today: date) -> set[str]:
 
 def _list_changed(catalogue: Catalogue, result: ComparisonResult, before: CatalogueMemory) -> set[str]:
     """Return the entries whose people have to be derived again."""
-    changed = {entry.key for entry in _describe(catalogue.unsettled) ^ _describe(result.unsettled)}
+    entries = _describe(catalogue.unsettled) ^ _describe(result.unsettled)
+    changed = {key for entry in entries for key in (entry.key, entry.mapped_as) if key}
     if before.has_listing:
         changed |= before.listed ^ result.memory.listed
     for key, course in result.memory.mapped.items():

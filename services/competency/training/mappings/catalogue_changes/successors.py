@@ -110,6 +110,14 @@ class SuccessorFinder:
                 described = self._describe(self._entries.by_key[key], predecessors, subjects, is_change=True)
                 yield replace(described, has_taken_over=True, is_one_way=True)
 
+    def _find_mapped_key(self, entry: CatalogueEntry) -> str:
+        """The name must fit too, because in Totara a course may have the ID of a deleted certification."""
+        for key, course in self._mapped.items():
+            is_same = course.memory.name == entry.name or self._entries.get_earlier(entry).mapped_as == key
+            if is_same and course.memory.lms_id == entry.lms_id != 0 and self._catalogue.lacks(key):
+                return key
+        return ""
+
     def _list_related(self, named: Sequence[MappedCourse]) -> list[MappedCourse]:
         """Return these courses, and the closed ones of their subjects."""
         subjects = [subject for course in named for subject in list_subjects(course.key, self._catalogue)]
@@ -171,6 +179,7 @@ class SuccessorFinder:
             change=change,
             unmappable_kind=entry.unmappable_kind,
             has_passed_on_idnumber=self._entries.has_passed_on_idnumber(entry),
+            mapped_as=self._find_mapped_key(entry),
             is_hidden=entry.is_hidden,
             is_deleted=is_deleted,
             is_asked=bool(change) and is_in_use and not is_deleted,

@@ -106,8 +106,8 @@ class OpenChanges:
         if not entry.competence_ids:
             return f"{_quote(entry.key, entry.name)} is mapped, but is no longer in the LMS"
         label = f"'{entry.name}'" if entry.unmappable_kind else _quote(entry.key, entry.name)
-        if entry.has_passed_on_idnumber and mapped:
-            return f"{label} is no longer mapped, because its ID number has gone to {mapped}"
+        if loss := _describe_lost_idnumber(entry, mapped):
+            return f"{label} {loss}"
         if entry.is_one_way:
             return f"{label} gets no training from ESR, and seems to replace {mapped}"
         if mapped and entry.change:
@@ -155,6 +155,15 @@ async def load_open_changes(connection: Connection, vpd: str, catalogue: Catalog
     affected = await store.load_affected(connection, vpd, day)
     names = await store.load_mapped_names(connection, vpd) if catalogue.unsettled else {}
     return OpenChanges(catalogue, affected, names, day)
+
+
+def _describe_lost_idnumber(entry: UnsettledEntry, mapped: str) -> str:
+    if entry.has_passed_on_idnumber and mapped:
+        return f"is no longer mapped, because its ID number has gone to {mapped}"
+    if not entry.mapped_as:
+        return ""
+    other_cause = " or tracks no completion" if entry.unmappable_kind == "course" else ""
+    return f"is mapped as {entry.mapped_as}, but now has no ID number{other_cause}"
 
 
 def _describe_effects(affected: AffectedPeople) -> list[str]:
