@@ -117,6 +117,7 @@ def certify_everyone_in_lms(hospital, dice):
 def _list_falsely_trained(hospital, training, system) -> list[Member]:
     """Starters are left out, because their training is exempt from the limits and would need a recall."""
     staff = hospital.list_settled(hospital.today, "staff", "bank")
+    staff = [member for member in staff if member.last_trained.get(COURSE) != training.day]  # a class is entered later
     victims = [member for member in staff if member.employment.first_day < GO_LIVE and training not in member.entered]
     hospital.mass_training.add(training)
     for member in victims:

@@ -14,6 +14,8 @@ from tests.region.reader import Reader
 from tests.region.team import REHIRE_SUSPENDED, Team
 
 STAGED_HOLDS = {"requirements-jump", *(fault.hold for fault in FAULTS)}
+LOST_VALIDITY = "validity-differs"
+"""The bridge may read a restored LMS during the day, and repairs it only at night."""
 
 
 class Judge:
@@ -152,7 +154,7 @@ class Judge:
     def _is_drawn(self, task: dict) -> bool:
         member = self._hospital.by_person_id.get(task["person_id"])
         is_open_question = task["what"] == "matches" and member is not None and member.linked_on == NEVER
-        is_repair = task["what"] in (REPAIRS, "account-updates") or task["code"] == REHIRE_SUSPENDED
+        is_repair = task["what"] in (REPAIRS, "account-updates") or task["code"] in (REHIRE_SUSPENDED, LOST_VALIDITY)
         return is_open_question or (is_repair and self._is_restored())
 
     def _is_about_a_typing_error(self, task: dict) -> bool:
