@@ -301,13 +301,15 @@ def test_returner_under_a_new_id_misses_in_a_successor_until_it_is_settled(trust
 
 def test_deleted_certification_is_one_task_and_nothing_remains_of_it(trust):
     brought, passed = trust.employ(), trust.employ()
-    trust.esr.add(brought, FIRE, trust.ago(100))
+    mistyped = trust.esr.add(brought, FIRE, trust.ago(100))
     trust.run_nights()
     assign(trust, (brought, passed), "SGA")
     trust.lms.complete(trust.account(passed), "FIRE", trust.ago(10))
     trust.run_nights(2)
     trust.lms.delete("FIRE")
-    trust.run_nights(2)
+    trust.run_nights()
+    trust.esr.edit(mistyped, date_from=trust.ago(130))
+    trust.run_nights()
     task = get_only_task(trust)
     assert "is mapped, but is no longer in the LMS" in task["text"]
     assert count_fates(trust, TO_LMS) == {"not-verified": 2}

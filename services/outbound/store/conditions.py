@@ -206,3 +206,12 @@ def build_worklist_parameters(trusts: Sequence[TrustConfig], now: datetime) -> d
         "listing_leavers": [trust.vpd for trust in trusts if trust.has_default(LEAVERS_WORKLIST)],
         "day": now.date(),
     }
+
+
+def build_deletion_condition(certification: str) -> str:
+    """Return the SQL condition that the LMS has deleted a certification of delivery ``d``. That is a task already."""
+    return f"""EXISTS (SELECT FROM outbound.training_history h WHERE (h.vpd, h.person_id) = (d.vpd, d.person_id)
+    AND h.coverage->'deleted' @> to_jsonb({certification}))"""
+
+
+IS_FOR_DELETED: Final = build_deletion_condition("d.content->>'certification'")

@@ -3,7 +3,13 @@
 from typing import Final
 
 from services.outbound.model.drift import DifferenceCode
-from services.outbound.store.conditions import HAS_WAY_IN, IS_FOR_WORKLIST, IS_UNDECIDED, build_worklist_parameters
+from services.outbound.store.conditions import (
+    HAS_WAY_IN,
+    IS_FOR_DELETED,
+    IS_FOR_WORKLIST,
+    IS_UNDECIDED,
+    build_worklist_parameters,
+)
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
 from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES
 from services.outbound.store.reports.report_store import REFUSED_LINKS
@@ -96,8 +102,8 @@ TRAINING: Final = CauseQuery(
 SELECT {ALL_PEOPLE}, {_REFUSED_ITEMS}, code, subject,
     CASE subject WHEN 'evidence' THEN 'the LMS rejected evidence of training'
         ELSE concat('the LMS rejected training for ''', subject, '''') END AS meaning
-FROM outbound.deliveries, COALESCE(NULLIF(content->>'certification', ''), 'evidence') AS subject
-WHERE vpd = :vpd AND {REFUSED_LEARNING} GROUP BY code, subject""",
+FROM outbound.deliveries d, COALESCE(NULLIF(content->>'certification', ''), 'evidence') AS subject
+WHERE vpd = :vpd AND {REFUSED_LEARNING} AND NOT {IS_FOR_DELETED} GROUP BY code, subject""",
 )
 
 _COMPLETION_ITEMS: Final = select_items(

@@ -19,7 +19,13 @@ from services.outbound.model.copies import Delivery
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.store import decision_store
 from services.outbound.store.accounts.handover_store import IS_HANDED_OVER
-from services.outbound.store.conditions import IS_LIVE, IS_REJECTED_REPAIR, NOT_EMPLOYED_CODES, UNWANTED_COPIES
+from services.outbound.store.conditions import (
+    IS_LIVE,
+    IS_REJECTED_REPAIR,
+    NOT_EMPLOYED_CODES,
+    UNWANTED_COPIES,
+    build_deletion_condition,
+)
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.reconciliation import difference_store, run_store
 from services.outbound.store.schema import HAS_LOST_BOOKINGS, UNWANTED_IN_LMS
@@ -145,7 +151,7 @@ WHERE (COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.cont
     OR EXISTS (SELECT FROM outbound.training_history h, jsonb_array_elements(h.left_over) shown
         WHERE h.vpd = d.vpd AND h.person_id = d.person_id AND shown->>'certification' = c.certification
         AND shown->>'completed_on' = c.completed_on AND CAST(NULLIF(shown->>'expires_on', '') AS date) >= :day))
-    AND NOT {IS_HANDED_OVER}
+    AND NOT {IS_HANDED_OVER} AND NOT {build_deletion_condition("c.certification")}
     AND NOT EXISTS (SELECT FROM outbound.deliveries n WHERE n.vpd = d.vpd AND n.person_id = d.person_id
         AND {IS_LIVE.format(row="n")} AND n.kind = 'certification' AND n.content->>'certification' = c.certification
         AND n.content->>'achieved_on' >= c.completed_on)

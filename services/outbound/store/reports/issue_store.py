@@ -6,7 +6,13 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import HAS_WAY_IN, IS_FOR_WORKLIST, IS_UNDECIDED, REJECTED_FOR_LEAVERS
+from services.outbound.store.conditions import (
+    HAS_WAY_IN,
+    IS_FOR_DELETED,
+    IS_FOR_WORKLIST,
+    IS_UNDECIDED,
+    REJECTED_FOR_LEAVERS,
+)
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
 from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES
@@ -61,7 +67,7 @@ ACCOUNTS_REFUSED: Final = _count_refusals(
 )
 
 LEARNING_REFUSED: Final = _count_refusals(
-    f"SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING}"
+    f"SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} AND NOT {IS_FOR_DELETED}"
 )
 
 JOBS_REFUSED: Final = _count_refusals("""
