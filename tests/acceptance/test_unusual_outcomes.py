@@ -85,6 +85,26 @@ def test_starter_still_misses_if_his_password_went_to_an_address_that_turned_out
     assert [email.address for email in trust.lms.emails()].count(AGENCY) == 1
 
 
+def test_password_that_a_restore_has_undone_is_sent_again(trust):
+    people = unreachable, mistyped, active = [trust.esr.add_employee(trust.ago(days)) for days in (100, 1, 1)]
+    trust.esr.edit_person(mistyped, office_email="typo@trust.example")
+    for person in (unreachable, active):
+        trust.esr.edit_person(person, office_email="", contact_email="")
+    trust.run_nights()
+    trust.lms.edit_account(trust.account(active), lastaccess=int(trust.clock.now().timestamp()))
+    backup = trust.lms.back_up()
+    for person in people:
+        trust.esr.edit_person(person, office_email=f"{person}@trust.example")
+    trust.run_nights()
+    trust.lms.restore(backup)
+    earlier = len(trust.lms.emails())
+    trust.run_nights(2)
+    assert sorted(email.address for email in trust.lms.emails()[earlier:]) == [
+        f"{person}@trust.example" for person in (unreachable, mistyped)
+    ]
+    assert list_misses(trust) == set()
+
+
 def test_address_that_was_shared_returns_to_the_person_for_whom_it_is_entered_in_the_lms(trust):
     def share(address, *people):
         for person in people:

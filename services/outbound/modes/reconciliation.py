@@ -24,6 +24,7 @@ from services.outbound.rules.accounts.login_emails import (
     has_edited_address,
     has_reclaimed_address,
     keeps_edited_address,
+    may_have_lost_password,
 )
 from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.rules.reconciliation.drift import ObservedState, decide_drift
@@ -257,6 +258,7 @@ class Reconciler(SiteObserver):
         usernames = {}
         addresses = {}
         reclaimed = {}
+        locked_out = {}
         today = self._work.clock.today()
         for subject in page:
             row = subject.row
@@ -271,11 +273,14 @@ class Reconciler(SiteObserver):
                 addresses[row.person_id] = observed.email
             if observed and has_reclaimed_address(row, observed):
                 reclaimed[row.person_id] = bool(observed.last_login)
-        if changed or usernames or addresses or reclaimed:
+            if observed and may_have_lost_password(self._trust, row, observed, today):
+                locked_out[row.person_id] = True
+        if changed or usernames or addresses or reclaimed or locked_out:
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.OBSERVE, changed)
                 await account_store.apply(connection, self._vpd, Transition.TELL_USERNAME, usernames)
                 await account_store.apply(connection, self._vpd, Transition.INVITE_AT_ADDRESS, addresses)
+                await account_store.apply(connection, self._vpd, Transition.INVITE_AGAIN, locked_out)
                 await account_store.forget_shared_addresses(connection, self._vpd, reclaimed)
 
     async def _update_convention(self, tally: IdnumberTally, stored: IdnumberConvention | None) -> None:

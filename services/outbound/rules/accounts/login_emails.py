@@ -52,6 +52,20 @@ def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate,
     return is_new and is_unused and not is_shared
 
 
+def may_have_lost_password(trust: TrustConfig, row: AccountRow, observed: Candidate, day: date) -> bool:
+    """Whether an unused account has lost the address to which its password went. A restore undoes both.
+
+    The plugin sends no invitation if the password that it last sent to that address still works.
+    """
+    if row.seen is None or row.login_messages or not _may_invite_again(trust, row, day):
+        return False
+    address = observed.email.strip().casefold()
+    is_changed = is_working_address(row.seen.email) and address not in ("", row.seen.email.strip().casefold())
+    is_replaced_for_starter = is_starter(row.person, day) and not (row.is_linked or keeps_edited_address(trust, row))
+    is_unused = observed.auth == "manual" and observed.last_login == "" and not row.seen.suspended
+    return is_changed and is_unused and (is_stand_in_address(address) or is_replaced_for_starter)
+
+
 def has_reclaimed_address(row: AccountRow, observed: Candidate) -> bool:
     """Whether someone has replaced the account's placeholder with the address that the person shared.
 

@@ -48,6 +48,8 @@ class Transition(Enum):
         "a.seen IS NOT NULL AND a.seen->'previous'->'email' IS DISTINCT FROM t.value",
     )
     """A restored LMS shows the previous address again, which must not get another password."""
+    INVITE_AGAIN = ("login_messages = trim(login_messages || ' invitation')", "a.seen IS NOT NULL")
+    """The message waits until the account's address has been repaired."""
     REFUSE = ("refused = t.value #>> '{}'", "true")
     REFUSE_LATER = (
         """refused = :code, seen = CASE WHEN CAST(seen->>'suspended' AS boolean)
