@@ -228,6 +228,21 @@ def test_pass_that_is_rejected_and_sent_again_in_one_night_misses_until_esr_has_
     assert trust.esr.days(person, FIRE)
 
 
+def test_rejected_pass_is_no_miss_once_esr_has_newer_training_from_elsewhere(trust):
+    trust.esr.reject_leavers()
+    people = retrained, mistyped, older = [trust.employ() for _ in range(3)]
+    trust.run_nights()
+    for person in people:
+        trust.lms.complete(trust.account(person), "FIRE", trust.ago(2))
+        trust.esr.terminate(person, trust.ago(1))
+    trust.run_nights(2)
+    assert {miss[:2] for miss in list_misses(trust)} == {(person, "rejected") for person in people}
+    for person, days in ((retrained, 0), (mistyped, -400), (older, 30)):
+        trust.esr.add(person, FIRE, trust.ago(days))
+    trust.run_nights()
+    assert {miss[0] for miss in list_misses(trust)} == {mistyped, older}
+
+
 def test_returner_who_is_hired_without_an_offer_keeps_her_account(trust):
     retired, stranger = trust.employ(), trust.employ()
     trust.run_nights()

@@ -77,6 +77,9 @@ _IS_SUPERSEDED_IN_ESR: Final = """(EXISTS (SELECT FROM outbound.mirrors m
 _ESR_RECORDS: Final = """SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (c.vpd, c.person_id)
     AND d.content->>'competence_name' = c.content->>'competence_name' AND d.ended IN ('', 'superseded')"""
 
+_HAS_NEWER_FROM_ESR: Final = f"""EXISTS ({_ESR_RECORDS}
+    AND d.content->>'achieved_on' > c.content->>'achieved_on' AND d.content->>'achieved_on' <= :today)"""
+
 _IS_OUTRANKED: Final = f"""(code = 'B209' AND EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' > :today)
     AND NOT EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' BETWEEN c.content->>'achieved_on' AND :today))"""
 """SQL condition: the only newer record for which ESR declined the completion ``c`` is dated in the future."""
@@ -93,7 +96,7 @@ SELECT * FROM (
     SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
         waits_for, {HAS_TASKS} AS is_on_worklist, {_IS_OUTRANKED} AS is_outranked,
         {COMPLETION_CASES} AS is_case, {_WAS_REJECTED} AS was_rejected,
-        {_IS_CONFIRMED} AND NOT {_IS_OUTRANKED} OR {_IS_SUPERSEDED_IN_ESR}
+        {_IS_CONFIRMED} AND NOT {_IS_OUTRANKED} OR {_IS_SUPERSEDED_IN_ESR} OR {_HAS_NEWER_FROM_ESR}
             OR (state = 'rejected' AND {IS_ON_ANOTHER_RECORD}) AS is_in_esr,
         CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
             FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
