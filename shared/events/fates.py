@@ -78,6 +78,8 @@ class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     """The certifications in which the person had training, and which the LMS no longer has."""
     unnumbered: tuple[str, ...] = ()
     """Those of them that have only lost their ID number, and whose passes are not listed under another key."""
+    parallel: tuple[str, ...] = ()
+    """The certifications that their training counts for, but in whose place they are assigned another."""
 
 
 FULL_COVERAGE: Final = TrainingCoverage()

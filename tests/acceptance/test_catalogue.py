@@ -115,6 +115,22 @@ def test_passes_that_waited_need_no_approval_when_they_come_back_for_another_cou
     assert {trust.lms.certified_on(trust.account(person), "FIRE") for person in people} == {passed_on}
 
 
+def test_training_that_waits_for_a_parallel_course_is_a_miss_only_for_its_learners(trust):
+    trust.settings["surges"] = {"max_completions_always": 0, "max_completions_factor": 0}
+    people = hospital, community, unassigned = [trust.employ() for _ in range(3)]
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(100))
+    trust.run_nights()
+    trust.lms.add_certification("C0412", 2, name="Fire Safety (Community)")
+    assign(trust, [hospital], "FIRE")
+    assign(trust, [community], "C0412")
+    assign(trust, [unassigned], "SGA")
+    trust.run_nights()
+    trust.apply_mappings(mappings=[*trust.settings["mappings"], {"competence_id": FIRE, "certification": "C0412"}])
+    trust.run_nights()
+    assert list_misses(trust) == {(person, TO_LMS, "C0412", "lms-completions") for person in (community, unassigned)}
+
+
 def test_course_whose_id_number_is_cleared_is_called_that_and_keeps_its_passes(trust):
     passed = trust.employ()
     trust.run_nights()

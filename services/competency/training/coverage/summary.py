@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from services.competency.training.coverage.gaps import Findings, explain_unsent, find_gaps
-from services.competency.training.coverage.learning import describe_as_facts, read_assignments
+from services.competency.training.coverage.learning import Assignments, describe_as_facts, read_assignments
 from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue
@@ -45,11 +45,12 @@ def build_coverage(
     catalogue = presumption.catalogue
     facts = [*facts, *describe_as_facts(person.unmappable)]
     passes = _list_unsent_passes(facts, decided)
+    assignments = read_assignments(facts)
     findings = find_gaps(
         person,
         passes,
         decided,
-        read_assignments(facts),
+        assignments,
         presumption,
         lambda presumed: decide(facts, presumed).values(),
     )
@@ -66,6 +67,7 @@ def build_coverage(
         achievements=tuple(sorted(filter(None, achievements))),
         deleted=tuple(sorted(deleted)),
         unnumbered=tuple(sorted(deleted & presumption.unnumbered)),
+        parallel=tuple(sorted(_list_parallel(by_element.values(), assignments, catalogue))),
     )
 
 
@@ -169,6 +171,18 @@ def _choose_unmapped_rule(decision: Decision, presumed: Sequence[Decision], cata
     if rows:
         return FateRule.MAPPING_DATES if any(row.to_lms for row in rows) else FateRule.ONE_WAY
     return FateRule.NOT_TAUGHT if catalogue.mapping_set.mappings else FateRule.UNKNOWN
+
+
+def _list_parallel(
+    achievements: Iterable[Sequence[Decision]], assignments: Assignments, catalogue: Catalogue
+) -> set[str]:
+    parallel: set[str] = set()
+    for decisions in achievements:
+        names = {item.certification for item in decisions if item.verdict in ("certification", "mirror")} - {""}
+        assigned = set(filter(assignments.is_assigned, names))
+        if not all(map(catalogue.is_hidden, assigned)):
+            parallel |= names - assigned
+    return parallel
 
 
 def _list_deleted(decided: Iterable[Decision], presumption: Presumption) -> set[str]:

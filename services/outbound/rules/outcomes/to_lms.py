@@ -48,7 +48,8 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
             faults.append(_Fault(MissReason.WRONG_VALIDITY, conflict.certification, conflict.achieved_on))
     misses: dict[str, Miss] = {}
     for fault in faults:
-        if fault.certification in records.coverage.deleted:
+        is_unneeded = fault.reason is MissReason.NOT_IN_LMS and fault.certification in records.coverage.parallel
+        if is_unneeded or fault.certification in records.coverage.deleted:
             continue
         due = date.fromisoformat(fault.completed_on or site.iso_day)
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
