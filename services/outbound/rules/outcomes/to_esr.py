@@ -84,12 +84,18 @@ def _find_delay(completion: CompletionProgress, miss: Miss, facts: PersonFacts, 
     if completion.state == "written" and days_in_file >= TRANSIT_DAYS:
         return replace(miss, cause=IssueKind.WORK_STOPPED, is_ordinary=True)  # the file's wait is an incident already
     for earlier in facts.earlier_misses:
-        # Sending the same again puts nothing right until ESR has answered.
-        if earlier.key == miss.key and earlier.due == miss.due and earlier.reason is not MissReason.NOT_SENT:
-            return replace(earlier, cause=ON_ITS_WAY, is_ordinary=True, detail="")
+        # Sending it, for the first time or again, puts nothing right until ESR has answered.
+        if _is_same_pass(earlier, miss):
+            return replace(earlier, subject=miss.subject, cause=ON_ITS_WAY, is_ordinary=True, detail="")
     if completion.was_rejected:  # and sent again before any check saw that
         return replace(miss, reason=MissReason.REJECTED, cause=ON_ITS_WAY, is_ordinary=True)
     return None
+
+
+def _is_same_pass(earlier: Miss, miss: Miss) -> bool:
+    """An unmapped course may have become mapped by taking another ID number."""
+    is_same_course = earlier.subject == miss.subject or earlier.cause == IssueKind.CATALOGUE_CHANGED
+    return earlier.outcome is _OUTCOME and earlier.due == miss.due and is_same_course
 
 
 def _describe_outranked(miss: Miss, facts: PersonFacts) -> Miss:

@@ -107,6 +107,25 @@ def test_resend_does_not_end_a_miss():
 
 
 @pytest.mark.parametrize(
+    ("subject", "cause", "day", "is_missed"),
+    [
+        ("FIRE", "esr-completions", TODAY, True),
+        ("certification:117", "catalogue-changed", TODAY, True),  # the course has taken FIRE's ID number since
+        ("certification:117", "catalogue-changed", TODAY - DAY, False),
+        ("SGA", "esr-completions", TODAY, False),
+    ],
+)
+def test_pass_that_waited_is_a_miss_until_esr_has_it(subject, cause, day, is_missed):
+    misses = [Miss("1", Outcome.LMS_TRAINING_REACHES_ESR, MissReason.NOT_SENT, day, NOW, subject, cause)]
+    for _ in range(2):
+        misses = find_misses(build_records(), CompletionProgress("1", "FIRE", TODAY, "sent"), earlier=misses)
+        assert [(miss.subject, miss.cause) for miss in misses] == [("FIRE", "on-its-way")] * is_missed
+    assert not find_misses(
+        build_records(), CompletionProgress("1", "FIRE", TODAY, "sent", is_in_esr=True), earlier=misses
+    )
+
+
+@pytest.mark.parametrize(
     ("person", "withholds_leavers", "is_missed"),
     [
         (Person("1", "employee"), True, True),
