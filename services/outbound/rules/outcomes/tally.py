@@ -32,6 +32,7 @@ from services.outbound.rules.outcomes.weeks import add_week
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.defaults import EVERY_FATE, LEAVERS_WORKLIST
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import Outcome
 from shared.lms.product import Capability
 
@@ -199,6 +200,7 @@ def _describe_site(
         lists_leavers=trust.has_default(LEAVERS_WORKLIST),
         withholds_leavers=trust.completions.leavers == "withhold",
         counts_fates=trust.has_default(EVERY_FATE),
+        has_unmapped_courses=any(miss.cause == IssueKind.CATALOGUE_CHANGED for miss in stored.misses),
         has_lost_accounts=any(repair.code == DifferenceCode.ACCOUNT_MISSING for repair in stored.repairs),
     )
 

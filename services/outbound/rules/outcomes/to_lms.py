@@ -67,16 +67,29 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
 def _judge_unlinked(facts: PersonFacts, unlinked: UnlinkedAccounts, site: SiteFacts) -> Verdict | None:
     """Training that none of the offered accounts has is a miss, whatever the answer. The rest is not verified."""
     records = replace(facts.records, observed_training=list(unlinked.training))
-    verdict = judge_esr_training(facts._replace(records=records, unlinked=None), site)
+    facts = facts._replace(records=records, unlinked=None)
+    verdict = judge_esr_training(facts, site)
     if verdict is None:
         return None
-    doubtful: set[str] = {Fate.COUNTS, Fate.MISS} if unlinked.has_unread_training else {Fate.COUNTS}
+    # A successor's passes are not listed while it has no ID number.
+    is_unread = unlinked.has_unread_training or (unlinked.is_in_use and site.has_unmapped_courses)
+    misses = [] if is_unread else [miss for miss in verdict.misses if not _may_have_other_course(miss, records)]
     fates: Counter[str] = Counter()
-    for fate, number in verdict.fates.items():
-        fates[FateRule.UNKNOWN if fate in doubtful else fate] += number
-    return replace(
-        verdict, misses=[] if unlinked.has_unread_training else verdict.misses, is_verified=False, fates=fates
-    )
+    if site.counts_fates:
+        fates = count_achievements(facts, site, {miss.subject for miss in misses})
+        fates += Counter({FateRule.UNKNOWN: fates.pop(Fate.COUNTS, 0)})
+    return replace(verdict, misses=misses, is_verified=False, fates=fates)
+
+
+def _may_have_other_course(miss: Miss, records: PersonRecords) -> bool:
+    """An unlinked account's assignments are not known, so a pass since the training may be in its course's place."""
+    elements = {item.key.partition("|")[0] for item in records.deliveries if item.certification == miss.subject}
+    same_subject = {item.certification for item in records.deliveries if item.key.partition("|")[0] in elements}
+    other_subjects = {item.certification for item in records.deliveries} - same_subject
+    passed = {
+        name for name, record in find_newest_shown(records).items() if record.completed_on >= miss.due.isoformat()
+    }
+    return bool(passed - other_subjects - {miss.subject})
 
 
 def judge_unread_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:

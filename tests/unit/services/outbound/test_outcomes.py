@@ -8,11 +8,20 @@ import pytest
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import ExpectedTraining, PersonRecords, RunResult
-from services.outbound.model.outcomes import CompletionProgress, Miss, PersonFacts, SiteFacts, StoredInputs, Verdict
+from services.outbound.model.outcomes import (
+    CompletionProgress,
+    Miss,
+    PersonFacts,
+    SiteFacts,
+    StoredInputs,
+    UnlinkedAccounts,
+    Verdict,
+)
 from services.outbound.rules.outcomes.figures import count_verdicts
 from services.outbound.rules.outcomes.judge import judge_person
 from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.rules.outcomes.to_esr import judge_lms_training
+from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
 from shared.lms.writer_port import Candidate, ObservedTraining
@@ -123,6 +132,30 @@ def test_pass_that_waited_is_a_miss_until_esr_has_it(subject, cause, day, is_mis
     assert not find_misses(
         build_records(), CompletionProgress("1", "FIRE", TODAY, "sent", is_in_esr=True), earlier=misses
     )
+
+
+@pytest.mark.parametrize(
+    ("passed", "day", "has_unmapped_courses", "missed"),
+    [
+        ("SGA", "2026-02-01", False, ["FIRE", "FIRE27"]),
+        ("FIRE27", "2026-02-01", False, ["SGA"]),
+        ("FIRE27", "2026-01-04", False, ["FIRE", "FIRE27", "SGA"]),
+        ("C0412", "2026-02-01", False, []),  # it may be either subject's
+        ("SGA", "2026-02-01", True, []),  # a successor without an ID number would not be listed
+    ],
+)
+def test_unlinked_account_misses_only_training_that_no_other_course_may_stand_for(
+    passed, day, has_unmapped_courses, missed
+):
+    names = {"1": "FIRE", "1|FIRE27": "FIRE27", "2": "SGA"}
+    deliveries = [
+        ExpectedTraining("1", key, "certification", name, "2026-01-05", "", "pending") for key, name in names.items()
+    ]
+    in_account = [ObservedTraining("old-7", "certification", passed, day, "", "lms")]
+    facts = PersonFacts(ROW, build_records(None, deliveries=deliveries), unlinked=UnlinkedAccounts(True, in_account))
+    verdict = judge_esr_training(facts, SiteFacts("999", NOW, TODAY, has_unmapped_courses=has_unmapped_courses))
+    assert [miss.subject for miss in verdict.misses] == missed
+    assert not verdict.is_verified
 
 
 @pytest.mark.parametrize(
