@@ -89,8 +89,13 @@ async def test_database_metrics_are_updated_during_a_broker_outage(
         async with engine.begin() as connection:
             await connection.execute(text(LATE))
         await engine.dispose()
-        samples = await wait_for_metric(running, "esrbridge_attention", late, 1)
-        [(_, seconds)] = [sample for sample in samples["esrbridge_attention_seconds"] if sample[0] == late]
+
+        async def read_age():
+            ages = (await scrape(running)).get("esrbridge_attention_seconds", [])
+            return sum(seconds for labels, seconds in ages if labels == late)
+
+        # At the day's deadline, the service raises a younger alarm of its own.
+        seconds = await eventually(read_age, lambda age: age > 1800)
         assert 3590 <= seconds < 3700  # the collector may read its clock just before the row is inserted
         network.restore()
         await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
