@@ -160,7 +160,7 @@ class SiteFacts:
     withholds_leavers: bool = False
     """Whether the trust sends ESR no training of people who have left."""
     counts_fates: bool = False
-    has_unmapped_courses: bool = False
+    has_catalogue_misses: bool = False
     """Whether the last judgement found people who miss because of a change in the catalogue."""
     has_lost_accounts: bool = False
     """Whether some have just been created again. A restored site gives their user IDs to others."""

@@ -200,7 +200,7 @@ def _describe_site(
         lists_leavers=trust.has_default(LEAVERS_WORKLIST),
         withholds_leavers=trust.completions.leavers == "withhold",
         counts_fates=trust.has_default(EVERY_FATE),
-        has_unmapped_courses=any(miss.cause == IssueKind.CATALOGUE_CHANGED for miss in stored.misses),
+        has_catalogue_misses=any(miss.cause == IssueKind.CATALOGUE_CHANGED for miss in stored.misses),
         has_lost_accounts=any(repair.code == DifferenceCode.ACCOUNT_MISSING for repair in stored.repairs),
     )
 

@@ -85,16 +85,18 @@ def _find_delay(completion: CompletionProgress, miss: Miss, facts: PersonFacts, 
         return replace(miss, cause=IssueKind.WORK_STOPPED, is_ordinary=True)  # the file's wait is an incident already
     for earlier in facts.earlier_misses:
         # Sending it, for the first time or again, puts nothing right until ESR has answered.
-        if _is_same_pass(earlier, miss):
+        if _is_same_pass(earlier, miss, facts):
             return replace(earlier, subject=miss.subject, cause=ON_ITS_WAY, is_ordinary=True, detail="")
     if completion.was_rejected:  # and sent again before any check saw that
         return replace(miss, reason=MissReason.REJECTED, cause=ON_ITS_WAY, is_ordinary=True)
     return None
 
 
-def _is_same_pass(earlier: Miss, miss: Miss) -> bool:
+def _is_same_pass(earlier: Miss, miss: Miss, facts: PersonFacts) -> bool:
     """An unmapped course may have become mapped by taking another ID number."""
-    is_same_course = earlier.subject == miss.subject or earlier.cause == IssueKind.CATALOGUE_CHANGED
+    is_still_unmapped = any(gap.certification == earlier.subject for gap in facts.records.coverage.gaps)
+    may_be_renumbered = earlier.cause == IssueKind.CATALOGUE_CHANGED and not is_still_unmapped
+    is_same_course = earlier.subject == miss.subject or may_be_renumbered
     return earlier.outcome is _OUTCOME and earlier.due == miss.due and is_same_course
 
 

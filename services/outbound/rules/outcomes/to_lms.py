@@ -65,14 +65,14 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
 
 
 def _judge_unlinked(facts: PersonFacts, unlinked: UnlinkedAccounts, site: SiteFacts) -> Verdict | None:
-    """Training that none of the offered accounts has is a miss, whatever the answer. The rest is not verified."""
+    """Training is a miss only if no offered account can have it, in any course. The rest is not verified."""
     records = replace(facts.records, observed_training=list(unlinked.training))
     facts = facts._replace(records=records, unlinked=None)
     verdict = judge_esr_training(facts, site)
     if verdict is None:
         return None
     # A successor's passes are not listed while it has no ID number.
-    is_unread = unlinked.has_unread_training or (unlinked.is_in_use and site.has_unmapped_courses)
+    is_unread = unlinked.has_unread_training or (unlinked.is_in_use and site.has_catalogue_misses)
     misses = [] if is_unread else [miss for miss in verdict.misses if not _may_have_other_course(miss, records)]
     fates: Counter[str] = Counter()
     if site.counts_fates:
@@ -82,7 +82,7 @@ def _judge_unlinked(facts: PersonFacts, unlinked: UnlinkedAccounts, site: SiteFa
 
 
 def _may_have_other_course(miss: Miss, records: PersonRecords) -> bool:
-    """An unlinked account's assignments are not known, so a pass since the training may be in its course's place."""
+    """Whether the account has a pass since then that may be in the same subject. Its assignments are not known."""
     elements = {item.key.partition("|")[0] for item in records.deliveries if item.certification == miss.subject}
     same_subject = {item.certification for item in records.deliveries if item.key.partition("|")[0] in elements}
     other_subjects = {item.certification for item in records.deliveries} - same_subject

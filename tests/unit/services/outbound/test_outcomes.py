@@ -24,6 +24,7 @@ from services.outbound.rules.outcomes.to_esr import judge_lms_training
 from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
+from shared.events.fates import TrainingCoverage, TrainingGap
 from shared.lms.writer_port import Candidate, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
@@ -134,8 +135,16 @@ def test_pass_that_waited_is_a_miss_until_esr_has_it(subject, cause, day, is_mis
     )
 
 
+def test_pass_that_is_on_time_is_no_miss_beside_one_of_the_same_day_in_an_unmapped_course():
+    records = build_records(coverage=TrainingCoverage(gaps=(TrainingGap(True, "C0412", TODAY.isoformat()),)))
+    misses = []
+    for _ in range(2):
+        misses = find_misses(records, CompletionProgress("1", "FIRE", TODAY, "sent"), earlier=misses)
+        assert [miss.subject for miss in misses] == ["C0412"]
+
+
 @pytest.mark.parametrize(
-    ("passed", "day", "has_unmapped_courses", "missed"),
+    ("passed", "day", "has_catalogue_misses", "missed"),
     [
         ("SGA", "2026-02-01", False, ["FIRE", "FIRE27"]),
         ("FIRE27", "2026-02-01", False, ["SGA"]),
@@ -145,7 +154,7 @@ def test_pass_that_waited_is_a_miss_until_esr_has_it(subject, cause, day, is_mis
     ],
 )
 def test_unlinked_account_misses_only_training_that_no_other_course_may_stand_for(
-    passed, day, has_unmapped_courses, missed
+    passed, day, has_catalogue_misses, missed
 ):
     names = {"1": "FIRE", "1|FIRE27": "FIRE27", "2": "SGA"}
     deliveries = [
@@ -153,7 +162,7 @@ def test_unlinked_account_misses_only_training_that_no_other_course_may_stand_fo
     ]
     in_account = [ObservedTraining("old-7", "certification", passed, day, "", "lms")]
     facts = PersonFacts(ROW, build_records(None, deliveries=deliveries), unlinked=UnlinkedAccounts(True, in_account))
-    verdict = judge_esr_training(facts, SiteFacts("999", NOW, TODAY, has_unmapped_courses=has_unmapped_courses))
+    verdict = judge_esr_training(facts, SiteFacts("999", NOW, TODAY, has_catalogue_misses=has_catalogue_misses))
     assert [miss.subject for miss in verdict.misses] == missed
     assert not verdict.is_verified
 
