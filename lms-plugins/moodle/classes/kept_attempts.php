@@ -41,13 +41,13 @@ final class kept_attempts {
     ];
 
     /** @var array The tables that hold the details of a table's rows, each with the column that refers to it. */
-    private const DETAILS = [
+    public const DETAILS = [
         'scorm_attempt' => ['scorm_scoes_value' => 'attemptid'],
         'h5pactivity_attempts' => ['h5pactivity_attempts_results' => 'attemptid'],
         'assign_submission' => ['assignsubmission_file' => 'submission', 'assignsubmission_onlinetext' => 'submission'],
         'assign_grades' => [
             'assignfeedback_comments' => 'grade', 'assignfeedback_file' => 'grade', 'assignfeedback_editpdf_cmnt' => 'gradeid',
-            'assignfeedback_editpdf_annot' => 'gradeid', 'assignfeedback_editpdf_rot' => 'gradeid',
+            'assignfeedback_editpdf_annot' => 'gradeid', 'assignfeedback_editpdf_rot' => 'gradeid', 'assign_mark' => 'gradeid',
         ],
     ];
 

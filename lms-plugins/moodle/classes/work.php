@@ -55,6 +55,7 @@ final class work {
         'assign' => [
             'assign_submission' => 'assignment = :id AND userid = :userid',
             'assign_grades' => 'assignment = :id AND userid = :userid',
+            'assign_mark' => 'gradeid IN ' . self::MARKINGS,
             'assign_user_flags' => 'assignment = :id AND userid = :userid',
             'assignsubmission_file' => 'submission IN ' . self::SUBMISSIONS,
             'assignsubmission_onlinetext' => 'submission IN ' . self::SUBMISSIONS,
@@ -85,9 +86,14 @@ final class work {
         'grade_grades' => ['grade' => 'feedback'],
         'lesson_attempts' => ['mod_lesson' => 'essay%'],
         'question_attempt_steps' => ['question' => 'response%'],
-        'assign_submission' => ['assignsubmission_file' => '%', 'assignsubmission_onlinetext' => '%'],
+        'assign_submission' => [
+            'assignsubmission_file' => '%', 'assignsubmission_onlinetext' => '%', 'assignfeedback_editpdf' => 'importhtml',
+        ],
         'assign_grades' => [
             'assignfeedback_file' => 'feedback_files', 'assignfeedback_comments' => 'feedback', 'assignfeedback_editpdf' => '%',
+        ],
+        'assign_mark' => [
+            'assignfeedback_file' => '%marker', 'assignfeedback_comments' => '%marker', 'assignfeedback_editpdf' => '%marker',
         ],
     ];
 
@@ -143,6 +149,16 @@ final class work {
     }
 
     /**
+     * Returns the tables that hold the rows of parts, whether or not the site has them.
+     *
+     * @param array $parts
+     * @return string[]
+     */
+    public function list_tables(array $parts): array {
+        return array_keys(array_merge(...array_map($this->list_conditions(...), array_values($parts))));
+    }
+
+    /**
      * Returns a part's activity.
      *
      * @param string $part
@@ -174,7 +190,7 @@ final class work {
         global $DB;
         $content = [];
         foreach ($parts as $part) {
-            foreach ($this->list_conditions($part) as $table => [$where, $params]) {
+            foreach (array_intersect_key($this->list_conditions($part), $DB->get_tables()) as $table => [$where, $params]) {
                 $content[$part][$table] = array_map(fn($row) => (array) $row, $DB->get_records_select($table, $where, $params));
             }
         }
@@ -182,7 +198,7 @@ final class work {
     }
 
     /**
-     * Returns the rows that are now in the parts and tables of earlier content.
+     * Returns the rows that are now in the parts and tables of earlier content, with their details in any newer tables.
      *
      * @param array $content
      * @return array
@@ -190,13 +206,16 @@ final class work {
     public function read_again(array $content): array {
         $current = $this->read(array_keys($content));
         foreach ($current as $part => $tables) {
-            $current[$part] = array_intersect_key($tables, $content[$part]);
+            $details = array_merge(...array_values(array_intersect_key(kept_attempts::DETAILS, $content[$part])));
+            $current[$part] = array_intersect_key($tables, $content[$part] + $details);
         }
         return $current;
     }
 
     /**
      * Returns whether earlier content still fits the course. Moodle lets teachers rebuild an activity without attempts.
+     *
+     * It does not while an upgrade has left its tables with unknown columns.
      *
      * @param array $content
      * @return bool
@@ -205,6 +224,9 @@ final class work {
         global $DB;
         $tables = self::list_rows($content);
         if (array_diff(array_keys(array_filter($content, 'array_filter')), $this->list_parts())) {
+            return false;
+        }
+        if (known_columns::load()->find_in_tables(array_keys(array_merge(...array_values($content))))) {
             return false;
         }
         foreach (array_intersect_key(self::REFERENCES, $tables) as $table => [$column, $target]) {
@@ -233,7 +255,8 @@ final class work {
         foreach (self::list_rows($old) as $table => $rows) {
             $DB->delete_records_list($table, 'id', array_keys($rows));
         }
-        foreach (self::list_rows($new) as $table => $rows) {
+        // A sub-plugin may have been uninstalled since, with everyone else's rows.
+        foreach (array_intersect_key(self::list_rows($new), $DB->get_tables()) as $table => $rows) {
             foreach ($rows as $row) {
                 // The user may have been merged into another since.
                 $DB->import_record($table, (isset($row['userid']) ? ['userid' => $this->userid] : []) + $row);
@@ -378,9 +401,29 @@ final class work {
             $where = 'component = ? AND ' . $DB->sql_like('filearea', '?') . " AND itemid $in";
             foreach ($areas as $component => $pattern) {
                 $files = $DB->get_records_select('files', $where, [$component, $pattern, ...$ids]);
+                $files = array_filter($files, fn($file) => self::has_area($table, $component, $file->filearea));
                 yield from array_map(get_file_storage()->get_file_instance(...), $files);
             }
         }
+    }
+
+    /**
+     * Returns whether the items of a file area are a table's rows. "%" leaves out the areas that another table names.
+     *
+     * Ids repeat between tables, so a wrong area would give someone else's files.
+     *
+     * @param string $table
+     * @param string $component
+     * @param string $area
+     * @return bool
+     */
+    public static function has_area(string $table, string $component, string $area): bool {
+        $matches = fn($pattern) => fnmatch(strtr($pattern, '%', '*'), $area);
+        $pattern = self::FILES[$table][$component];
+        if ($pattern !== '%') {
+            return $matches($pattern);
+        }
+        return !array_filter(array_diff(array_column(self::FILES, $component), ['%']), $matches);
     }
 
     /**
@@ -419,14 +462,13 @@ final class work {
      * @return array
      */
     private function list_conditions(string $part): array {
-        global $DB;
         $params = ['userid' => $this->userid, 'courseid' => $this->courseid];
         $conditions = [];
         if ($activity = $this->activities[$part] ?? null) {
             $params += ['id' => $activity->instance, 'cmid' => $activity->id, 'contextid' => $activity->context->id];
             $progress = ['course_modules_completion', 'course_modules_viewed'];
             $conditions = array_fill_keys($progress, 'coursemoduleid = :cmid AND userid = :userid');
-            $conditions += array_intersect_key(self::TABLES[$activity->modname] ?? [], $DB->get_tables());
+            $conditions += self::TABLES[$activity->modname] ?? [];
         } else if ($item = $this->items[$part] ?? null) {
             $params += ['id' => $item->id];
             $conditions = ['grade_grades' => 'itemid = :id AND userid = :userid'];
