@@ -97,7 +97,7 @@ class TotaraSettings:
     """User fields that this version of the site does not support. They are omitted from responses."""
     plugin: bool = True
     """Whether the ESR Bridge plugin is installed."""
-    plugin_protocol: Literal[1, 2, 3, 4, 5, 6, 7, 8] = 8
+    plugin_protocol: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9] = 9
     """Protocol 1 has no edits, removals or listings, 2 has no links, and 3 no report on the site's health."""
     out: bool = False
     gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()

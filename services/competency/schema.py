@@ -154,6 +154,7 @@ MAPPING_STATE: Final = Table(
     Column("mapped", JSONB, nullable=False, server_default="[]", comment="the certifications last published"),
     Column("mapped_number", BigInteger, nullable=False, server_default="0"),
     Column("framework", Text, nullable=False, server_default="", comment="the checksum of a trust's own framework"),
+    Column("competences", JSONB, nullable=False, server_default="[]", comment="the mappings last published"),
 )
 
 LISTINGS: Final = Table(

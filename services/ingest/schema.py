@@ -299,6 +299,7 @@ TOTARA_READS: Final = Table(
     Column("mapped_number", BigInteger, nullable=False, server_default="0"),
     Column("unmappable", JSONB, nullable=False, server_default="[]", comment="the rest of the last list"),
     Column("links", JSONB, nullable=False, server_default="[]", comment="the certifications' keys"),
+    Column("competences", JSONB, comment="the mappings to show"),
 )
 
 LMS_ASSIGNMENTS: Final = Table(

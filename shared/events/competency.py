@@ -245,9 +245,21 @@ class AssignmentsRequested(Event, frozen=True, kw_only=True):
     """Someone has chosen the LMS's assignments as requirements, so they are read again."""
 
 
+class MappedCompetence(msgspec.Struct, frozen=True, gc=False):
+    """One active mapping. ``competence`` is ESR's name, or its ID while the name is unknown."""
+
+    certification: str
+    competence: str
+    direction: str
+    starts: str = ""
+    until: str = ""
+
+
 class CertificationsMapped(Event, frozen=True, kw_only=True):
     """The ID numbers of all LMS certifications that the active mappings name."""
 
     number: int
-    """Incremented whenever the list changes."""
+    """Incremented whenever the list or the mappings change."""
     certifications: tuple[str, ...]
+    competences: tuple[MappedCompetence, ...] | None = None
+    """The mappings, for the LMS to show. None from a release that did not publish them."""

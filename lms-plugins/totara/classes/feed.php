@@ -18,11 +18,12 @@ final class feed {
      * Returns the next changes, including removals.
      *
      * @param array $input cursor (empty on the first call), prefix of users' keys, limit, with_basis, renew (ID numbers)
-     * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
+     * @return array items, cursor for the next call, more, restarted (the cursor was unknown or has expired),
+     *     and mappings_digest
      */
     public static function read_changes(array $input): array {
         return operations::run_locked(function() use ($input) {
-            return self::read($input, true);
+            return self::read($input, true) + ['mappings_digest' => mappings::get_digest($input)];
         });
     }
 

@@ -11,7 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 8;
+    const PROTOCOL = 9;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 
@@ -24,6 +24,7 @@ final class operations {
         'health' => [health::class, 'check'],
         'certifications' => [certifications::class, 'all'],
         'catalogue' => [catalogue::class, 'list_all'],
+        'set_mappings' => [mappings::class, 'set'],
         'accounts' => [accounts::class, 'find'],
         'deleted_accounts' => [accounts::class, 'find_deleted'],
         'account_list' => [listing::class, 'list_accounts'],
@@ -63,6 +64,7 @@ final class operations {
         if (isset($input['catalogue']) && $input['catalogue'] !== hash('sha256', catalogue::list_idnumbers())) {
             throw new \moodle_exception('cataloguechanged', 'local_esrbridge');
         }
+        mappings::note_call($input);
         \core_php_time_limit::raise(300);
         return call_user_func(self::ALL[$name], $input);
     }

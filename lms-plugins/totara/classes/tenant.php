@@ -47,7 +47,10 @@ final class tenant {
         return "$column IN (SELECT instanceid FROM {context} WHERE contextlevel = $level AND ($visible))";
     }
 
-    private static function id(): int {
+    /**
+     * Returns the current user's tenant, or 0.
+     */
+    public static function id(): int {
         global $CFG, $USER;
         return empty($CFG->tenantsenabled) ? 0 : (int) ($USER->tenantid ?? 0);
     }

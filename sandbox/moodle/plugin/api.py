@@ -10,7 +10,7 @@ from sandbox.moodle import params
 from sandbox.moodle.access import ALL_DETAILS, CREATE, UPDATE, Caller
 from sandbox.moodle.errors import access_refused, no_permission, no_record
 from sandbox.moodle.params import ListParam, Node, ScalarParam, StructParam, Tree
-from sandbox.moodle.plugin import accounts, feed, links, listing, requirements, resets, training
+from sandbox.moodle.plugin import accounts, feed, links, listing, mappings, requirements, resets, training
 from sandbox.moodle.plugin.context import EXCHANGE
 
 _FLAGS: Final = ("create", "retract", "suspended", "managed", "planned")
@@ -73,6 +73,7 @@ _BY_SHORT_NAME: Final = {
     "list_training": Function(listing.list_training, _values("prefix", "cursor", keys=_TEXTS), writes=False),
     "list_requirements": _lookup(requirements.list_requirements, _values("cursor", "since"), (EXCHANGE, ALL_DETAILS)),
     "get_changes": Function(feed.get_changes, _values("prefix", "cursor", withbasis=ScalarParam("bool")), writes=False),
+    "set_mappings": Function(mappings.set_mappings, _values("prefix", "content"), takes_lock=False),
     "list_managed": _lookup(links.list_managed, _values("prefix")),
     "set_managed": Function(links.set_managed, _values("managed", "planned", rows=_rows("user"))),
     "preview_resets": Function(resets.preview_resets, _values(rows=_rows("user")), writes=False),

@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
 
-from sandbox import plugin_feed, plugin_messages
+from sandbox import plugin_feed, plugin_mappings, plugin_messages
 from sandbox.moodle.access import Caller
 from sandbox.site_calendar import SiteCalendar
 from shared.common.json_types import Json
@@ -48,7 +48,7 @@ alter table plugin_enrolment add column created integer not null default 0;
 create table if not exists recompletion_archive (
     user integer not null, course integer not null, completed integer not null, primary key (user, course, completed));
 """
-SCHEMA: Final = _OWN_TABLES + plugin_messages.SCHEMA + plugin_feed.SCHEMA
+SCHEMA: Final = _OWN_TABLES + plugin_messages.SCHEMA + plugin_mappings.SCHEMA + plugin_feed.SCHEMA
 
 EXCHANGE: Final = "local/esrbridge:exchange"
 

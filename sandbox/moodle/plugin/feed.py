@@ -6,7 +6,7 @@ import time
 from dataclasses import astuple, dataclass
 from typing import Final
 
-from sandbox import plugin_feed
+from sandbox import plugin_feed, plugin_mappings
 from sandbox.moodle.plugin import comparison
 from sandbox.moodle.plugin.context import Context
 from sandbox.moodle.plugin.links import link_by_idnumber
@@ -46,7 +46,8 @@ def get_changes(context: Context, prefix: str, cursor: str, *, withbasis: bool =
     if position.compared_user == _ALL_COMPARED:
         items, has_more = _read_page(context, prefix, position, with_basis=withbasis)
     cursor = ".".join(map(str, (plugin_feed.get_newest_token(context.db), *astuple(position))))
-    return {"items": items, "cursor": cursor, "more": has_more, "restarted": restarted}
+    digest = plugin_mappings.load_digest(context.db, prefix)
+    return {"items": items, "cursor": cursor, "more": has_more, "restarted": restarted, "mappingsdigest": digest}
 
 
 def _compare_users(context: Context, prefix: str, position: _Cursor) -> None:

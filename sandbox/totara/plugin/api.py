@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from sandbox import database
+from sandbox import database, plugin_mappings
 from sandbox.plugin_feed import create_token
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
@@ -36,6 +36,7 @@ _VERSIONS: Final = {
     6: "2026123101",
     7: "2027010101",
     8: "2027010400",
+    9: "2027010500",
 }
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
@@ -45,6 +46,7 @@ _FIRST_PROTOCOL: Final = {
     "deleted_accounts": 5,
     **dict.fromkeys(("assignment_list", "remove_assignments", "requirement_list"), 6),
     "catalogue": 8,
+    "set_mappings": 9,
 }
 
 Handler = Callable[[Comparison, Json], Json]
@@ -62,7 +64,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 8
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 9
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:
@@ -75,7 +77,7 @@ class SandboxPlugin:
     def reinstall(self) -> None:
         """Uninstall the plugin, which drops its tables, and install it again."""
         with database.transaction(self._path) as db:
-            for table in ("day", "evidence", "status", "token", "link", "assignment"):
+            for table in ("day", "evidence", "status", "token", "link", "assignment", "mappings"):
                 db.execute(f"delete from plugin_{table}")  # noqa: S608
         self._install()
 
@@ -120,7 +122,8 @@ class SandboxPlugin:
             "requirement_list": partial(requirements.list_page, self._settings),
             "training_list": listing.list_training,
             "standings": partial(feed.read_page, with_removals=False),
-            "changes": partial(feed.read_page, with_removals=True),
+            "changes": self._read_changes,
+            "set_mappings": _set_mappings,
             "record_completions": partial(_record_completions, self._settings),
             "withdraw_completions": partial(_write_rows, UserWriter.withdraw_completion),
             "add_evidence": partial(_write_rows, UserWriter.add_evidence),
@@ -142,6 +145,12 @@ class SandboxPlugin:
             comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now(), reports_extensions)
             return handler(comparison, arguments.get("input", {}))
 
+    def _read_changes(self, comparison: Comparison, params: Json) -> Json:
+        page = feed.read_page(comparison, params, with_removals=True)
+        if self._settings.plugin_protocol >= 9:
+            page["mappings_digest"] = plugin_mappings.load_digest(comparison.db, params.get("prefix") or "")
+        return page
+
     def _describe_site(self, db: sqlite3.Connection) -> Json:
         protocol, zone = self._settings.plugin_protocol, self._settings.zone
         may_add_evidence = "totara/evidence:manageanyevidenceonothers" in self._settings.capabilities
@@ -159,6 +168,11 @@ def _write_rows(write: Callable[[UserWriter, Json], Json], comparison: Compariso
             write(UserWriter(comparison, user), row) if user else build_outcome("refused", "unknown-account")
         )
     return {"outcomes": [outcomes[index] for index in sorted(outcomes)]}
+
+
+def _set_mappings(comparison: Comparison, params: Json) -> Json:
+    plugin_mappings.save_list(comparison.db, params["prefix"], params["content"])
+    return {"outcomes": [build_outcome("updated")]}
 
 
 def _process_rows(process: Handler, comparison: Comparison, params: Json) -> Json:

@@ -3,7 +3,7 @@
 import sqlite3
 from typing import Final
 
-from sandbox import plugin_feed, plugin_messages
+from sandbox import plugin_feed, plugin_mappings, plugin_messages
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara.administration import BUILT_IN_USERS
 from sandbox.totara.certifications import assignments
@@ -26,7 +26,7 @@ create table if not exists plugin_assignment (
     id integer primary key autoincrement, userid integer not null, assignmentid integer not null unique,
     noticed integer not null);
 """
-SCHEMA: Final = _OWN_TABLES + plugin_messages.SCHEMA + plugin_feed.SCHEMA
+SCHEMA: Final = _OWN_TABLES + plugin_messages.SCHEMA + plugin_mappings.SCHEMA + plugin_feed.SCHEMA
 
 INFERRED: Final = 0
 """The ``noticed`` of an assignment that only Totara's logs show to be the bridge's."""

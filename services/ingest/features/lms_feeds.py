@@ -46,8 +46,11 @@ def build_pollers(context: Context) -> list[FeedPoller]:
     if is_upgraded:  # an earlier competency service would drop the events
         for trust in trusts:
             stores[trust.vpd] = DatabaseAssignmentStore(context.work, trust.vpd, list_neighbours(context.config, trust))
+    console = context.config.console.address or ""
     return [
-        FeedPoller(context.work, trusts, archive.path, feed, reads_basis=is_upgraded, assignment_stores=stores)
+        FeedPoller(
+            context.work, trusts, archive.path, feed, reads_basis=is_upgraded, assignment_stores=stores, console=console
+        )
         for feed in list_feeds()
     ]
 

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+import msgspec
 import structlog
 from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
@@ -16,12 +17,14 @@ from services.ingest.erasure import find_erased_users
 from services.ingest.lms import linking, report_store
 from services.ingest.lms.batch import to_csv_bytes
 from services.ingest.lms.certification_list import LIST_COLUMNS, load_last_list, publish_if_changed, to_list
+from services.ingest.lms.mapping_list import build_mapping_list
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.events import CertificationLink, CertificationsListed, CertificationsMapped
+from shared.events import CertificationLink, CertificationsListed, CertificationsMapped, MappedCompetence
 from shared.lms.catalogue_links import CatalogueKeys, link_entries, to_entries
 from shared.lms.files import FIELDS, GONE, HISTORY, REMOVED
+from shared.lms.mapping_port import MappingList
 from shared.lms.product import Feed
 from shared.lms.reader_port import Changes, KnownCompletion, ReadCompletion, ReadStatus, ReportProgress, ReportRow
 from shared.lms.status_feed import Catalogue
@@ -58,6 +61,8 @@ class DatabaseReaderStore:
         self._product = product
         self._feed = feed
         self._mapped: Sequence[str] = ()
+        self._competences: Sequence[MappedCompetence] | None = None
+        self._entries: Sequence[CertificationLink] = ()
         self._is_linked = is_linked
         self._last_list: CertificationsListed | None = None
         self.links: Sequence[CertificationLink] = ()
@@ -68,11 +73,12 @@ class DatabaseReaderStore:
 
     async def load_cursor(self) -> str:
         """Return the trust's cursor."""
-        query = select(TOTARA_READS.c.cursor, TOTARA_READS.c.mapped, *LIST_COLUMNS)
+        query = select(TOTARA_READS.c.cursor, TOTARA_READS.c.mapped, TOTARA_READS.c.competences, *LIST_COLUMNS)
         async with self._work.reading() as connection:
             row = (await connection.execute(query.where(TOTARA_READS.c.vpd == self._vpd))).first()
         self._last_list = to_list(row)
         self._mapped = row.mapped if row else ()
+        self._competences = msgspec.convert(row.competences, list[MappedCompetence] | None) if row else None
         return row.cursor if row else ""
 
     def get_mapped(self, entries: Sequence[CertificationLink] | None) -> Sequence[str]:
@@ -82,6 +88,13 @@ class DatabaseReaderStore:
         known = self._list_known_links()
         keys = CatalogueKeys(known if entries is None else link_entries(known, entries))
         return [keys.to_idnumber(key) for key in self._mapped]
+
+    def build_mapping_list(self, console: str) -> MappingList | None:
+        """Return the mappings for the catalogue that this poll has saved, or None until they have been published."""
+        if self._competences is None:
+            return None
+        links = self.links if self._is_linked else link_entries((), self._entries)
+        return build_mapping_list(self._competences, links, console=console, follows_ids=self._is_linked)
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
@@ -143,7 +156,8 @@ class DatabaseReaderStore:
         if changes.certifications is None or changes.cursor is None:
             return changes
         known = self._list_known_links()
-        self.links = link_entries(known, to_entries(changes.certifications)) if self._is_linked else ()
+        self._entries = to_entries(changes.certifications)
+        self.links = link_entries(known, self._entries) if self._is_linked else ()
         was_linked = self._last_list is not None and bool(self._last_list.links)
         self.needs_full_read = was_linked and not changes.is_full and linking.needs_full_read(known, self.links)
         if not self._is_linked:
@@ -210,6 +224,8 @@ class DatabaseReaderStore:
 async def save_mapped(connection: AsyncConnection, event: CertificationsMapped) -> None:
     """Store a trust's mapped certifications, unless a later list has overtaken them."""
     values = {"mapped": list(event.certifications), "mapped_number": event.number}
+    if event.competences is not None:
+        values["competences"] = msgspec.to_builtins(event.competences)
     row = insert(TOTARA_READS).values(vpd=event.vpd, cursor="", **values)
     is_latest = TOTARA_READS.c.mapped_number <= event.number
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values, where=is_latest))

@@ -10,11 +10,13 @@ from typing import Any, Self
 from urllib.parse import urlsplit
 
 import httpx2
+import structlog
 
 from services.ingest.arrival import collector_store
 from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.lms import finding_store, linking
 from services.ingest.lms.reader_store import DatabaseReaderStore
+from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.config.defaults import LINKED_CATALOGUE, TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
@@ -22,6 +24,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.contexts import ReaderContext
 from shared.lms.finding import Finding
+from shared.lms.mapping_port import ShowsMappings
 from shared.lms.product import Feed, FeedContent, ReadLock
 from shared.lms.registry import PRODUCTS
 from shared.lms.requirement_feed import AccountPage, AssignmentRead, AssignmentStore
@@ -29,6 +32,8 @@ from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
 from shared.settings.watching import take_snapshot
+
+log = structlog.get_logger(__name__)
 
 
 class _LinkedAssignments:
@@ -49,7 +54,7 @@ class _LinkedAssignments:
 class FeedPoller:
     """Polls one feed on a separate schedule for each trust.
 
-    Tests can pass a ``transport`` to replace the network.
+    ``console`` is the console's public URL, if it has one. Tests can pass a ``transport`` to replace the network.
     """
 
     def __init__(
@@ -63,6 +68,7 @@ class FeedPoller:
         transport: httpx2.AsyncBaseTransport | None = None,
         reads_basis: bool = True,
         assignment_stores: Mapping[str, AssignmentStore] | None = None,
+        console: str = "",
     ) -> None:
         self.name = feed.name
         self._work = work
@@ -70,6 +76,7 @@ class FeedPoller:
         self._feed = feed
         self._reads_basis = reads_basis
         self._assignment_stores = assignment_stores or {}
+        self._console = console
         self._product = next(product.name for product in PRODUCTS if feed in product.feeds)
         self._local_locks: defaultdict[ReadLock, asyncio.Lock] = defaultdict(asyncio.Lock)
         polls = {
@@ -141,6 +148,8 @@ class FeedPoller:
             reader = self._feed.create_reader(context)
             try:
                 has_more = await reader.read() or store.needs_full_read
+                if context.is_live and not has_more and isinstance(reader, ShowsMappings):
+                    await self._show_mappings(trust.vpd, reader, store)
             except LmsMisconfiguredError as error:
                 await self._save_finding(trust.vpd, Finding(error.finding, error.sentence))
                 raise
@@ -154,6 +163,16 @@ class FeedPoller:
             self.training_read_at[trust.vpd] = began_at
         # A poll that must begin again may have no file, and a one-shot run would end before it.
         return PollResult(max(store.file_count, int(has_more)), 0.0 if has_more else interval_seconds)
+
+    async def _show_mappings(self, vpd: str, reader: ShowsMappings, store: DatabaseReaderStore) -> None:
+        """The list is only displayed, so a failure must not delay training. The next poll tries again."""
+        mappings = store.build_mapping_list(self._console and f"{self._console}/trusts/{vpd}/mappings")
+        if mappings is None:
+            return
+        try:
+            await reader.show_mappings(mappings)
+        except (LmsUnavailableError, LmsMisconfiguredError) as error:
+            log.warning("mappings not sent to the LMS", job=self.name, vpd=vpd, code=get_error_code(error))
 
     async def _save_finding(self, vpd: str, finding: Finding | None) -> None:
         """Keep the finding of a feed of completions. Other feeds fail with their driver, which reports the cause."""

@@ -50,7 +50,7 @@ def totara(tmp_path):
 def test_totara_and_its_plugins_version(folder, totara):
     site, lms = totara
     users = site.users()
-    assert "(protocol 8), Totara 17.3" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
+    assert "(protocol 9), Totara 17.3" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
     site.settings.plugin_protocol = 2
     assert run_doctor(folder, 0, lms=lms)["lms.plugin"]["status"] == "warning"
     site.settings.plugin = False

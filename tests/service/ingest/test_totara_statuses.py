@@ -10,7 +10,7 @@ from sqlalchemy import delete, select
 from services.ingest.lms.reader_store import save_mapped
 from services.ingest.schema import TOTARA_READS
 from shared.common.clock import LONDON
-from shared.events import CertificationsListed, CertificationsMapped, decode
+from shared.events import CertificationsListed, CertificationsMapped, MappedCompetence, decode
 from shared.events.terms import NO_CAUSE
 from shared.lms.files import read_completions, status_profile
 from tests.support.ingest.report_rig import ReportRig, ingest
@@ -164,3 +164,24 @@ async def test_late_list_of_mapped_certifications_is_ignored(ingest: ReportRig) 
             event = CertificationsMapped(vpd="999", cause=NO_CAUSE, number=number, certifications=(name,))
             await save_mapped(connection, event)
         assert await connection.scalar(select(TOTARA_READS.c.mapped)) == ["IG"]
+
+
+async def test_mappings_are_sent_once_and_a_refusal_does_not_fail_the_poll(site: TotaraRig, monkeypatch) -> None:
+    competences = (MappedCompetence("FIRE", "NHS|CSTF|Fire Safety - 1 Year|", "both"),)
+    event = CertificationsMapped(vpd="999", cause=NO_CAUSE, number=1, certifications=("FIRE",), competences=competences)
+    async with site.rig.work.engine.begin() as connection:
+        await save_mapped(connection, event)
+    attempts = []
+    call = site.totara.call
+
+    def refuse_first(authorization: str, body: object) -> Any:
+        if "set_mappings" in str(body):
+            attempts.append(body)
+            if len(attempts) == 1:
+                return [{"errors": [{"message": "Internal server error"}]}]
+        return call(authorization, body)
+
+    monkeypatch.setattr(site.totara, "call", refuse_first)
+    for _ in range(3):
+        await site.poll()
+    assert len(attempts) == 2

@@ -1,12 +1,14 @@
-"""Publishes which certifications are mapped, so that ``ingest`` has the LMS renew no others.
+"""Publishes which certifications are mapped, and to what, so that ``ingest`` has the LMS show that and renew no others.
 
 It compares the active mappings with the last list, so it does not matter how they came to change.
 """
 
+import msgspec
+
 from services.competency.training.mappings.store import MappedList, load_mapped_list, update_mapped_lists
 from shared.common.upgrade import Upgrade
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.events import CertificationsMapped
+from shared.events import CertificationsMapped, MappedCompetence
 from shared.events.terms import NO_CAUSE
 
 
@@ -32,5 +34,8 @@ async def republish_mapped(uow: UnitOfWork, vpd: str, after: str, limit: int) ->
 
 def _publish(uow: UnitOfWork, mapped: MappedList) -> None:
     names = tuple(sorted(set(mapped.certifications)))
-    event = CertificationsMapped(vpd=mapped.vpd, cause=NO_CAUSE, number=mapped.number, certifications=names)
+    competences = msgspec.convert(mapped.competences, tuple[MappedCompetence, ...])
+    event = CertificationsMapped(
+        vpd=mapped.vpd, cause=NO_CAUSE, number=mapped.number, certifications=names, competences=competences
+    )
     uow.emit(event, event.number)

@@ -14,6 +14,7 @@ from services.competency.training.mappings.replaced import CopiedTraining, Repla
 from services.competency.training.store.definitions import (
     select_definitions,
 )
+from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
 from shared.db.conditions import has_rows
 
@@ -74,6 +75,8 @@ class MappedList(NamedTuple):
     vpd: str
     certifications: Sequence[str]
     number: int
+    competences: Sequence[Json]
+    """The mappings, with the fields of ``MappedCompetence``."""
 
 
 async def update_mapped_lists(connection: AsyncConnection) -> list[MappedList]:
@@ -85,7 +88,7 @@ async def load_mapped_list(connection: AsyncConnection, vpd: str) -> MappedList 
     """Return a trust's last list, if it has had one."""
     query = select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd, MAPPING_STATE.c.mapped_number > 0)
     row = (await connection.execute(query)).first()
-    return MappedList(vpd, row.mapped, row.mapped_number) if row else None
+    return MappedList(vpd, row.mapped, row.mapped_number, row.competences) if row else None
 
 
 # A decision that was stored without provenance shows its copy only by its verdict.
@@ -120,16 +123,32 @@ WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND active.content IS NOT NULL
 """)
 
 
-_MAPPED: Final = """jsonb_path_query_array(COALESCE(
+_ACTIVE: Final = """COALESCE(
     (SELECT v.content FROM competency.mapping_versions v WHERE (v.vpd, v.version) = (s.vpd, s.version)), s.configured
-), '$.mappings[*].certification')"""
+)"""
 
-HAS_NEWLY_MAPPED: Final = has_rows("competency.mapping_state s", f"s.mapped <> {_MAPPED}")
+_MAPPED: Final = f"jsonb_path_query_array({_ACTIVE}, '$.mappings[*].certification')"
+
+# As in a mapping, the competence's ID takes precedence over its name.
+_COMPETENCES: Final = f"""(SELECT COALESCE(jsonb_agg(jsonb_strip_nulls(jsonb_build_object(
+    'certification', m -> 'certification',
+    'competence', COALESCE(
+        (SELECT f.data ->> 'competence_name' FROM competency.facts f
+        WHERE (f.vpd, f.entity, f.key) = (s.vpd, 'competence', m ->> 'competence_id')),
+        m ->> 'competence', m ->> 'competence_id'),
+    'direction', COALESCE(m ->> 'direction', 'both'), 'starts', m -> 'from', 'until', m -> 'until'
+)) ORDER BY position), '[]')
+FROM jsonb_array_elements({_ACTIVE} -> 'mappings') WITH ORDINALITY AS listed(m, position))"""
+
+_HAS_CHANGED: Final = f"(s.mapped <> {_MAPPED} OR s.competences <> {_COMPETENCES})"
+
+HAS_NEWLY_MAPPED: Final = has_rows("competency.mapping_state s", _HAS_CHANGED)
 
 # A trust whose mappings are in use is left for the next run.
 _SAVE_CHANGES: Final = text(f"""
-UPDATE competency.mapping_state s SET mapped = {_MAPPED}, mapped_number = mapped_number + 1
-WHERE s.mapped <> {_MAPPED}
-AND vpd IN (SELECT vpd FROM competency.mapping_state s WHERE s.mapped <> {_MAPPED} FOR UPDATE SKIP LOCKED)
-RETURNING vpd, mapped, mapped_number
+UPDATE competency.mapping_state s
+SET mapped = {_MAPPED}, competences = {_COMPETENCES}, mapped_number = mapped_number + 1
+WHERE {_HAS_CHANGED}
+AND vpd IN (SELECT vpd FROM competency.mapping_state s WHERE {_HAS_CHANGED} FOR UPDATE SKIP LOCKED)
+RETURNING vpd, mapped, mapped_number, competences
 """)

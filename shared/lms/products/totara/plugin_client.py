@@ -116,8 +116,10 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "standings": Operation("query", "standings_input", {"items": _STATUS, "restarted": {}, **_PAGING}),
     "changes": Operation("query", "standings_input", {"items": _CHANGE, "restarted": {}, **_PAGING}),
     "changes_with_basis": Operation(
-        "query", "standings_input", {"items": {**_CHANGE, "basis": {}}, "restarted": {}, **_PAGING}, "changes"
+        "query", "standings_input", {"items": {**_CHANGE, "basis": {}}, "restarted": {}, **_PAGING}, "changes",
+        optional=("mappings_digest",),
     ),
+    "set_mappings": Operation("mutation", "mappings_input", _OUTCOMES),
     "record_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "add_evidence": Operation("mutation", "evidence_input", _OUTCOMES),

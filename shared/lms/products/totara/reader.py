@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from shared.errors import LmsUnavailableError
 from shared.events import CertificationLink, ListedCertification, UnmappableEntry
 from shared.lms.contexts import ReaderContext
+from shared.lms.mapping_port import MappingList
 from shared.lms.products.totara.plugin_client import (
     ASSIGNMENTS_PROTOCOL_VERSION,
     CATALOGUE_PROTOCOL_VERSION,
@@ -41,6 +42,7 @@ class StatusReader:
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
         self._page_count = 0
         self._catalogue: PluginResponse = {}
+        self._mappings_digest: str | None = None
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, the catalogue and, once a day, the assignments."""
@@ -53,6 +55,11 @@ class StatusReader:
         if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, partial(self._plugin.request, "requirement_list"))
         return False
+
+    async def show_mappings(self, mappings: MappingList) -> None:
+        """Replace the trust's list in the plugin, if the last read found another."""
+        if mappings.must_replace(self._mappings_digest):
+            await self._plugin.request("set_mappings", {"prefix": f"{self._vpd}-", "content": mappings.encode()})
 
     async def close(self) -> None:
         """Close connections."""
@@ -76,6 +83,7 @@ class StatusReader:
             calls = PluginCall(operation, params), PluginCall(_choose_catalogue(protocol))
             page, self._catalogue = await self._plugin.request_all(*calls)
         self._page_count += 1
+        self._mappings_digest = page.get("mappings_digest")
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
     async def _list_catalogue(self, protocol: int) -> Catalogue:

@@ -8,8 +8,9 @@ from msgspec.structs import replace
 
 from shared.events import ListedCertification, UnmappableEntry
 from shared.lms.catalogue_links import to_entries
+from shared.lms.mapping_port import MappingList
 from shared.lms.products.moodle.plugin.client import PluginClient
-from shared.lms.products.moodle.plugin.responses import Course, Page, Status
+from shared.lms.products.moodle.plugin.responses import Course, FeedPage, Outcome, Status
 from shared.lms.reader_port import ReaderStore, ReadStatus
 from shared.lms.requirement_feed import AssignmentStore, read_assignments
 from shared.lms.status_feed import Catalogue, StatusPage, read_status_feed
@@ -40,6 +41,7 @@ class StatusReader:
         self._store = store
         self._assignments = assignments
         self._reads_basis = reads_basis
+        self._mappings_digest: str | None = None
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, the list of courses and, once a day, the enrolments."""
@@ -54,6 +56,11 @@ class StatusReader:
         if self._assignments and protocol >= ENROLMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, self._list_requirements, resets_early=True)
         return False
+
+    async def show_mappings(self, mappings: MappingList) -> None:
+        """Replace the trust's list in the plugin, if the last read found another."""
+        if mappings.must_replace(self._mappings_digest):
+            await self._plugin.request("set_mappings", Outcome, prefix=f"{self._vpd}-", content=mappings.encode())
 
     async def close(self) -> None:
         """Close connections."""
@@ -75,7 +82,8 @@ class StatusReader:
         params: dict[str, object] = {"prefix": f"{self._vpd}-", "cursor": cursor}
         if has_basis and self._reads_basis:
             params["withbasis"] = True
-        page = await self._plugin.request("get_changes", Page[Status], **params)
+        page = await self._plugin.request("get_changes", FeedPage, **params)
+        self._mappings_digest = page.mappingsdigest
         statuses = [self._to_status(item) for item in page.items]
         return StatusPage(statuses, page.cursor, page.more, page.restarted)
 

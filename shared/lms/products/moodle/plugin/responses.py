@@ -173,3 +173,10 @@ class Page(msgspec.Struct, Generic[ItemT], frozen=True):
     cursor: str
     more: bool
     restarted: bool = False
+
+
+class FeedPage(Page[Status], frozen=True):
+    """A page of the change feed."""
+
+    mappingsdigest: str | None = None
+    """Of the trust's list of mappings. None before protocol 9."""

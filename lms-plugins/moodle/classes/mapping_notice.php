@@ -1,0 +1,92 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Tells teachers and managers which competences a course is mapped to, and what renaming or deleting it will do.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class mapping_notice {
+    /**
+     * Returns the notice as HTML, or an empty text if the course is not mapped. The caller decides who may see it.
+     *
+     * @param int $courseid
+     * @return string
+     */
+    public static function describe(int $courseid): string {
+        $lists = mappings::list_for_course($courseid);
+        if (!$lists) {
+            return '';
+        }
+        $competences = [];
+        $followsids = true;
+        foreach ($lists as $vpd => $list) {
+            $followsids = $followsids && $list->followsids;
+            foreach ($list->mappings as $mapping) {
+                $competences[] = self::describe_mapping($mapping, count($lists) > 1 ? (string) $vpd : '');
+            }
+        }
+        return implode(' ', [
+            self::get_text('mapped', implode('; ', array_unique($competences))),
+            self::get_text($followsids ? 'rename' : 'renamebyidnumber'),
+            self::get_text('delete'),
+        ]);
+    }
+
+    /**
+     * Returns a competence's name as HTML, with whatever limits its mapping.
+     *
+     * @param \stdClass $mapping
+     * @param string $vpd empty if only one trust maps the course
+     * @return string
+     */
+    private static function describe_mapping(\stdClass $mapping, string $vpd): string {
+        $limits = array_filter([
+            $vpd === '' ? '' : self::get_text('trust', $vpd),
+            in_array($mapping->direction, ['to-lms', 'to-esr'], true) ? self::get_text($mapping->direction) : '',
+            self::describe_day('starts', $mapping->starts),
+            self::describe_day('until', $mapping->until),
+        ]);
+        return implode(', ', [\html_writer::tag('strong', s($mapping->title)), ...$limits]);
+    }
+
+    /**
+     * Describes a mapping's first or last day, if it has one.
+     *
+     * @param string $name
+     * @param string $day
+     * @return string
+     */
+    private static function describe_day(string $name, string $day): string {
+        $time = clock::midnight($day);
+        return $time ? self::get_text($name, clock::display($time)) : '';
+    }
+
+    /**
+     * Returns one of the notice's strings.
+     *
+     * @param string $name
+     * @param string|null $value HTML
+     * @return string
+     */
+    private static function get_text(string $name, ?string $value = null): string {
+        return get_string("mapping:$name", 'local_esrbridge', $value);
+    }
+}

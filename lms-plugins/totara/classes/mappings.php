@@ -1,0 +1,96 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * Stores each trust's list of mappings, and when it last called, in the plugin's settings. Both are only displayed.
+ *
+ * A setting's name has the service account's tenant, so that no tenant can replace another's list.
+ */
+final class mappings {
+    /** Each change of a setting empties the cache of the plugin's settings. */
+    private const CALL_PRECISION_SECONDS = MINSECS;
+
+    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until'];
+
+    /**
+     * Replaces a trust's list.
+     *
+     * @param array $input prefix, and content as JSON (see the GraphQL schema)
+     */
+    public static function set(array $input): array {
+        $suffix = self::to_suffix($input);
+        $content = self::read_text($input, 'content');
+        $sent = json_decode($content, true);
+        if ($suffix === '' || !is_array($sent['mappings'] ?? null)) {
+            throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', $suffix === '' ? 'prefix' : 'content');
+        }
+        $console = self::read_text($sent, 'console');
+        $list = [
+            'digest' => hash('sha256', $content),
+            'console' => preg_match('~^https?://~', $console) ? clean_param($console, PARAM_URL) : '',
+            'followsids' => !empty($sent['follows_ids']),
+            'mappings' => array_map([self::class, 'read_mapping'], array_values($sent['mappings'])),
+        ];
+        set_config("mappings_$suffix", json_encode($list), 'local_esrbridge');
+        return ['outcomes' => [operations::outcome('updated')]];
+    }
+
+    /**
+     * Returns the digest of the list for an input's prefix, or an empty text if there is none.
+     */
+    public static function get_digest(array $input): string {
+        $list = json_decode((string) get_config('local_esrbridge', 'mappings_' . self::to_suffix($input)));
+        return $list->digest ?? '';
+    }
+
+    /**
+     * Notes the time of a call whose input has a trust's prefix.
+     */
+    public static function note_call(array $input): void {
+        $suffix = self::to_suffix($input);
+        if ($suffix !== '' && abs(time() - get_config('local_esrbridge', "timecalled_$suffix")) >= self::CALL_PRECISION_SECONDS) {
+            set_config("timecalled_$suffix", time(), 'local_esrbridge');
+        }
+    }
+
+    /**
+     * Returns every trust that has called, in the order of their VPDs.
+     *
+     * @return trust[]
+     */
+    public static function list_trusts(): array {
+        $settings = (array) get_config('local_esrbridge');
+        ksort($settings);
+        $trusts = [];
+        foreach ($settings as $name => $timecalled) {
+            if (preg_match('/^timecalled_((\d+)_(\d+))$/D', $name, $parts)) {
+                [, $suffix, $vpd, $tenantid] = $parts;
+                $trusts[] = new trust($vpd, (int) $tenantid, (int) $timecalled, json_decode($settings["mappings_$suffix"] ?? ''));
+            }
+        }
+        return $trusts;
+    }
+
+    private static function read_mapping($sent): array {
+        $mapping = ['id' => (int) self::read_text($sent, 'id')];
+        foreach (self::TEXTS as $name) {
+            $mapping[$name] = self::read_text($sent, $name);
+        }
+        return $mapping;
+    }
+
+    private static function read_text($sent, string $name): string {
+        return is_scalar($sent[$name] ?? null) ? (string) $sent[$name] : '';
+    }
+
+    /**
+     * Returns the end of a trust's settings' names, or an empty text unless the input has a prefix such as "999-".
+     */
+    private static function to_suffix(array $input): string {
+        return preg_match('/^(\d{3,4})-$/D', self::read_text($input, 'prefix'), $parts) ? $parts[1] . '_' . tenant::id() : '';
+    }
+}

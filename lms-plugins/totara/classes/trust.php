@@ -1,0 +1,54 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * What the site knows of a trust whose bridge has called it.
+ */
+final class trust {
+    private const MAX_SILENCE_SECONDS = 30 * DAYSECS;
+
+    /** @var string ESR's number for the trust */
+    public $vpd;
+
+    /** @var int the tenant of its service account, or 0 */
+    public $tenantid;
+
+    /** @var int */
+    public $timecalled;
+
+    /** @var \stdClass[]|null id, key, competence, title, direction, starts and until; null until the bridge has sent them */
+    public $mappings;
+
+    /** @var string the URL at which the mappings are changed, or empty */
+    public $console;
+
+    /** @var bool whether a certification keeps its mappings when its ID number is edited */
+    public $followsids;
+
+    public function __construct(string $vpd, int $tenantid, int $timecalled, ?\stdClass $list) {
+        $this->vpd = $vpd;
+        $this->tenantid = $tenantid;
+        $this->timecalled = $timecalled;
+        $this->mappings = $list->mappings ?? null;
+        $this->console = $list->console ?? '';
+        $this->followsids = $list->followsids ?? false;
+    }
+
+    /**
+     * Nothing tells the site that a trust has left, so a long silence stands for that.
+     */
+    public function has_left(): bool {
+        return $this->timecalled < time() - self::MAX_SILENCE_SECONDS;
+    }
+
+    /**
+     * Returns whether the current user may know of the trust. A tenant's members see no other tenant's.
+     */
+    public function is_visible(): bool {
+        return !tenant::id() || !$this->tenantid || $this->tenantid === tenant::id();
+    }
+}

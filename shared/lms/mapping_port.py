@@ -1,0 +1,51 @@
+"""An optional operation of readers whose plugin shows the trust's mappings in the LMS (ADR 93).
+
+The plugin only displays them. Its feed returns the digest of its list, so one is sent only if it differs.
+"""
+
+import hashlib
+from typing import Protocol, runtime_checkable
+
+import msgspec
+
+
+class ShownMapping(msgspec.Struct, frozen=True):
+    """A mapping as the LMS shows it. Days are ISO text, and empty if there is no limit."""
+
+    id: int
+    """The LMS's own ID of the certification or course, or 0 if it has none with this key."""
+    key: str
+    competence: str
+    """ESR's name."""
+    title: str
+    """That name in ordinary words."""
+    direction: str
+    starts: str
+    until: str
+
+
+class MappingList(msgspec.Struct, frozen=True):
+    """All that a plugin is told about one trust's mappings."""
+
+    mappings: tuple[ShownMapping, ...]
+    console: str
+    """The URL of the page where they are changed, or empty if the console has no address."""
+    follows_ids: bool
+    """Whether a certification keeps its mappings when its ID number is edited."""
+
+    def encode(self) -> str:
+        """Return the JSON that a plugin is sent."""
+        return msgspec.json.encode(self).decode()
+
+    def must_replace(self, digest: str | None) -> bool:
+        """Whether a plugin whose feed returned this digest needs the list. One that is too old returns none."""
+        return digest is not None and digest != hashlib.sha256(self.encode().encode()).hexdigest()
+
+
+@runtime_checkable
+class ShowsMappings(Protocol):
+    """A reader that can tell its plugin the mappings."""
+
+    async def show_mappings(self, mappings: MappingList) -> None:
+        """Replace the trust's list, unless the last ``read`` found the same one or a plugin that shows none."""
+        ...
