@@ -23,6 +23,11 @@ RETENTION_QUESTIONS: Final = {
     "audit_days": "Days until an audit entry is deleted",
 }
 
+_PREPARATIONS: Final = {
+    "totara": "First install the plugin in Totara, and then create the API client that gives the ID and the secret.",
+    "moodle": "First install the plugin in Moodle, and run its set-up, which shows the token.",
+}
+
 Parser = Callable[[str], Any]
 """Converts an answer. Raises ValueError with what to enter instead."""
 
@@ -66,6 +71,8 @@ class Interviewer:
             "lms", answers.lms, "The LMS (totara, moodle or files)", _choose("totara", "moodle", "files")
         )
         if answers.lms in ("totara", "moodle"):
+            if self._can_ask and not answers.lms_secret_file:
+                typer.echo(f"  {_PREPARATIONS[answers.lms]} See {get_guide(answers.lms)} in the manual.")
             self._complete_lms(answers)
         question = "How ESR's files arrive (folder, sftp or ftps)"
         answers.esr = self._ask("esr", answers.esr, question, _choose("folder", "sftp", "ftps"), "folder")
@@ -144,6 +151,11 @@ class Interviewer:
             return ""
         secret: str = typer.prompt(f"{name} (hidden; empty: add it later)", "", hide_input=True, show_default=False)
         return secret.strip()
+
+
+def get_guide(lms: str) -> str:
+    """Return the manual's page on connecting an LMS that has a plugin."""
+    return f"docs/connecting/{lms}.md"
 
 
 def _find_unused_options(answers: Answers) -> list[str]:

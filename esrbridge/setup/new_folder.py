@@ -12,7 +12,7 @@ from jinja2 import Environment, StrictUndefined
 
 from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
-from esrbridge.setup.answers import Answers
+from esrbridge.setup.answers import Answers, get_guide
 from shared.config import load_config
 from shared.config.defaults import VERSIONS
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
@@ -60,12 +60,12 @@ def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str,
 def list_next_steps(folder: Path, answers: Answers) -> list[str]:
     """Return what the user does next."""
     steps, address = [], shlex.quote(str(folder))
-    if answers.lms != "files":
-        steps.append(
-            f"Install the plugin in {answers.lms.title()}: see docs/reference/lms-{answers.lms}.md in the manual"
-        )
-        if not (answers.lms_secret or answers.lms_secret_file):
-            steps.append(f"Save the {'client secret' if answers.client_id else 'token'} in {folder / _LMS_SECRET}")
+    # The guides install the plugin before the secret exists. If it was left out, doctor says so.
+    if answers.lms != "files" and not (answers.lms_secret or answers.lms_secret_file):
+        steps += [
+            f"Install the plugin in {answers.lms.title()}: see {get_guide(answers.lms)} in the manual",
+            f"Save the {'client secret' if answers.client_id else 'token'} in {folder / _LMS_SECRET}",
+        ]
     if answers.esr == "folder":
         inbox = folder / answers.vpd / "from-esr"
         steps += [

@@ -81,6 +81,17 @@ def test_questions_are_repeated_until_answered_and_the_secret_is_private(tmp_pat
     assert stat.S_IMODE(trust.lms.token_file.stat().st_mode) == 0o600
 
 
+@pytest.mark.parametrize("options", [TOTARA, MOODLE])
+@pytest.mark.parametrize("secret", ["a-secret", ""])
+def test_the_plugin_comes_before_the_secret(tmp_path, monkeypatch, options, secret):
+    monkeypatch.setattr(setup, "_is_terminal", lambda: True)
+    result = CliRunner().invoke(app, ["init", str(tmp_path), "--vpd", "999", *options], input=f"\n{secret}" + "\n" * 9)
+    before, after = result.output.split("(hidden; empty: add it later)")
+    assert "First install the plugin" in before
+    assert f"docs/connecting/{options[1]}.md" in before
+    assert ("Install the plugin" in after) == (not secret)
+
+
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
