@@ -29,6 +29,22 @@ MAX_ROWS_PER_CALL: Final = 500
 _RESERVED_VARIABLES: Final = FIXED_VARIABLE_COUNT + 2
 """Leaves room for a function's parameters besides its rows."""
 
+_LISTED_CAPABILITIES: Final = "local/esrbridge:exchange, moodle/user:create and moodle/user:update"
+"""What ``get_site`` reports as lacking, once the caller is allowed to call it."""
+
+_SITE_REFUSALS: Final = {
+    "right-missing": (
+        "The service account's role needs moodle/user:viewalldetails. Without it, Moodle does not say whether the role "
+        f"has the others: {_LISTED_CAPABILITIES}. Run the plugin's set-up again, which allows them all."
+    ),
+    "access-refused": (
+        "Moodle knows the token but refused the call, and does not say why. Run the plugin's set-up again. It enables "
+        "the external service, and gives the role webservice/rest:use, moodle/user:viewalldetails, "
+        f"{_LISTED_CAPABILITIES}. If that does not help, check the token's expiry and its allowed IP addresses."
+    ),
+}
+"""Sentences by the finding's code. They name every capability, so that one repair is enough."""
+
 
 class ReplyLostError(LmsUnavailableError):
     """A call may have been carried out, and may still be running."""
@@ -68,7 +84,11 @@ class PluginClient:
                 "release and run its set-up (see docs/connecting/moodle.md).",
                 "plugin-missing",
             )
-        if reply.finding is not None and (reply.verdict == "barred" or function == "get_site"):
+        if reply.finding is not None and function == "get_site":
+            raise LmsMisconfiguredError(
+                _SITE_REFUSALS.get(reply.finding.code, reply.finding.sentence), reply.finding.code
+            )
+        if reply.finding is not None and reply.verdict == "barred":
             raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
         if reply.verdict != "done":
             error_type = ReplyLostError if reply.verdict == "lost" else LmsUnavailableError

@@ -44,6 +44,18 @@ async def test_missing_capabilities_are_named_and_the_set_up_repairs_them(site):
     assert await check(site) == {}
 
 
+@pytest.mark.parametrize(("first", "code"), [(access.ALL_DETAILS, "right-missing"), (access.USE, "access-refused")])
+async def test_a_capability_that_stops_the_check_does_not_hide_the_others(site, first, code):
+    site.allow(*set(access.CAPABILITIES) - {first, access.CREATE, access.UPDATE})
+    sentence = (await check(site))[code]
+    assert all(name in sentence for name in (first, EXCHANGE, access.CREATE, access.UPDATE))
+
+
+async def test_web_services_that_are_off_are_not_blamed_on_the_token(site):
+    site.faults.state = "services-off"
+    assert "token" not in (await check(site))["services-off"]
+
+
 async def test_another_time_zone_is_a_finding(tmp_path):
     assert "Europe/Paris" in (await check(create_plugin_site(tmp_path, zone="Europe/Paris")))["time-zone"]
 
