@@ -47,8 +47,7 @@ final class account_writer {
      * @param array $rows
      */
     public function __construct(array $rows) {
-        global $CFG, $DB;
-        require_once($CFG->dirroot . '/user/lib.php');
+        global $DB;
         $this->users = people::by_key(array_column($rows, 'user'));
         $this->fields = new profile_fields();
         $this->values = $this->fields->load_values(array_column(array_filter($this->users), 'id'));
@@ -100,10 +99,37 @@ final class account_writer {
                 return writes::refuse('protected-account') + ['id' => $user->id];
             }
             $user->suspended = (int) $issuspended;
-            user_update_user((object) ['id' => $user->id, 'suspended' => $user->suspended], false);
+            self::update_user(['id' => $user->id, 'suspended' => $user->suspended]);
             \core\session\manager::destroy_user_sessions($user->id);
         }
         return writes::outcome('saved') + ['id' => $user->id];
+    }
+
+    /**
+     * Creates a user without a password. Moodle 5.3 has moved its function for this, and 6.0 removes the old one.
+     *
+     * @param array $values
+     * @param bool $hasevent whether Moodle triggers its event
+     * @return int the user's id
+     */
+    public static function create_user(array $values, bool $hasevent = true): int {
+        global $CFG;
+        require_once($CFG->dirroot . '/user/lib.php');
+        $create = method_exists(\core\user::class, 'create_user') ? \core\user::create_user(...) : user_create_user(...);
+        return $create((object) ($values + ['password' => AUTH_PASSWORD_NOT_CACHED]), false, $hasevent);
+    }
+
+    /**
+     * Updates a user, but not their password. Its function has moved in the same way.
+     *
+     * @param array $values with the user's id
+     * @param bool $hasevent whether Moodle triggers its event
+     */
+    public static function update_user(array $values, bool $hasevent = true): void {
+        global $CFG;
+        require_once($CFG->dirroot . '/user/lib.php');
+        $update = method_exists(\core\user::class, 'update_user') ? \core\user::update_user(...) : user_update_user(...);
+        $update((object) $values, false, $hasevent);
     }
 
     /**
@@ -137,11 +163,11 @@ final class account_writer {
         }
         if ($user) {
             $userid = $user->id;
-            user_update_user((object) (['id' => $userid] + $changes), false, false);
+            self::update_user(['id' => $userid] + $changes, hasevent: false);
             unset($this->emailholders[strtolower($user->email)][$userid]);
         } else {
             $fixed = ['idnumber' => $row['user'], 'confirmed' => 1, 'mnethostid' => $CFG->mnet_localhost_id];
-            $userid = user_create_user((object) ($changes + $fixed + ['password' => AUTH_PASSWORD_NOT_CACHED]), false, false);
+            $userid = self::create_user($changes + $fixed, hasevent: false);
         }
         if (empty($user->islinked)) {
             links::store($row['user'], $userid);

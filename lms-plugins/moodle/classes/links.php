@@ -156,8 +156,6 @@ final class links {
      * @return array outcomes: updated or refused
      */
     public static function set_idnumbers(array $rows): array {
-        global $CFG;
-        require_once($CFG->dirroot . '/user/lib.php');
         $users = people::by_id([...array_column($rows, 'id'), ...array_column($rows, 'successor')]);
         return array_map(function (array $row) use ($users): array {
             $user = $users[$row['id']] ?? null;
@@ -235,7 +233,7 @@ final class links {
         foreach ($closed as $user) {
             $name = "unlinked-$user->id";
             $values = ['idnumber' => $name, 'username' => $name, 'email' => "$name@no-mail.invalid"];
-            user_update_user((object) (['id' => $user->id] + $values), false);
+            account_writer::update_user(['id' => $user->id] + $values);
         }
         return $closed;
     }
@@ -260,7 +258,7 @@ final class links {
         if ($idnumber !== '' && $DB->record_exists_select('user', $isother, [$idnumber, $user->id])) {
             return writes::refuse('idnumber-taken');
         }
-        user_update_user((object) ['id' => $user->id, 'idnumber' => $idnumber], false);
+        account_writer::update_user(['id' => $user->id, 'idnumber' => $idnumber]);
         $user->idnumber = $idnumber;
         return writes::outcome('updated');
     }
