@@ -56,7 +56,8 @@ final class activity_reader {
         $this->packages = new packages($userids, $this->recorded);
         $this->contributions = new contributions($userids, $this->recorded);
         [$in, $params] = $DB->get_in_or_equal($userids);
-        $sql = "SELECT p.id, p.userid, p.coursemoduleid, p.overrideby, p.timemodified, cm.course, v.timecreated AS timeviewed
+        $sql = "SELECT p.id, p.userid, p.coursemoduleid, p.completionstate, p.overrideby, p.timemodified, cm.course,
+                       v.timecreated AS timeviewed
                   FROM {course_modules_completion} p
                   JOIN {course_modules} cm ON cm.id = p.coursemoduleid
                   JOIN {course} c ON c.id = cm.course AND " . courses::IS_READ . "
@@ -102,8 +103,11 @@ final class activity_reader {
         $progress = $this->progress[$userid][$course->id][$activity->id] ?? null;
         $views = $progress ? $this->list_views($userid, $activity, $progress) : [];
         $isviewed = course_structure::needs_only_view($activity);
-        if ($progress?->overrideby) {
-            $results[] = new result($progress->timemodified, basis::SIGN_OFF);
+        $signoffs = $progress?->overrideby ? [new result($progress->timemodified, basis::SIGN_OFF)] : [];
+        // From 5.3, Moodle re-dates a sign-off when it notices a passing grade, even after a mere view.
+        $doubtful = $progress?->completionstate == COMPLETION_COMPLETE_PASS ? $signoffs : [];
+        if ($signoffs && !$doubtful) {
+            array_push($results, ...$signoffs);
         } else if ($progress && $activity->completion == COMPLETION_TRACKING_MANUAL) {
             $results[] = new result($progress->timemodified, basis::VIEW);
         } else if ($views && $isviewed) {
@@ -114,7 +118,7 @@ final class activity_reader {
         $wasassessed = array_filter($results, fn($result) => basis::is_assessed($result->basis));
         $isoptional = !$wasassessed && ($isviewed || course_structure::is_unassessed($activity));
         // Someone who opens a policy that is already ticked or answered may have read it again.
-        $doubts = $isoptional ? $views : $this->list_doubts($userid, $activity, $item, $passscore);
+        $doubts = $isoptional ? $views : [...$doubtful, ...$this->list_doubts($userid, $activity, $item, $passscore)];
         return new criterion($results, $ismet, $isoptional, $part, doubts: $doubts, attempts: $attempts);
     }
 
