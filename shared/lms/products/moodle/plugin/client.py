@@ -73,7 +73,8 @@ class PluginClient:
         self._call.variables = min(site.maxvariables, MAX_VARIABLES)
         self.protocol = site.protocol
         self.problem_codes = frozenset(problem.code for problem in site.problems)
-        return site
+        # The plugin lists no courses for a caller who lacks a capability, which does not mean that they are gone.
+        return msgspec.structs.replace(site, courses=None) if set(site.lacks) - {"completion-off"} else site
 
     async def request(self, function: str, result_type: type[ResultT], **params: object) -> ResultT:
         """Call a function and return its result."""

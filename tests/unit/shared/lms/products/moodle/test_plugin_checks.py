@@ -51,6 +51,12 @@ async def test_a_capability_that_stops_the_check_does_not_hide_the_others(site, 
     assert all(name in sentence for name in (first, EXCHANGE, access.CREATE, access.UPDATE))
 
 
+async def test_courses_are_unknown_rather_than_missing_while_a_capability_is(site):
+    site.allow(*set(access.CAPABILITIES) - {access.CREATE})
+    async with open_plugin_writer(site, []) as writer:
+        assert (await writer.describe_plugin()).certifications is None
+
+
 async def test_web_services_that_are_off_are_not_blamed_on_the_token(site):
     site.faults.state = "services-off"
     assert "token" not in (await check(site))["services-off"]
