@@ -55,8 +55,10 @@ final class conditions_reader {
      */
     public function read(): condition {
         global $DB;
-        $rows = $DB->get_records('course_completion_aggr_methd', ['course' => $this->course->id]);
-        $methods = array_column($rows, 'method', 'criteriatype');
+        $methods = [];
+        foreach ($DB->get_records('course_completion_aggr_methd', ['course' => $this->course->id]) as $row) {
+            $methods[$row->criteriatype ?? ''] = $row->method; // The overall method has no type.
+        }
         $needsall = fn($type) => ($methods[$type] ?? COMPLETION_AGGREGATION_ALL) == COMPLETION_AGGREGATION_ALL;
         $bytype = [];
         foreach ($this->criteria as $row) {
