@@ -169,6 +169,7 @@ final class capabilities_test extends tests\testcase {
             ['list_waiting_resets', [self::EXCHANGE], $page],
             ['approve_resets', [self::EXCHANGE], []],
             ['undo_resets', [self::EXCHANGE], $page],
+            ['set_mappings', [self::EXCHANGE], ['prefix' => '999-', 'content' => '{"mappings": []}']],
         ];
     }
 

@@ -28,10 +28,12 @@ final class capabilities_test extends tests\testcase {
             'changes' => '{}', 'standings' => '{}', 'assignment_list' => '{}', 'requirement_list' => '{}',
             'job_list' => '{idnumbers: []}', 'preview_completions' => '{rows: []}',
         ];
-        $mutations = ['unlink_accounts' => '{rows: [], retract: false}'] + array_fill_keys([
+        $mutations = array_fill_keys([
             'record_completions', 'withdraw_completions', 'remove_assignments', 'add_evidence', 'withdraw_evidence',
             'link_accounts', 'set_idnumbers', 'adopt_jobs', 'restore_jobs', 'send_login_messages',
         ], '{rows: []}');
+        $mutations['unlink_accounts'] = '{rows: [], retract: false}';
+        $mutations['set_mappings'] = '{prefix: "999-", content: "{\"mappings\": []}"}';
         $cases = [];
         foreach ($queries + $mutations as $name => $input) {
             $cases[$name] = [$name, isset($queries[$name]) ? 'query' : 'mutation', $input];
@@ -64,12 +66,13 @@ final class capabilities_test extends tests\testcase {
      * @dataProvider operation_provider
      */
     public function test_a_rest_operation_needs_exchange(string $name): void {
+        $input = json_encode(['rows' => [], 'ids' => [], 'prefix' => '999-', 'content' => '{"mappings": []}']);
         self::setUser($this->create_caller([self::EXCHANGE]));
-        self::assertIsArray(json_decode(external::ask($name, '{"rows": [], "ids": []}'), true));
+        self::assertIsArray(json_decode(external::ask($name, $input), true));
 
         self::setUser($this->create_site_manager());
         $this->expectException(\required_capability_exception::class);
-        external::ask($name, '{"rows": [], "ids": []}');
+        external::ask($name, $input);
     }
 
     public function test_every_operation_has_a_case(): void {
