@@ -48,3 +48,17 @@ function local_esrbridge_extend_navigation_course(navigation_node $navigation, s
         $navigation->add(get_string('renewals', 'local_esrbridge'), $url, navigation_node::TYPE_SETTING, null, 'local_esrbridge');
     }
 }
+
+/**
+ * Returns the action of a renewal on the timeline.
+ *
+ * @param calendar_event $event
+ * @param core_calendar\action_factory $factory
+ * @return core_calendar\local\event\entities\action_interface
+ */
+function local_esrbridge_core_calendar_provide_event_action(
+    calendar_event $event,
+    core_calendar\action_factory $factory
+): core_calendar\local\event\entities\action_interface {
+    return local_esrbridge\renewal_calendar::create_action($event, $factory);
+}

@@ -98,6 +98,8 @@ def _report_plugin(plugin: PluginDescription, mapped: set[str]) -> Iterator[Conn
         yield report_warning("lms.plugin", f"{plugin.version}, {plugin.limits}", remedy)
     else:
         yield report_success("lms.plugin", plugin.version)
+    for warning in plugin.warnings:
+        yield report_warning(f"lms.{warning.name}", warning.sentence, warning.remedy)
     for problem in plugin.problems:
         if problem.certification in {"", *mapped}:
             yield report_failure("lms.health", problem.code, problem.sentence, _HEALTH_REMEDY)

@@ -324,6 +324,15 @@ class SiteProblem:
 
 
 @dataclass(frozen=True, slots=True)
+class SiteWarning:
+    """A choice of the site's that may be an oversight. Only ``doctor`` mentions it, and it needs no attention."""
+
+    name: str
+    sentence: str
+    remedy: str
+
+
+@dataclass(frozen=True, slots=True)
 class PluginDescription:
     """The installed plugin's version, what it cannot do if it is older than this release's, and the site's health."""
 
@@ -332,6 +341,7 @@ class PluginDescription:
     problems: Sequence[SiteProblem] = ()
     certifications: frozenset[str] | None = None
     """The idnumbers of the site's certifications, if the plugin lists them here."""
+    warnings: Sequence[SiteWarning] = ()
 
 
 @runtime_checkable

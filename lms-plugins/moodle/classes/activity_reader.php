@@ -111,6 +111,7 @@ final class activity_reader {
         } else if ($progress && $activity->completion == COMPLETION_TRACKING_MANUAL) {
             $results[] = new result($progress->timemodified, basis::VIEW);
         } else if ($views && $isviewed) {
+            $views = array_map(fn($view) => new result($view->time, basis::VIEW, islook: true), $views);
             array_push($results, ...$views);
         } else if ($progress && !$results) {
             $results = self::explain_without_pass($attempts, $progress->timemodified, (bool) $activity->completionpassgrade);
@@ -206,6 +207,9 @@ final class activity_reader {
             };
         }
         $attempts = $activity ? $this->attempts->list_results($userid, $activity) : [];
+        if (in_array($activity?->modname, attempts::MARKED_BY_HAND, true)) {
+            $attempts = $this->marks->add_override($userid, $item->id ?? 0, $attempts);
+        }
         if ($activity?->modname === 'scorm') {
             array_push($attempts, ...$this->packages->list_passes($userid, $activity));
         }

@@ -29,6 +29,9 @@ final class attempts {
     /** @var string[] The activities whose own tables date each learner's work. */
     private const MODULES = ['assign', 'choice', 'facetoface', 'feedback', 'h5pactivity', 'lesson', 'quiz', 'scorm'];
 
+    /** @var string[] The activities in which finished work has no score until a teacher marks it. */
+    public const MARKED_BY_HAND = ['assign', 'quiz'];
+
     /** @var int Face-to-face's status of someone who did not come. */
     public const NO_SHOW = 80;
 

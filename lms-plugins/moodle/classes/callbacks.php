@@ -33,9 +33,8 @@ final class callbacks {
      * @param \core\hook\output\before_http_headers $hook
      */
     public static function add_course_notice(\core\hook\output\before_http_headers $hook): void {
-        global $COURSE, $PAGE, $USER;
-        $isat = fn($path) => $PAGE->has_set_url() && $PAGE->url->compare(new \moodle_url($path), URL_MATCH_BASE);
-        $ispage = $isat('/course/view.php') || $isat('/mod/scorm/view.php');
+        global $COURSE, $USER;
+        $ispage = self::is_at('/course/view.php') || self::is_at('/mod/scorm/view.php');
         if (during_initial_install() || !$ispage || !isloggedin() || !setup::is_done() || $COURSE->idnumber === '') {
             return;
         }
@@ -50,19 +49,44 @@ final class callbacks {
     }
 
     /**
+     * Tells a course's teachers and managers that it is mapped, on its page and where they edit or delete it.
+     *
+     * @param \core\hook\output\before_http_headers $hook
+     */
+    public static function add_mapping_notice(\core\hook\output\before_http_headers $hook): void {
+        global $COURSE;
+        $isdeletion = self::is_at('/course/delete.php');
+        $ispage = $isdeletion || self::is_at('/course/view.php') || self::is_at('/course/edit.php');
+        // A saved form is followed by another page, which would show the line twice.
+        if (during_initial_install() || !$ispage || !isloggedin() || data_submitted()) {
+            return;
+        }
+        $courseid = $isdeletion ? optional_param('id', SITEID, PARAM_INT) : (int) $COURSE->id;
+        $line = mapping_notice::describe($courseid);
+        $context = $line ? \context_course::instance($courseid, IGNORE_MISSING) : null;
+        if ($context && has_any_capability(['moodle/course:update', confirmations::CAPABILITY], $context)) {
+            \core\notification::info($line);
+        }
+    }
+
+    /**
      * Adds "My training" to the user menu.
      *
      * @param \core_user\hook\extend_user_menu $hook
      */
     public static function extend_user_menu(\core_user\hook\extend_user_menu $hook): void {
-        if (setup::is_done() && !isguestuser()) {
-            $hook->add_navitem((object) [
-                'itemtype' => 'link',
-                'url' => new \moodle_url('/local/esrbridge/index.php'),
-                'title' => get_string('mytraining', 'local_esrbridge'),
-                'titleidentifier' => 'mytraining,local_esrbridge',
-            ]);
+        if (!setup::is_done() || isguestuser()) {
+            return;
         }
+        $url = new \moodle_url('/local/esrbridge/index.php');
+        $title = get_string('mytraining', 'local_esrbridge');
+        // Moodle 5.3 has deprecated the other method.
+        if (method_exists($hook, 'add_menu_item')) {
+            $hook->add_menu_item(new \core_user\output\user_action_menu\link($url, $title));
+            return;
+        }
+        $item = ['itemtype' => 'link', 'url' => $url, 'title' => $title, 'titleidentifier' => 'mytraining,local_esrbridge'];
+        $hook->add_navitem((object) $item);
     }
 
     /**
@@ -101,14 +125,14 @@ final class callbacks {
     }
 
     /**
-     * Has cron check a managed account's new completion or mark.
+     * Has cron find out whether an edited course can be renewed.
      *
      * @param \core\event\base $event
      */
-    public static function queue_check(\core\event\base $event): void {
-        if (links::list_managed([$event->relateduserid])) {
-            $task = new task\check_completion();
-            $task->set_custom_data(['userid' => $event->relateduserid]);
+    public static function queue_course_check(\core\event\base $event): void {
+        if (!during_initial_install() && setup::is_done() && get_course($event->courseid)->idnumber !== '') {
+            $task = new task\check_course();
+            $task->set_custom_data(['courseid' => (int) $event->courseid]);
             \core\task\manager::queue_adhoc_task($task, true);
         }
     }
@@ -161,5 +185,16 @@ final class callbacks {
     public static function record_deleted_part(\core\event\base $event): void {
         $kind = $event instanceof \core\event\course_module_deleted ? 'cm' : 'item';
         course_archives::watch($event->courseid, $kind . $event->objectid);
+    }
+
+    /**
+     * Returns whether the current page is a script of Moodle's.
+     *
+     * @param string $path
+     * @return bool
+     */
+    private static function is_at(string $path): bool {
+        global $PAGE;
+        return $PAGE->has_set_url() && $PAGE->url->compare(new \moodle_url($path), URL_MATCH_BASE);
     }
 }

@@ -16,6 +16,9 @@
 
 namespace local_esrbridge;
 
+use mod_customcert\certificate;
+use mod_customcert\service\certificate_issue_service;
+
 /**
  * Gives a renewed learner's Custom certificates the renewal's date and a new code, and archives the old issues.
  *
@@ -35,18 +38,40 @@ final class certificates {
      * @param ledger $ledger
      */
     public static function update(ledger $ledger): void {
-        if (count($ledger->records) < 2 || !class_exists(\mod_customcert\certificate::class)) {
+        if (count($ledger->records) < 2 || !self::is_supported()) {
             return;
         }
         if (count($ledger->get_present()) < count($ledger->records)) {
             self::undo_removed($ledger);
         }
         $record = $ledger->get_current();
-        if ($record && self::is_renewal($ledger, $record)) {
+        if ($record && self::is_renewal($ledger, $record) && site_options::is_on(site_options::RESETS)) {
             foreach (get_fast_modinfo($ledger->course->id, -1)->get_instances_of('customcert') as $activity) {
                 self::reissue($ledger, $record, $activity);
             }
         }
+    }
+
+    /**
+     * Returns whether the site has a release of Custom certificate whose issues can be replaced.
+     *
+     * @return bool
+     */
+    private static function is_supported(): bool {
+        $hascodes = class_exists(certificate_issue_service::class) || class_exists(certificate::class);
+        return $hascodes && !known_columns::load()->find_in_tables([self::ISSUES]);
+    }
+
+    /**
+     * Returns an unused code. Custom certificate 5.2 moved this to a service, and 5.3 has only that.
+     *
+     * @return string
+     */
+    private static function generate_code(): string {
+        if (class_exists(certificate_issue_service::class)) {
+            return certificate_issue_service::create()->generate_code();
+        }
+        return certificate::generate_code();
     }
 
     /**
@@ -83,7 +108,7 @@ final class certificates {
         }
         resets::add($ledger, $record->timecompleted, resets::REISSUED, ["cm$activity->id" => [self::ISSUES => $issues]]);
         foreach (array_keys($issues) as $id) {
-            $code = \mod_customcert\certificate::generate_code();
+            $code = self::generate_code();
             $issue = ['id' => $id, 'code' => $code, 'timecreated' => $record->timecompleted, 'emailed' => 0];
             $DB->update_record(self::ISSUES, $issue);
         }

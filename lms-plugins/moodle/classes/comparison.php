@@ -161,6 +161,7 @@ final class comparison {
                 $ledger->criteria = $criteria->read($ledger);
                 $observer = new ledger_observer($ledger, $completion, $archive[$userid][$courseid] ?? []);
                 $hasremovals = $observer->observe() || $hasremovals;
+                renewal_progress::note($ledger, $courses);
             }
         }
         return [$ledgers, $hasremovals];

@@ -131,7 +131,7 @@ final class completions {
             $earlier->state = ledger::HISTORY; // Releases before 5.0 took a recalculation for a reset.
         }
         if ($isearned && $ledger->timeshown && !$ledger->has_own_work()) {
-            resets::perform($ledger, $record);
+            resets::clear_removed($ledger, $record);
         }
         course_progress::apply($ledger);
     }

@@ -95,7 +95,7 @@ final class confirmations {
         }
         $work = [];
         foreach ($rows as $userid => $records) {
-            $work[$userid] = (new ledger($userid, courses::load()[$courseid], $records))->get_uncounted();
+            $work[$userid] = (new ledger($userid, (object) ['id' => $courseid], $records))->get_uncounted();
         }
         return array_filter($work);
     }

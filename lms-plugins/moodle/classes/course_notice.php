@@ -18,15 +18,18 @@ namespace local_esrbridge;
 
 /**
  * Tells a learner how long their training is valid, why their work has not renewed it, and what to do.
- *
+ * Everyone loads it with each course page, so it only reads what the last comparison stored.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class course_notice {
-    /** @var renewal_rule Says what a renewal still needs. */
-    private renewal_rule $rule;
+    /** @var renewal_progress What the renewal still needs. */
+    private renewal_progress $progress;
+
+    /** @var int From when work renews the training, or 0 for never. */
+    private int $timeopening;
 
     /**
      * Creates the notice.
@@ -34,10 +37,11 @@ final class course_notice {
      * @param ledger $ledger
      */
     private function __construct(
-        /** @var ledger The learner's ledger, with its criteria. */
+        /** @var ledger The learner's stored ledger. */
         private readonly ledger $ledger
     ) {
-        $this->rule = new renewal_rule($ledger, $ledger->criteria);
+        $this->progress = renewal_progress::read($ledger->get_leading());
+        $this->timeopening = (new renewal_rule($ledger, $ledger->criteria))->get_opening_time();
     }
 
     /**
@@ -48,24 +52,9 @@ final class course_notice {
      * @return self|null
      */
     public static function load(int $userid, int $courseid): ?self {
-        global $DB;
-        if (!$DB->record_exists(ledger::TABLE, ['userid' => $userid, 'courseid' => $courseid])) {
-            return null;
-        }
-        $ledger = training_page::load_ledgers($userid)[$courseid] ?? null;
-        $record = $ledger?->get_leading();
+        $ledger = ledger::load($userid, $courseid);
+        $record = $ledger->get_leading();
         return $record && ($record->origin === 'bridge' || $record->timeexpires || $record->timecleared) ? new self($ledger) : null;
-    }
-
-    /**
-     * Returns the HTML of a learner's notice, which may be empty.
-     *
-     * @param int $userid
-     * @param int $courseid
-     * @return string
-     */
-    public static function describe(int $userid, int $courseid): string {
-        return self::load($userid, $courseid)?->render() ?? '';
     }
 
     /**
@@ -74,8 +63,7 @@ final class course_notice {
      * @return bool
      */
     public function is_reassuring(): bool {
-        $hasexpired = $this->ledger->get_rules()->has_expired($this->ledger->get_leading());
-        return $this->ledger->get_current() && !$hasexpired && !$this->ledger->get_uncounted();
+        return !$this->needs_retake() && !$this->ledger->get_uncounted();
     }
 
     /**
@@ -84,19 +72,64 @@ final class course_notice {
      * @return string
      */
     public function render(): string {
-        $obstacle = $this->explain_obstacle();
-        $isoffered = !$obstacle && early_renewal::is_offered($this->ledger);
-        $status = [
-            training_page::describe($this->ledger->get_leading()),
-            $this->ledger->get_leading()->basis === basis::UNKNOWN ? self::get_text('unexplained') : '',
-            $this->ledger->get_current() ? '' : self::get_text($this->awaits_mark() ? 'awaitsmark' : 'takeagain'),
-            $this->ledger->get_due() && !$isoffered ? self::get_text('askforreset') : '',
-            \html_writer::link(new \moodle_url('/local/esrbridge/index.php'), self::get_text('mytraining')),
-        ];
-        $renewal = $obstacle ? [$obstacle] : $this->explain_renewal();
-        $paragraphs = [$status, [$this->explain_uncounted()], $renewal, [$isoffered ? $this->offer_start() : '']];
-        $texts = array_map(fn($sentences) => implode(' ', array_filter($sentences)), $paragraphs);
+        $leading = $this->ledger->get_leading();
+        $link = \html_writer::link(new \moodle_url('/local/esrbridge/index.php'), self::get_text('mytraining'));
+        $doubt = $leading->basis === basis::UNKNOWN ? self::get_text('unexplained') : '';
+        $status = [training_page::describe($leading), $doubt, $link];
+        $texts = array_map(fn($sentences) => implode(' ', array_filter($sentences)), [$status, ...$this->list_advice()]);
         return implode("\n", array_map(fn($text) => \html_writer::div($text, 'my-1'), array_filter($texts)));
+    }
+
+    /**
+     * Returns whether it is time to take the course again.
+     *
+     * @return bool
+     */
+    private function needs_retake(): bool {
+        return !$this->ledger->choose_valid();
+    }
+
+    /**
+     * Returns the paragraphs that say what to do, each a list of sentences. Only one explains where the renewal stands.
+     *
+     * @return string[][]
+     */
+    private function list_advice(): array {
+        $isopen = $this->needs_retake() || ($this->timeopening && $this->timeopening <= time());
+        $practice = $this->progress->haspractice ? self::get_text('practice', clock::display($this->timeopening)) : '';
+        if (!$isopen) {
+            return [[$practice]];
+        }
+        if (work_checks::is_queued($this->ledger->userid, $this->ledger->course->id)) {
+            return [[self::get_text('checking')]];
+        }
+        if (renewal_obstacles::was_blocked($this->ledger->course->id)) {
+            return [[$this->explain_uncounted()], [self::get_text('obstacle')]];
+        }
+        $unmarked = $this->list_unmarked_parts();
+        $todo = array_diff($this->progress->missing, $unmarked);
+        if ($unmarked) {
+            $waiting = self::get_text('awaitsmark', implode('; ', $this->name_parts($unmarked)));
+            return [[$waiting], $this->explain_todo($todo), [$todo ? $this->explain_start() : '']];
+        }
+        if ($this->ledger->get_uncounted()) {
+            return [[$this->explain_uncounted()], [$this->explain_start()]];
+        }
+        $start = $this->explain_start();
+        return [[$this->explain_uncounted()], [$this->ask_for_retake(), $practice, ...$this->explain_todo($todo)], [$start]];
+    }
+
+    /**
+     * Says that it is time to renew, if it is.
+     *
+     * @return string
+     */
+    private function ask_for_retake(): string {
+        if (!$this->needs_retake()) {
+            return '';
+        }
+        $awaitsreset = $this->ledger->get_current() && $this->ledger->has_own_work();
+        return self::get_text($awaitsreset ? 'askforreset' : 'takeagain');
     }
 
     /**
@@ -114,96 +147,97 @@ final class course_notice {
     }
 
     /**
-     * Says that the course's settings keep the learner from renewing it, once she might want to.
+     * Says what is still to do.
      *
-     * @return string
-     */
-    private function explain_obstacle(): string {
-        $opening = $this->rule->get_opening_time();
-        $isopen = !$this->ledger->get_current() || ($opening && $opening <= time());
-        // An activity that can be done once is open again after the trust's own reset.
-        $obstacles = $isopen ? array_diff_key(renewal_obstacles::find($this->ledger->course->id), ['activity-once' => 0]) : [];
-        return $obstacles ? self::get_text('obstacle') : '';
-    }
-
-    /**
-     * Says from when work counts, and what is still to do.
-     *
+     * @param array $parts
      * @return string[]
      */
-    private function explain_renewal(): array {
-        $opening = $this->rule->get_opening_time();
-        $practice = $this->rule->has_practice() ? self::get_text('practice', clock::display($opening)) : '';
-        if ($opening > time() || (!$opening && $this->ledger->has_own_work())) {
-            return [$practice];
+    private function explain_todo(array $parts): array {
+        $timelooks = $this->ledger->get_rules()->get_look_time($this->ledger->get_leading());
+        if ($this->progress->needsonlylooks && $timelooks > time() && !$this->ledger->get_own()?->timecleared) {
+            return [self::get_text('earlylook', clock::display($timelooks))];
         }
-        $parts = $this->rule->list_missing_parts();
-        $names = $parts ? array_filter($this->name_parts($parts)) : [];
-        $tried = array_intersect_key($names, $this->rule->list_tried_parts());
+        $names = $this->name_parts($parts);
+        $tried = array_intersect_key($names, array_flip($this->progress->tried));
         return [
-            $practice,
             $names ? self::get_text('stilltodo', implode('; ', $names)) : '',
             $tried ? self::get_text('notpassed', implode('; ', $tried)) : '',
         ];
     }
 
     /**
-     * Returns the offer to archive the old work.
+     * Offers to archive the old work, or to undo that.
      *
      * @return string
      */
-    private function offer_start(): string {
+    private function explain_start(): string {
         $url = new \moodle_url('/local/esrbridge/renew.php', ['id' => $this->ledger->course->id]);
+        if ($start = early_renewal::find_start($this->ledger)) {
+            $link = \html_writer::link(new \moodle_url($url, ['undo' => 1]), self::get_text('renewundo'));
+            $hasbegun = $start->isreset || $this->progress->tried;
+            return $hasbegun ? '' : self::get_text('renewstarted', clock::display($start->timecreated)) . " $link";
+        }
+        if (!$this->progress->hasoldwork || !site_options::is_on(site_options::RESETS) || !early_renewal::is_open($this->ledger)) {
+            return '';
+        }
         $button = \html_writer::link($url, self::get_text('renewstart'), ['class' => 'btn btn-primary btn-sm text-white']);
         return self::get_text('renewoffer') . " $button";
     }
 
     /**
-     * Returns the names of parts as HTML.
+     * Returns the parts whose work the learner has handed in, and nobody has marked.
      *
-     * @param string[] $parts
      * @return string[]
      */
-    private function name_parts(array $parts): array {
-        global $DB;
-        $course = new course_structure($this->ledger->course->id);
-        $names = $course->list_needed_parts();
-        foreach ([condition::ROLE, condition::SELF, condition::TOTAL] as $part) {
-            $names[$part] = self::get_text("part$part");
-        }
-        $isselfopen = fn($criterion) => $criterion->part === condition::SELF && !$criterion->ismet;
-        if (array_filter($this->ledger->criteria->list_single(), $isselfopen)) {
-            // Moodle's own block has no link while the course is complete.
-            $url = new \moodle_url('/course/togglecompletion.php', ['course' => $course->id]);
-            $names[condition::SELF] = \html_writer::link($url, $names[condition::SELF]);
-        }
-        $moduleids = array_column($course->conditions->select(condition::MODULE), 'id');
-        foreach ($DB->get_records_list('course', 'id', $moduleids, '', 'id, fullname') as $module) {
-            $url = new \moodle_url('/course/view.php', ['id' => $module->id]);
-            $name = format_string($module->fullname, true, ['context' => \context_course::instance($module->id)]);
-            $names[condition::MODULE . $module->id] = \html_writer::link($url, $name);
-        }
-        return array_map(fn($part) => $names[$part] ?? '', $parts);
+    private function list_unmarked_parts(): array {
+        $activities = get_fast_modinfo($this->ledger->course->id)->get_cms();
+        $ismarked = array_filter($activities, fn($activity) => in_array($activity->modname, attempts::MARKED_BY_HAND, true));
+        return array_intersect($this->progress->unscored, array_map(fn($id) => "cm$id", array_keys($ismarked)));
     }
 
     /**
-     * Returns whether the course needs work that the learner has handed in since their last training, and nobody has marked.
+     * Returns the names of parts as HTML, without those that have been deleted since the last comparison.
      *
-     * @return bool
+     * @param array $parts
+     * @return string[] by part
      */
-    private function awaits_mark(): bool {
-        $ledger = $this->ledger;
-        $unmet = array_filter($ledger->criteria->list_single(), fn($criterion) => !$criterion->ismet);
-        $parts = array_column($unmet, 'part');
-        $isneeded = fn($activity) => in_array($activity->modname, ['assign', 'quiz']) && in_array("cm$activity->id", $parts);
-        $attempts = new attempts([$ledger->userid]);
-        foreach (array_filter(get_fast_modinfo($ledger->course->id)->get_cms(), $isneeded) as $activity) {
-            $latest = result::choose_best($attempts->list_results($ledger->userid, $activity));
-            if ($latest && $latest->score === null && $latest->time > $ledger->get_leading()->timecompleted) {
-                return true;
+    private function name_parts(array $parts): array {
+        global $DB;
+        $courseid = $this->ledger->course->id;
+        $options = ['context' => \context_course::instance($courseid)];
+        $names = [];
+        foreach (get_fast_modinfo($courseid)->get_cms() as $activity) {
+            if (in_array("cm$activity->id", $parts)) {
+                $names["cm$activity->id"] = format_string($activity->name, true, $options);
             }
         }
-        return false;
+        foreach ($DB->get_records_list('grade_items', 'id', self::list_ids($parts, 'item'), '', 'id, itemname') as $item) {
+            $names["item$item->id"] = format_string($item->itemname, true, $options);
+        }
+        foreach ($DB->get_records_list('course', 'id', self::list_ids($parts, condition::MODULE), '', 'id, fullname') as $module) {
+            $url = new \moodle_url('/course/view.php', ['id' => $module->id]);
+            $names[condition::MODULE . $module->id] = \html_writer::link($url, format_string($module->fullname, true, $options));
+        }
+        foreach (array_intersect([condition::ROLE, condition::SELF, condition::TOTAL], $parts) as $part) {
+            $names[$part] = self::get_text("part$part");
+        }
+        if (isset($names[condition::SELF]) && $this->progress->lacksowntick) {
+            // Moodle's own block has no link while the course is complete.
+            $url = new \moodle_url('/course/togglecompletion.php', ['course' => $courseid]);
+            $names[condition::SELF] = \html_writer::link($url, $names[condition::SELF]);
+        }
+        return $names;
+    }
+
+    /**
+     * Returns the ids in the parts of one kind.
+     *
+     * @param array $parts
+     * @param string $kind
+     * @return int[]
+     */
+    private static function list_ids(array $parts, string $kind): array {
+        return array_map(fn($part) => (int) substr($part, strlen($kind)), preg_grep("/^$kind\\d/", $parts));
     }
 
     /**

@@ -80,7 +80,7 @@ final class course_progress {
      *
      * @param ledger $ledger
      */
-    private static function undo_recalculation(ledger $ledger): void {
+    public static function undo_recalculation(ledger $ledger): void {
         global $DB;
         $stale = (new renewal_rule($ledger, $ledger->criteria))->list_stale_parts();
         $activities = ['course' => $ledger->course->id, 'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY];

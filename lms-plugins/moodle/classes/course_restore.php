@@ -208,7 +208,7 @@ final class course_restore {
         $known = array_flip($DB->get_fieldset(ledger::TABLE, 'userid', ['courseid' => $this->courseid]));
         foreach ($this->read_lines('record') as ['record' => $record]) {
             if (!isset($known[$record['userid']])) {
-                $DB->insert_record(ledger::TABLE, $record);
+                $DB->insert_record(ledger::TABLE, ['progress' => null] + $record); // It names the backup's activities.
             }
         }
     }

@@ -174,6 +174,17 @@ final class criterion {
     }
 
     /**
+     * Returns whether any result meets a condition, in it or in the courses that it needs.
+     *
+     * @param callable $condition
+     * @return bool
+     */
+    public function has_nested_result(callable $condition): bool {
+        return array_filter($this->results, $condition)
+            || array_filter($this->members, fn($member) => $member->has_nested_result($condition));
+    }
+
+    /**
      * Returns the time of its last result or doubt, or 0.
      *
      * @return int

@@ -18,6 +18,7 @@ namespace local_esrbridge;
 
 /**
  * Archives a learner's old work at their own request, so that they can do it afresh. The course stays as complete as it was.
+ * That can be undone until they have begun new work.
  *
  *
  * @package    local_esrbridge
@@ -25,24 +26,68 @@ namespace local_esrbridge;
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class early_renewal {
+    /** @var string How a start's archive begins. Any other has the course's completion there, or nothing of the course. */
+    private const START_OF_CONTENT = '{"course":{"course_completion_crit_compl"';
+
+    /** @var int A course's modules are archived just before it. */
+    private const START_SECONDS = 60;
+
     /**
      * Returns whether a learner may start a renewal. They may once for each training, or it would lift any limit on attempts.
+     *
+     * @param ledger $ledger with its criteria
+     * @return bool
+     */
+    public static function is_offered(ledger $ledger): bool {
+        return self::is_open($ledger)
+            && resets::are_allowed($ledger->course->id)
+            && (self::has_old_work($ledger) || self::list_modules($ledger))
+            && !self::find_start($ledger);
+    }
+
+    /**
+     * Returns whether it is late enough for a renewal, in an account that the bridge manages.
      *
      * @param ledger $ledger
      * @return bool
      */
-    public static function is_offered(ledger $ledger): bool {
-        global $DB;
+    public static function is_open(ledger $ledger): bool {
         $opening = (new renewal_rule($ledger, $ledger->criteria))->get_opening_time();
-        if (!$opening || $opening > time() || !links::list_managed([$ledger->userid])) {
-            return false;
+        return $opening && $opening <= time() && links::list_managed([$ledger->userid]);
+    }
+
+    /**
+     * Returns the archive with which a learner started to renew their last training, if they have.
+     *
+     * @param ledger $ledger
+     * @return \stdClass|null its id and timecreated, and isreset if the course has been reset since
+     */
+    public static function find_start(ledger $ledger): ?\stdClass {
+        global $DB;
+        $own = $ledger->get_own();
+        if (!$own) {
+            return null;
         }
-        if (!self::has_old_work($ledger) && !self::list_modules($ledger)) {
-            return false;
-        }
-        $wasstarted = 'userid = ? AND courseid = ? AND state = ? AND timecompleted = 0 AND timecreated >= ?';
-        $since = max($opening, $ledger->get_own()->timecompleted);
-        return !$DB->record_exists_select(resets::TABLE, $wasstarted, [$ledger->userid, $ledger->course->id, resets::DONE, $since]);
+        $sql = "SELECT s.id, s.timecreated,
+                       (SELECT COUNT(1) FROM {local_esrbridge_reset} r
+                         WHERE r.userid = s.userid AND r.courseid = s.courseid AND r.state = s.state AND r.id > s.id) AS isreset
+                  FROM {local_esrbridge_reset} s
+                 WHERE s.userid = ? AND s.courseid = ? AND s.state = ? AND s.timecompleted = 0 AND s.timecreated >= ?
+                       AND " . $DB->sql_like('s.content', '?') . "
+              ORDER BY s.id DESC";
+        $since = max((new renewal_rule($ledger, $ledger->criteria))->get_opening_time() - self::START_SECONDS, $own->timecompleted);
+        $params = [$ledger->userid, $ledger->course->id, resets::DONE, $since, $DB->sql_like_escape(self::START_OF_CONTENT) . '%'];
+        return current($DB->get_records_sql($sql, $params, 0, 1)) ?: null;
+    }
+
+    /**
+     * Returns whether an archive was made by starting a renewal.
+     *
+     * @param \stdClass $reset
+     * @return bool
+     */
+    public static function is_start(\stdClass $reset): bool {
+        return !$reset->timecompleted && str_starts_with($reset->content, self::START_OF_CONTENT);
     }
 
     /**
@@ -68,8 +113,88 @@ final class early_renewal {
                 $ledger->get_own()->timecleared = $ledger->get_own()->timecleared ?: time();
                 $ledger->save();
             });
+            comparison::run([$userid]); // The course's page lists what is now to do.
             return true;
         });
+    }
+
+    /**
+     * Puts back the work that starting a renewal archived.
+     *
+     * @param int $userid
+     * @param int $courseid
+     * @return bool false if that cannot be done any more
+     */
+    public static function undo(int $userid, int $courseid): bool {
+        return writes::run_locked(function () use ($userid, $courseid): bool {
+            $ledger = comparison::run([$userid])[$userid][$courseid] ?? null;
+            $archives = $ledger ? self::list_undoable($ledger) : [];
+            if (!$archives) {
+                return false;
+            }
+            writes::run_atomically(function () use ($ledger, $archives): void {
+                foreach ($archives as $archive) {
+                    $course = new ledger($ledger->userid, (object) ['id' => $archive->courseid]);
+                    resets::return_work($course, $archive);
+                    event\reset_changed::create_for($course, 'undone')->trigger();
+                }
+                // An earlier time is that of someone else's reset, which still stands.
+                if ($ledger->get_own()->timecleared >= min(array_column($archives, 'timecreated'))) {
+                    $ledger->get_own()->timecleared = 0;
+                }
+                $ledger->save();
+            });
+            comparison::run([$userid]);
+            return true;
+        });
+    }
+
+    /**
+     * Returns the archives of a started renewal, unless the learner has begun new work or the course has been reset or changed.
+     *
+     * @param ledger $ledger
+     * @return \stdClass[]
+     */
+    public static function list_undoable(ledger $ledger): array {
+        global $DB;
+        $start = self::find_start($ledger);
+        if (!$start || $start->isreset) {
+            return [];
+        }
+        [$in, $params] = $DB->get_in_or_equal([$ledger->course->id, ...self::list_module_ids($ledger)]);
+        $where = "courseid $in AND userid = ? AND state = ? AND timecreated >= ?";
+        array_push($params, $ledger->userid, resets::DONE, $start->timecreated - self::START_SECONDS);
+        $archives = array_filter($DB->get_records_select(resets::TABLE, $where, $params, 'id DESC'), self::is_start(...));
+        foreach ($archives as $archive) {
+            $work = new work($ledger->userid, $archive->courseid);
+            $content = resets::read_content($archive);
+            if (!$work->fits($content) || new_work::is_in($work, $content, $archive->timecreated)) {
+                return [];
+            }
+        }
+        return $archives;
+    }
+
+    /**
+     * Returns the names of what a learner cannot see or open once they have started their renewal.
+     *
+     * @param ledger $ledger
+     * @return \stdClass activities and certificates, each a list of HTML
+     */
+    public static function describe_closing(ledger $ledger): \stdClass {
+        $names = (object) ['activities' => [], 'certificates' => []];
+        foreach ([$ledger, ...self::list_modules($ledger)] as $renewed) {
+            $course = new course_structure($renewed->course->id);
+            $needed = $course->list_needed_parts();
+            foreach (array_filter($course->activities, course_structure::is_certificate(...)) as $activity) {
+                unset($needed["cm$activity->id"]);
+                if ($activity->visible && ($activity->availability || $activity->get_section_info()->availability)) {
+                    $names->certificates[] = \html_writer::link($activity->url, $activity->get_formatted_name());
+                }
+            }
+            array_push($names->activities, ...array_values($needed));
+        }
+        return $names;
     }
 
     /**
@@ -83,16 +208,25 @@ final class early_renewal {
     }
 
     /**
-     * Returns the modules that hold old work and have no period of their own, so that nothing else would reset them.
+     * Returns the other courses that a course needs and that have no period of their own, so that nothing else would reset them.
+     *
+     * @param ledger $ledger
+     * @return int[]
+     */
+    private static function list_module_ids(ledger $ledger): array {
+        $ids = array_column((new course_structure($ledger->course->id))->conditions->select(condition::MODULE), 'id');
+        return array_filter($ids, fn($id) => empty(courses::load()[$id]->period) && \context_course::instance($id, IGNORE_MISSING));
+    }
+
+    /**
+     * Returns those of them that hold old work.
      *
      * @param ledger $ledger
      * @return ledger[] each module with its criteria and the records of the course that needs it; never save these
      */
     private static function list_modules(ledger $ledger): array {
-        $ids = array_column((new course_structure($ledger->course->id))->conditions->select(condition::MODULE), 'id');
-        $hasnoperiod = fn($id) => empty(courses::load()[$id]->period) && \context_course::instance($id, IGNORE_MISSING);
         $modules = [];
-        foreach (array_filter($ids, $hasnoperiod) as $id) {
+        foreach (array_filter(self::list_module_ids($ledger), resets::are_allowed(...)) as $id) {
             $reader ??= new criteria_reader([$ledger->userid]);
             $module = new ledger($ledger->userid, (object) ['id' => $id], $ledger->records);
             $module->criteria = $reader->read($module);

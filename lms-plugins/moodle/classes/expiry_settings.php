@@ -17,7 +17,7 @@
 namespace local_esrbridge;
 
 /**
- * New periods, renewal days and reset limit from the set-up, and what they would bring forward.
+ * New periods, renewal days, reset limit and options from the set-up, and what they would bring forward.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -30,6 +30,7 @@ final class expiry_settings {
      * @param array $months
      * @param int $renewaldays
      * @param int $resetlimit
+     * @param array $options
      */
     public function __construct(
         /** @var array The periods to change, by course id, as courses::set_months() takes them. */
@@ -37,7 +38,9 @@ final class expiry_settings {
         /** @var int How many days before its expiry a course is reset. */
         private readonly int $renewaldays,
         /** @var int How many resets may fall due in one night without approval, or 0 for the automatic limit. */
-        private readonly int $resetlimit
+        private readonly int $resetlimit,
+        /** @var bool[] The site's options to change, by name. */
+        private readonly array $options = []
     ) {
     }
 
@@ -78,7 +81,8 @@ final class expiry_settings {
             }
         }
         $limit = reset_queue::get_limit($this->resetlimit);
-        return $due ? [...$warnings, get_string('warnresets', 'local_esrbridge', $limit)] : $warnings;
+        $resets = $this->options[site_options::RESETS] ?? site_options::is_on(site_options::RESETS);
+        return $due && $resets ? [...$warnings, get_string('warnresets', 'local_esrbridge', $limit)] : $warnings;
     }
 
     /**
@@ -91,5 +95,8 @@ final class expiry_settings {
         }
         set_config('renewaldays', $this->renewaldays, 'local_esrbridge');
         set_config('resetlimit', $this->resetlimit, 'local_esrbridge');
+        foreach ($this->options as $option => $ison) {
+            site_options::set($option, $ison);
+        }
     }
 }

@@ -104,7 +104,21 @@ final class ledger {
     public static function get_site_rules(?int $now = null, ?int $renewaldays = null): ledger_rules {
         $installed = (int) get_config('local_esrbridge', 'timeinstalled');
         $upgraded = (int) get_config('local_esrbridge', 'timeupgraded');
-        return new ledger_rules($now ?? time(), $renewaldays ?? courses::get_renewal_days(), $installed, $upgraded);
+        $hasstrictviews = site_options::is_on(site_options::STRICT_VIEWS);
+        return new ledger_rules($now ?? time(), $renewaldays ?? courses::get_renewal_days(), $installed, $upgraded, $hasstrictviews);
+    }
+
+    /**
+     * Returns a ledger as the last comparison stored it, without its criteria.
+     *
+     * @param int $userid
+     * @param int $courseid
+     * @return self
+     */
+    public static function load(int $userid, int $courseid): self {
+        global $DB;
+        $rows = $DB->get_records(self::TABLE, ['userid' => $userid, 'courseid' => $courseid]);
+        return new self($userid, (object) ['id' => $courseid], $rows);
     }
 
     /**
@@ -252,6 +266,7 @@ final class ledger {
             'timecompleted' => $time, 'timelimit' => $timelimit, 'timereplaced' => 0, 'completionid' => 0, 'earned' => 0,
             'noticedms' => clock::milliseconds(), 'basis' => '',
             'timecleared' => 0, 'timeuncounted' => 0, 'uncountedbasis' => '', 'timedecided' => 0,
+            'progress' => null,
         ];
         $this->update_expiry($record);
         return $record;

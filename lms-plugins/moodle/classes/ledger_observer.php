@@ -148,6 +148,9 @@ final class ledger_observer {
         if (!$ledger->timeshown || ledger::is_present($former) || $former?->basis === basis::REVOKED) {
             return;
         }
+        if ($former && $former->timedecided >= $former->timecompleted && $this->completion->earned) {
+            return; // It was removed without a reset, and Moodle has counted its work again.
+        }
         $ishistory = $ledger->get_rules()->is_before_installation($ledger->timeshown);
         $isfirst = !$ledger->get_present() && ($former || !$ledger->has_own_record());
         $result = null;

@@ -36,6 +36,7 @@ final class ledger_rules {
      * @param int $renewaldays
      * @param int $timeinstalled
      * @param int $timeupgraded
+     * @param bool $hasstrictviews
      */
     public function __construct(
         /** @var int The current time. */
@@ -45,7 +46,9 @@ final class ledger_rules {
         /** @var int When the plugin was installed. */
         private readonly int $timeinstalled,
         /** @var int When a release before 5.2 last compared everyone, or 0. */
-        private readonly int $timeupgraded = 0
+        private readonly int $timeupgraded = 0,
+        /** @var bool Whether only opening activities renews nothing before the renewal days. */
+        private readonly bool $hasstrictviews = false
     ) {
     }
 
@@ -79,6 +82,16 @@ final class ledger_rules {
      */
     public function get_halfway_time(\stdClass $record): int {
         return $record->timeexpires ? intdiv($record->timecompleted + $record->timeexpires, 2) : 0;
+    }
+
+    /**
+     * Returns from when only opening activities can renew a record, or 0 if that is no later than other work can.
+     *
+     * @param \stdClass $record
+     * @return int
+     */
+    public function get_look_time(\stdClass $record): int {
+        return $this->hasstrictviews ? $this->get_reset_time($record) : 0;
     }
 
     /**

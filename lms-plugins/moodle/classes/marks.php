@@ -51,7 +51,7 @@ final class marks {
                  JOIN {grade_items} i ON i.id = g.itemid AND g.finalgrade IS NOT NULL AND g.userid $in
                  JOIN {course} c ON c.id = i.courseid AND " . courses::IS_READ;
         $sql = "SELECT g.id, g.userid, g.itemid, g.finalgrade, g.timecreated, g.timemodified, g.aggregationweight, i.grademax,
-                       i.timemodified AS timeitemchanged,
+                       g.overridden, i.timemodified AS timeitemchanged,
                        (SELECT MIN(a.timecreated)
                           FROM {assign_grades} a
                          WHERE i.itemmodule = 'assign' AND a.assignment = i.iteminstance AND a.userid = g.userid
@@ -126,6 +126,29 @@ final class marks {
             return [];
         }
         return [new result($grade->timemodified, basis::MARK, score: self::get_score($grade))];
+    }
+
+    /**
+     * Gives the latest attempt the mark that a teacher has since entered in the gradebook, if the activity has none for it.
+     * Releases before 6.0 left such a mark to a teacher, so one from before the upgrade stays theirs to decide.
+     *
+     * @param int $userid
+     * @param int $itemid
+     * @param array $attempts
+     * @return result[]
+     */
+    public function add_override(int $userid, int $itemid, array $attempts): array {
+        $grade = $this->get_grade($userid, $itemid);
+        $latest = $grade?->overridden ? result::choose_best($attempts) : null;
+        if (!$latest || $latest->score !== null) {
+            return $attempts;
+        }
+        $timefrom = max($latest->time, (int) get_config('local_esrbridge', 'gradebookmarksfrom'));
+        if ($grade->overridden < $timefrom) {
+            return $attempts;
+        }
+        $marked = new result($latest->time, $latest->basis, $latest->timestarted, self::get_score($grade));
+        return array_map(fn($attempt) => $attempt === $latest ? $marked : $attempt, $attempts);
     }
 
     /**

@@ -44,6 +44,48 @@ final class renewal_obstacles {
     }
 
     /**
+     * Returns whether a course's settings keep its learners from renewing it.
+     * An activity that can be done once does not, because it is open again after the trust's own reset.
+     *
+     * @param int $courseid
+     * @return bool
+     */
+    public static function is_blocked(int $courseid): bool {
+        return (bool) array_diff_key(self::find($courseid), ['activity-once' => 0]);
+    }
+
+    /**
+     * Stores that for the course's page, which has no time to find it out.
+     *
+     * @param int $courseid
+     */
+    public static function remember(int $courseid): void {
+        $isblocked = self::is_blocked($courseid);
+        if ($isblocked !== self::was_blocked($courseid)) {
+            $isblocked ? self::get_flags()->set($courseid) : self::get_flags()->clear($courseid);
+        }
+    }
+
+    /**
+     * Returns what was last stored.
+     *
+     * @param int $courseid
+     * @return bool
+     */
+    public static function was_blocked(int $courseid): bool {
+        return isset(self::get_flags()->load()[$courseid]);
+    }
+
+    /**
+     * Returns the flags of the blocked courses.
+     *
+     * @return course_flags
+     */
+    private static function get_flags(): course_flags {
+        return new course_flags('blocked_');
+    }
+
+    /**
      * Returns the obstacles in a condition. Alternatives have none if one of them has none.
      *
      * @param course_structure $course

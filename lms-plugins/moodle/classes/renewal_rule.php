@@ -99,7 +99,7 @@ final class renewal_rule {
         $own = $this->ledger->get_own();
         $counts = fn($result) => $this->is_new($result, $own);
         if ($own && $this->get_opening_time()) {
-            $counts = fn($result) => $this->counts_early($result, $own, $this->get_opening_time());
+            $counts = $this->create_early_filter($own, $this->ledger->get_leading());
         }
         $unmet = $this->ledger->has_own_work() ? [] : $this->list_unmet_optional();
         $parts = $this->criteria->list_missing($counts);
@@ -146,6 +146,31 @@ final class renewal_rule {
         $criteria = array_filter($this->criteria->list_single(), $isown);
         $work = array_merge(...array_column($criteria, 'results'), ...array_column($criteria, 'attempts'));
         return (bool) array_filter($work, $isold);
+    }
+
+    /**
+     * Returns the other courses that this one needs, and that hold work from before the learner's last training.
+     *
+     * @return int[] their ids
+     */
+    public function list_old_modules(): array {
+        $isold = fn($result) => !self::is_later_day($result->timestarted, $this->ledger->get_own());
+        $ismodule = fn($criterion) => str_starts_with($criterion->part, condition::MODULE) && $criterion->has_nested_result($isold);
+        $modules = array_filter($this->criteria->list_single(), $ismodule);
+        return array_map(fn($module) => (int) substr($module->part, strlen(condition::MODULE)), $modules);
+    }
+
+    /**
+     * Returns the parts whose latest work is newer than the learner's last training, and has no score yet.
+     *
+     * @return string[]
+     */
+    public function list_unscored_parts(): array {
+        $isunscored = function (criterion $criterion): bool {
+            $latest = result::choose_best($criterion->attempts);
+            return $latest && $latest->score === null && $latest->time > $this->ledger->get_leading()->timecompleted;
+        };
+        return array_column(array_filter($this->criteria->list_single(), $isunscored), 'part');
     }
 
     /**
@@ -309,13 +334,31 @@ final class renewal_rule {
      */
     private function find_early_renewal(\stdClass $last, \stdClass $leading): ?result {
         $opening = $this->get_opening($last, $leading);
-        $found = $opening ? $this->criteria->find_result(fn($result) => $this->counts_early($result, $last, $opening)) : null;
+        $found = $opening ? $this->criteria->find_result($this->create_early_filter($last, $leading)) : null;
         if (!$found || $this->ledger->has_own_work()) {
             return $found;
         }
         // After a reset, the pages and surveys are needed again too.
         $timereset = $this->ledger->get_rules()->get_reset_time($last);
         return $found->time >= min($timereset, $last->timecleared ?: $timereset) && $this->list_unmet_optional() ? null : $found;
+    }
+
+    /**
+     * Returns a function that says whether a result counts towards an early renewal.
+     * People open a leaflet to look something up, so an early look counts only beside other new work.
+     *
+     * @param \stdClass $last
+     * @param \stdClass $leading
+     * @return \Closure
+     */
+    private function create_early_filter(\stdClass $last, \stdClass $leading): \Closure {
+        $opening = $this->get_opening($last, $leading);
+        $counts = fn($result) => $this->counts_early($result, $last, $opening);
+        if ($this->criteria->has_nested_result(fn($result) => !$result->islook && $counts($result))) {
+            return $counts;
+        }
+        $timefrom = min($this->ledger->get_rules()->get_look_time($leading), $last->timecleared ?: PHP_INT_MAX);
+        return fn($result) => $counts($result) && $result->time >= $timefrom;
     }
 
     /**

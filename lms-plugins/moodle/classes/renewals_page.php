@@ -44,7 +44,8 @@ final class renewals_page {
     public static function can_view(int $courseid): bool {
         return has_capability(confirmations::CAPABILITY, \context_course::instance($courseid))
             && setup::is_done()
-            && isset(courses::load()[$courseid]);
+            && $courseid != SITEID
+            && get_course($courseid)->idnumber !== '';
     }
 
     /**

@@ -44,6 +44,9 @@ final class reset_message {
         if (get_config('message', self::DISABLED) || !ledger::is_present($record) || !empty($record->timenotified)) {
             return;
         }
+        if (reminders::are_sent()) {
+            return; // They name all of the learner's courses in one message.
+        }
         $user = \core_user::get_user($ledger->userid);
         $course = get_course($ledger->course->id);
         if (!self::can_take($user, $course) || recompletion::sends_message($course->id)) {

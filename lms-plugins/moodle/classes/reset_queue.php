@@ -88,6 +88,17 @@ final class reset_queue {
     }
 
     /**
+     * Returns those of the due resets that the plugin may do.
+     *
+     * @param array $due as list_due() returns them
+     * @return array
+     */
+    public static function select_allowed(array $due): array {
+        $allowed = array_filter(array_unique(array_column($due, 'courseid')), resets::are_allowed(...));
+        return array_filter($due, fn($row) => in_array($row['courseid'], $allowed));
+    }
+
+    /**
      * Queues the night's resets, and returns those that may be done.
      *
      * @param array $due all that are due in managed accounts, as list_due() returns them
@@ -117,7 +128,7 @@ final class reset_queue {
         global $DB;
         [$in, $params] = $DB->get_in_or_equal($userids, onemptyitems: 0);
         $DB->delete_records_select(resets::TABLE, "state IN ('waiting', 'approved') AND userid $in", $params);
-        self::insert(self::list_upcoming($userids), resets::APPROVED);
+        self::insert(self::select_allowed(self::list_upcoming($userids)), resets::APPROVED);
     }
 
     /**

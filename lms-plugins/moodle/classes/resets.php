@@ -56,6 +56,9 @@ final class resets {
     public static function perform(ledger $ledger, \stdClass $record): void {
         global $DB;
         [$userid, $courseid] = [$ledger->userid, $ledger->course->id];
+        if (!self::are_allowed($courseid)) {
+            throw new \coding_exception('This course may not be reset.');
+        }
         $work = new work($userid, $courseid);
         $renewal = new renewal_work($ledger, $record, $work);
         $content = recompletion::is_enabled($courseid)
@@ -83,6 +86,32 @@ final class resets {
                 $other->state = ledger::HISTORY;
             }
         }
+    }
+
+    /**
+     * Returns whether the plugin may reset a course: the site wants that, and the plugin knows the tables that it would rewrite.
+     *
+     * @param int $courseid
+     * @return bool
+     */
+    public static function are_allowed(int $courseid): bool {
+        return site_options::is_on(site_options::RESETS) && !known_columns::load()->find_in_course($courseid);
+    }
+
+    /**
+     * Keeps the work that earned a removed record from completing the course again.
+     * Where the plugin may not reset the course, the work stays, and the record says that it does not count.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $record
+     */
+    public static function clear_removed(ledger $ledger, \stdClass $record): void {
+        if (self::are_allowed($ledger->course->id)) {
+            self::perform($ledger, $record);
+            return;
+        }
+        $record->timedecided = $record->timecompleted;
+        course_progress::undo_recalculation($ledger);
     }
 
     /**
@@ -118,11 +147,12 @@ final class resets {
      *
      * @param int $userid
      * @param int $courseid
-     * @return bool false if it is not due
+     * @return bool false if it is not due, or the plugin may not reset it
      */
     public static function perform_by_hand(int $userid, int $courseid): bool {
         $ledger = comparison::run([$userid])[$userid][$courseid] ?? null;
-        if ($record = $ledger?->get_due()) {
+        $record = self::are_allowed($courseid) ? $ledger?->get_due() : null;
+        if ($record) {
             writes::run_atomically(function () use ($ledger, $record): void {
                 self::perform($ledger, $record);
                 course_progress::apply($ledger);
@@ -202,6 +232,34 @@ final class resets {
     }
 
     /**
+     * Moves a reset's work into the course, and deletes the reset. Whatever the user has done since is archived in its place.
+     * Where the reset left attempts, those and any later ones stay, and follow the earlier ones again.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $reset
+     */
+    public static function return_work(ledger $ledger, \stdClass $reset): void {
+        global $DB;
+        $work = new work($ledger->userid, $ledger->course->id);
+        $content = self::read_content($reset);
+        $current = $work->read_again($content);
+        $attempts = [];
+        foreach (array_intersect_key(json_decode($reset->shifts ?? '[]', true), $current) as $part => $shift) {
+            $attempts[$part] = kept_attempts::choose_for_undo($current[$part], $content[$part], $shift);
+        }
+        $newer = $work->take($current, $attempts, $content);
+        if (early_renewal::is_start($reset)) {
+            unset($newer['course']); // Or this archive would look like another start.
+        }
+        if (work::has_progress($newer, $reset->timecreated)) {
+            self::add($ledger, 0, self::DONE, $newer);
+        }
+        $DB->delete_records(self::TABLE, ['id' => $reset->id]);
+        archived_files::put_back($content);
+        course_progress::clear_caches($ledger);
+    }
+
+    /**
      * Deletes resets for good, with the work that they hold.
      *
      * @param array $conditions values of columns
@@ -247,32 +305,16 @@ final class resets {
     }
 
     /**
-     * Puts a reset's work back, and deletes the reset. Whatever the user has done since is archived in its place.
-     *
-     * Where the reset left attempts, those and any later ones stay, and follow the earlier ones again.
+     * Puts a reset's work back, after which the learner's training counts as not reset.
      *
      * @param ledger $ledger
      * @param \stdClass $reset
      */
     private static function put_back(ledger $ledger, \stdClass $reset): void {
-        global $DB;
-        $work = new work($ledger->userid, $ledger->course->id);
-        $content = self::read_content($reset);
-        $current = $work->read_again($content);
-        $attempts = [];
-        foreach (array_intersect_key(json_decode($reset->shifts ?? '[]', true), $current) as $part => $shift) {
-            $attempts[$part] = kept_attempts::choose_for_undo($current[$part], $content[$part], $shift);
-        }
-        $newer = $work->take($current, $attempts, $content);
-        if (work::has_progress($newer, $reset->timecreated)) {
-            self::add($ledger, 0, self::DONE, $newer);
-        }
-        $DB->delete_records(self::TABLE, ['id' => $reset->id]);
+        self::return_work($ledger, $reset);
         if ($own = $ledger->get_own()) {
             $own->timecleared = 0;
             $ledger->save();
         }
-        archived_files::put_back($content);
-        course_progress::clear_caches($ledger);
     }
 }

@@ -137,7 +137,7 @@ final class restored_ledgers {
         } else if ($shown && $shown->origin !== 'bridge' && !$ledger->has_own_work()) {
             // Its work has come back with it, and would complete the course again.
             $ledger->criteria = (new criteria_reader([$ledger->userid]))->read($ledger);
-            resets::perform($ledger, $shown);
+            resets::clear_removed($ledger, $shown);
         }
         course_progress::apply($ledger);
     }

@@ -34,6 +34,7 @@ final class result {
      * @param string $basis
      * @param int $timestarted 0 if it is not recorded
      * @param float|null $score
+     * @param bool $islook
      */
     public function __construct(
         /** @var int When it was done. */
@@ -42,7 +43,9 @@ final class result {
         public readonly string $basis,
         int $timestarted = 0,
         /** @var float|null Its share of the full marks, or null if it is unfinished, unmarked or failed outright. */
-        public readonly ?float $score = 1.0
+        public readonly ?float $score = 1.0,
+        /** @var bool Whether the learner only opened an activity, which completes it. */
+        public readonly bool $islook = false
     ) {
         $this->timestarted = min($timestarted ?: $time, $time);
     }
@@ -54,7 +57,7 @@ final class result {
      * @return self
      */
     public function with_basis(string $basis): self {
-        return new self($this->time, $basis, $this->timestarted);
+        return new self($this->time, $basis, $this->timestarted, islook: $this->islook);
     }
 
     /**

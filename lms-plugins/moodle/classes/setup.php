@@ -79,7 +79,6 @@ final class setup {
      */
     public static function run(int $frameworkid, bool $replacestoken): string {
         global $CFG;
-        require_once($CFG->dirroot . '/user/lib.php');
         require_once($CFG->dirroot . '/user/profile/lib.php');
         require_once($CFG->dirroot . '/user/profile/definelib.php');
         set_config('enablewebservices', 1);
@@ -114,7 +113,7 @@ final class setup {
     public static function format_settings(): string {
         global $CFG;
         $zone = clock::zone()->getName();
-        $lines = ['driver: moodle-plugin', "url: $CFG->wwwroot", 'token_file: secrets/moodle-token', "time_zone: $zone"];
+        $lines = ['driver: moodle-plugin', "url: $CFG->wwwroot", 'token_file: secrets/lms', "time_zone: $zone"];
         return implode("\n  ", ['lms:', ...$lines]);
     }
 
@@ -183,19 +182,23 @@ final class setup {
      * Returns the id of the service account, which cannot sign in with a browser.
      *
      * Moodle refuses web service calls from an account that has not agreed to the site policy or lacks a required field.
+     * From 5.3 it also refuses one whose authentication method is disabled, as "webservice" is. So it is a manual account
+     * without a password, which never expires.
      *
      * @return int
      */
     private static function save_account(): int {
         global $CFG, $DB;
         $key = ['username' => self::SHORTNAME, 'mnethostid' => $CFG->mnet_localhost_id];
-        $values = ['auth' => 'webservice', 'confirmed' => 1, 'suspended' => 0, 'policyagreed' => 1, 'timezone' => '99'];
+        $values = ['auth' => 'manual', 'confirmed' => 1, 'suspended' => 0, 'policyagreed' => 1, 'timezone' => '99'];
         if ($userid = $DB->get_field('user', 'id', $key)) {
-            user_update_user((object) (['id' => $userid] + $values), false);
+            account_writer::update_user(['id' => $userid] + $values);
         } else {
             $names = ['firstname' => self::NAME, 'lastname' => 'Service', 'email' => 'esrbridge@no-mail.invalid'];
-            $userid = user_create_user((object) ($key + $values + $names + ['password' => AUTH_PASSWORD_NOT_CACHED]), false);
+            $userid = account_writer::create_user($key + $values + $names);
         }
+        $DB->set_field('user', 'password', AUTH_PASSWORD_NOT_CACHED, ['id' => $userid]);
+        set_user_preference('auth_manual_passwordupdatetime', time() + 100 * YEARSECS, $userid);
         unset_user_preference('auth_forcepasswordchange', $userid);
         foreach (profile_get_user_fields_with_data($userid) as $field) {
             if ($field->is_required() && $field->is_empty()) {

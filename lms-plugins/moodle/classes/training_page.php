@@ -89,6 +89,7 @@ final class training_page {
         foreach ($ledgers as $courseid => $ledger) {
             $context = \context_course::instance($courseid);
             $cancorrect = has_capability('local/esrbridge:correct', $context);
+            $canreset = $cancorrect && resets::are_allowed($courseid);
             foreach ($ledger->get_present() as $record) {
                 $correcturl = new \moodle_url('/local/esrbridge/correct.php', ['id' => $record->id]);
                 $reseturl = new \moodle_url('/local/esrbridge/reset.php', ['record' => $record->id]);
@@ -98,7 +99,7 @@ final class training_page {
                     'origin' => get_string(self::name_source($record), 'local_esrbridge'),
                     'status' => get_string(self::name_status($ledger, $record), 'local_esrbridge'),
                     'correcturl' => $cancorrect ? $correcturl->out(false) : '',
-                    'reseturl' => $cancorrect && $record === $ledger->get_due() ? $reseturl->out(false) : '',
+                    'reseturl' => $canreset && $record === $ledger->get_due() ? $reseturl->out(false) : '',
                 ];
             }
         }
@@ -133,16 +134,34 @@ final class training_page {
             $mayundo = $isreset && $ledger && !$ledger->get_current() && has_capability('local/esrbridge:correct', $context);
             [$work, $content] = [new work($userid, $reset->courseid), resets::read_content($reset)];
             $canundo = $mayundo && $work->fits($content);
+            $undourl = $canundo ? new \moodle_url('/local/esrbridge/reset.php', ['undo' => $reset->id]) : null;
             $archives[] = [
                 'name' => $context->get_context_name(false, false, false),
                 'completed' => $isreset && $reset->timecompleted ? clock::display($reset->timecompleted) : '',
                 'archived' => clock::display($reset->timecreated),
                 'lines' => $work->describe($content, has_capability('moodle/grade:viewhidden', $context)),
                 'haschanged' => $mayundo && !$canundo,
-                'undourl' => $canundo ? (new \moodle_url('/local/esrbridge/reset.php', ['undo' => $reset->id]))->out(false) : '',
+                'undourl' => (self::get_start_undo_url($ledger, $reset) ?? $undourl)?->out(false) ?? '',
             ];
         }
         return $archives;
+    }
+
+    /**
+     * Returns the page that undoes the start of a renewal, if an archive is one that the current user can undo.
+     *
+     * @param ledger|null $ledger
+     * @param \stdClass $reset
+     * @return \moodle_url|null
+     */
+    private static function get_start_undo_url(?ledger $ledger, \stdClass $reset): ?\moodle_url {
+        global $USER;
+        $context = \context_course::instance($reset->courseid);
+        $mayundo = $reset->userid == $USER->id || has_capability('local/esrbridge:correct', $context);
+        if (!$mayundo || !$ledger || !early_renewal::is_start($reset) || !isset(early_renewal::list_undoable($ledger)[$reset->id])) {
+            return null;
+        }
+        return new \moodle_url('/local/esrbridge/renew.php', ['id' => $reset->courseid, 'undo' => 1, 'userid' => $reset->userid]);
     }
 
     /**

@@ -352,6 +352,7 @@ final class work {
                 'course_completion_crit_compl' => $row['timecompleted'] > $time,
                 'course_modules_completion' => $row['completionstate'] && $row['timemodified'] > $time,
                 'grade_grades' => self::is_new_grade($row, $time),
+                'assign_submission' => $row['status'] !== 'new', // Opening an assignment stores that.
                 default => true,
             };
             if (array_filter($rows, $isprogress)) {

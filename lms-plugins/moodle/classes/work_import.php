@@ -68,7 +68,7 @@ final class work_import {
             foreach (array_keys($components) as $component) {
                 $key = ['backupid' => $task->get_restoreid(), 'contextid' => $oldcontextid, 'component' => $component];
                 foreach ($DB->get_fieldset('backup_files_temp', 'DISTINCT filearea', $key) as $area) {
-                    if (fnmatch(strtr($components[$component], '%', '*'), $area)) {
+                    if (work::has_area($table, $component, $area)) {
                         $this->mapping->add_related_files($component, $area, "local_esrbridge_$table", $oldcontextid);
                     }
                 }
@@ -112,6 +112,9 @@ final class work_import {
         global $CFG;
         foreach (work_mapping::REFERENCES[$table] + array_fill_keys(work_mapping::USER_COLUMNS, 'user') as $column => $name) {
             $oldid = (int) ($row[$column] ?? 0);
+            if ($name === 'assign_mark' && !$oldid) {
+                continue; // Moodle finds the overall feedback by its null.
+            }
             if (isset(work_mapping::REFERENCES[$name])) {
                 $row[$column] = $this->rows[$name][$oldid]['id'] ?? 0;
             } else if ($oldid > 0) {

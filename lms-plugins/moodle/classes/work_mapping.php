@@ -25,7 +25,7 @@ namespace local_esrbridge;
  */
 final class work_mapping extends \restore_structure_step {
     /** @var string[] The columns that refer to a user, in any table. */
-    public const USER_COLUMNS = ['userid', 'grader', 'allocatedmarker', 'usermodified', 'overrideby'];
+    public const USER_COLUMNS = ['userid', 'grader', 'allocatedmarker', 'marker', 'usermodified', 'overrideby'];
 
     /**
      * @var array Each table that an archive can hold, parents first. A column refers to another of these tables, or
@@ -54,14 +54,15 @@ final class work_mapping extends \restore_structure_step {
         'xapi_states' => ['itemid' => 'context'],
         'assign_submission' => ['assignment' => 'assign'],
         'assign_grades' => ['assignment' => 'assign'],
+        'assign_mark' => ['assignment' => 'assign', 'gradeid' => 'assign_grades'],
         'assign_user_flags' => ['assignment' => 'assign'],
         'assignsubmission_file' => ['assignment' => 'assign', 'submission' => 'assign_submission'],
         'assignsubmission_onlinetext' => ['assignment' => 'assign', 'submission' => 'assign_submission'],
-        'assignfeedback_comments' => ['assignment' => 'assign', 'grade' => 'assign_grades'],
-        'assignfeedback_file' => ['assignment' => 'assign', 'grade' => 'assign_grades'],
-        'assignfeedback_editpdf_cmnt' => ['gradeid' => 'assign_grades'],
-        'assignfeedback_editpdf_annot' => ['gradeid' => 'assign_grades'],
-        'assignfeedback_editpdf_rot' => ['gradeid' => 'assign_grades'],
+        'assignfeedback_comments' => ['assignment' => 'assign', 'grade' => 'assign_grades', 'mark' => 'assign_mark'],
+        'assignfeedback_file' => ['assignment' => 'assign', 'grade' => 'assign_grades', 'mark' => 'assign_mark'],
+        'assignfeedback_editpdf_cmnt' => ['gradeid' => 'assign_grades', 'markid' => 'assign_mark'],
+        'assignfeedback_editpdf_annot' => ['gradeid' => 'assign_grades', 'markid' => 'assign_mark'],
+        'assignfeedback_editpdf_rot' => ['gradeid' => 'assign_grades', 'markid' => 'assign_mark'],
         'choice_answers' => ['choiceid' => 'choice', 'optionid' => 'choice_option'],
         'feedback_completed' => ['feedback' => 'feedback', 'courseid' => 'course'],
         'feedback_value' => ['completed' => 'feedback_completed', 'item' => 'feedback_item', 'course_id' => 'course'],
@@ -188,7 +189,7 @@ final class work_mapping extends \restore_structure_step {
      */
     private function attach_row(string $table, array $row): array {
         foreach (self::REFERENCES[$table] as $column => $name) {
-            if ($row[$column] > 0 && !isset(self::REFERENCES[$name])) {
+            if (!isset(self::REFERENCES[$name]) && $row[$column] > 0) {
                 $row[$column] = (string) ($this->find_id($name, $row[$column]) ?: $row[$column]);
             }
         }

@@ -56,6 +56,26 @@ final class work_recorder {
             recorded_work::PASS => self::record_report($event, $key),
             recorded_work::CONTRIBUTION => self::record_contribution($event, $key),
         };
+        if ($kind === recorded_work::VIEW ? self::is_awaited($event) : $kind !== recorded_work::LAUNCH) {
+            work_checks::request($userid, $event->courseid);
+        }
+    }
+
+    /**
+     * Returns whether a renewal that is open may need nothing more of an activity than this view.
+     *
+     * @param event $event
+     * @return bool
+     */
+    private static function is_awaited(event $event): bool {
+        $activity = get_fast_modinfo($event->courseid)->get_cm($event->contextinstanceid);
+        if (!$activity->completion || !course_structure::needs_only_view($activity)) {
+            return false;
+        }
+        $ledger = ledger::load($event->userid, $event->courseid);
+        $opening = (new renewal_rule($ledger, $ledger->criteria))->get_opening_time();
+        $isopen = $opening && $opening <= time();
+        return $isopen && in_array("cm$activity->id", renewal_progress::read($ledger->get_leading())->missing);
     }
 
     /**
@@ -88,7 +108,7 @@ final class work_recorder {
      * @param int $courseid
      * @return bool
      */
-    private static function has_training(int $userid, int $courseid): bool {
+    public static function has_training(int $userid, int $courseid): bool {
         global $DB;
         $parents = 'SELECT course FROM {course_completion_criteria} WHERE courseinstance = ?';
         $grandparents = "SELECT course FROM {course_completion_criteria} WHERE courseinstance IN ($parents)";

@@ -24,6 +24,7 @@
 
 use local_esrbridge\courses;
 use local_esrbridge\setup;
+use local_esrbridge\site_options;
 
 define('CLI_SCRIPT', true);
 
@@ -32,7 +33,7 @@ require_once($CFG->libdir . '/clilib.php');
 
 $defaults = [
     'months' => '', 'renewal-days' => null, 'reset-limit' => null, 'framework' => '0', 'new-token' => false, 'confirm' => false,
-    'help' => false,
+    'reminders' => null, 'resets' => null, 'strict-views' => null, 'help' => false,
 ];
 [$options, $unknown] = cli_get_params($defaults, ['h' => 'help']);
 if ($unknown) {
@@ -67,6 +68,14 @@ foreach (['renewal-days' => setup::MAX_RENEWAL_DAYS, 'reset-limit' => setup::MAX
         cli_error("--$name: " . get_string('numberinvalid', 'local_esrbridge', $max));
     }
 }
+$switches = ['reminders' => site_options::REMINDERS, 'resets' => site_options::RESETS, 'strict-views' => site_options::STRICT_VIEWS];
+$chosen = [];
+foreach ($switches as $name => $option) {
+    if (!in_array($options[$name], [null, 'yes', 'no'], true)) {
+        cli_error(get_string('cliswitch', 'local_esrbridge', $name));
+    }
+    $chosen[$option] = $options[$name] === null ? site_options::is_on($option) : $options[$name] === 'yes';
+}
 $frameworkid = $iswithin($options['framework'], PHP_INT_MAX) ? (int) $options['framework'] : -1;
 if ($frameworkid && !core_competency\competency_framework::record_exists($frameworkid)) {
     cli_error(get_string('cliframework', 'local_esrbridge'));
@@ -74,7 +83,8 @@ if ($frameworkid && !core_competency\competency_framework::record_exists($framew
 $settings = new local_esrbridge\expiry_settings(
     $months,
     (int) ($options['renewal-days'] ?? courses::get_renewal_days()),
-    (int) ($options['reset-limit'] ?? get_config('local_esrbridge', 'resetlimit'))
+    (int) ($options['reset-limit'] ?? get_config('local_esrbridge', 'resetlimit')),
+    $chosen
 );
 if ($warnings = implode("\n", $settings->list_warnings())) {
     $options['confirm'] ? cli_writeln("$warnings\n") : cli_error("$warnings\n" . get_string('cliconfirm', 'local_esrbridge'));
@@ -85,6 +95,10 @@ $settings->save();
 $token = setup::run($frameworkid, (bool) $options['new-token']);
 
 cli_writeln(get_string('setupdone', 'local_esrbridge') . "\n");
+foreach ($chosen as $option => $ison) {
+    cli_writeln(get_string("option$option", 'local_esrbridge') . ': ' . get_string($ison ? 'yes' : 'no'));
+}
+cli_writeln('');
 $problems = setup::describe_problems();
 foreach (courses::load() as $course) {
     $period = match (true) {

@@ -33,10 +33,12 @@ $observers = [
     ['eventname' => '\core\event\course_module_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_part'],
     ['eventname' => '\core\event\grade_item_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_part'],
     ['eventname' => '\core\event\course_module_updated', 'callback' => '\local_esrbridge\callbacks::record_unlocking'],
-    ['eventname' => '\core\event\course_completed', 'callback' => '\local_esrbridge\callbacks::queue_check'],
-    ['eventname' => '\mod_assign\event\submission_graded', 'callback' => '\local_esrbridge\callbacks::queue_check'],
+    ['eventname' => '\core\event\course_module_updated', 'callback' => '\local_esrbridge\callbacks::queue_course_check'],
+    ['eventname' => '\core\event\course_section_updated', 'callback' => '\local_esrbridge\callbacks::queue_course_check'],
+    ['eventname' => '\core\event\course_completion_updated', 'callback' => '\local_esrbridge\callbacks::queue_course_check'],
     ['eventname' => '\mod_quiz\event\attempt_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_attempt'],
     ['eventname' => '\mod_scorm\event\attempt_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_attempt'],
-    // It runs after the learner's transaction, so that a fault in it cannot lose their work.
+    // They run after the learner's transaction, so that a fault in them cannot lose their work.
     ['eventname' => '*', 'callback' => '\local_esrbridge\work_recorder::observe', 'internal' => false],
+    ['eventname' => '*', 'callback' => '\local_esrbridge\work_checks::observe', 'internal' => false],
 ];

@@ -26,5 +26,6 @@ defined('MOODLE_INTERNAL') || die();
 
 $callbacks = [
     ['hook' => core\hook\output\before_http_headers::class, 'callback' => 'local_esrbridge\callbacks::add_course_notice'],
+    ['hook' => core\hook\output\before_http_headers::class, 'callback' => 'local_esrbridge\callbacks::add_mapping_notice'],
     ['hook' => core_user\hook\extend_user_menu::class, 'callback' => 'local_esrbridge\callbacks::extend_user_menu'],
 ];

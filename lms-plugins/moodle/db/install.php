@@ -29,4 +29,7 @@ function xmldb_local_esrbridge_install(): void {
     local_esrbridge\reset_message::disable();
     set_config('timeinstalled', time(), 'local_esrbridge');
     set_config('renewaldays', local_esrbridge\setup::DEFAULT_RENEWAL_DAYS, 'local_esrbridge');
+    foreach (local_esrbridge\site_options::ALL as $option) {
+        local_esrbridge\site_options::set($option, true);
+    }
 }

@@ -15,7 +15,7 @@
 // along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
 
 /**
- * The plugin's notifications. Installing and upgrading leave them disabled.
+ * The plugin's notifications. Installing and upgrading leave "reset" disabled, and reminders are an option of the set-up.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -25,5 +25,6 @@
 defined('MOODLE_INTERNAL') || die();
 
 $messageproviders = [
+    'reminder' => ['defaults' => array_fill_keys(['popup', 'email'], MESSAGE_PERMITTED + MESSAGE_DEFAULT_ENABLED)],
     'reset' => ['defaults' => array_fill_keys(['popup', 'email'], MESSAGE_PERMITTED + MESSAGE_DEFAULT_ENABLED)],
 ];

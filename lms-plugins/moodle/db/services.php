@@ -210,4 +210,11 @@ $functions = [
         'type' => 'write',
         'capabilities' => 'local/esrbridge:exchange',
     ],
+    'local_esrbridge_set_mappings' => [
+        'classname' => local_esrbridge\external\mapping_list::class,
+        'methodname' => 'set_mappings',
+        'description' => 'Replaces the list of the mappings of a trust, which the plugin only displays.',
+        'type' => 'write',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
 ];

@@ -73,6 +73,14 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         set_config('timeupgraded', ($task ? $task->get_last_run_time() : 0) ?: time(), 'local_esrbridge');
         upgrade_plugin_savepoint(true, 2027010200, 'local', 'esrbridge');
     }
+    if ($oldversion < 2027010500) {
+        local_esrbridge_upgrade_tables();
+        local_esrbridge_upgrade_services('get_changes', ['set_mappings']);
+        // The other options would send messages or judge work differently, so the site chooses them.
+        local_esrbridge\site_options::set(local_esrbridge\site_options::RESETS, true);
+        set_config('gradebookmarksfrom', time(), 'local_esrbridge');
+        upgrade_plugin_savepoint(true, 2027010500, 'local', 'esrbridge');
+    }
     return true;
 }
 

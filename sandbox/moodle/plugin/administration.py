@@ -84,7 +84,7 @@ class Plugin:
             db.execute("insert or ignore into meta values (?, '')", (work.MESSAGE_ENABLED,))
 
     def break_task(self, fault: str) -> None:
-        """Make the site report one of ``health.TASK_FAULTS``."""
+        """Make the site report one of ``health.TASK_FAULTS``, or ``reminders-off``."""
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into meta values (?, '')", (fault,))
 

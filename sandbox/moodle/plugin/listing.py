@@ -14,7 +14,7 @@ from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN
 from shared.common.json_types import Json
 
-PROTOCOL: Final = 8
+PROTOCOL: Final = 9
 CATALOGUE_PROTOCOL: Final = 8
 IS_UNMAPPABLE: Final = "(idnumber = '' or not tracks_completion)"
 """An SQL condition on a course."""
@@ -39,6 +39,7 @@ def get_site(context: Context) -> Json:
             {"shortname": field["shortname"], "datatype": field["datatype"], "hidden": not field["visible"]}
             for field in context.db.execute("select * from field order by place")
         ],
+        "reminds": not context.db.execute("select 1 from meta where name = 'reminders-off'").fetchone(),
         "courses": [] if lacks else [course.idnumber for course in context.courses.values()],
         "problems": [] if lacks else [{"detail": ""} | problem for problem in health.list_problems(context)],
     }

@@ -77,7 +77,9 @@ FINDINGS_BY_CODE: Final[Mapping[str, Finding]] = {
     "wsaccessuserunconfirmed": _finding("service-account-locked", "The service account is not confirmed."),
     "wsaccessuserexpired": _finding("service-account-locked", "The service account's password has expired."),
     "wsaccessusernologin": _finding(
-        "service-account-locked", "The service account's authentication method is 'nologin'. Choose a different method."
+        "service-account-locked",
+        "The service account's authentication method is 'No login', or is disabled in Moodle 5.3 or later. Choose "
+        f"'Manual accounts'. {_RUN_SETUP}",
     ),
     **_LOGIN_FINDINGS,
 }

@@ -118,6 +118,7 @@ function close_quiz(cm_info $activity, string $how): void {
         'restricted' => $DB->set_field('course_modules', 'availability', json_encode($until), ['id' => $activity->id]),
     };
     rebuild_course_cache($activity->course);
+    core\event\course_module_updated::create_from_cm($activity)->trigger();
 }
 
 function hand_in(stdClass $user, stdClass $course, cm_info $activity): void {
@@ -197,8 +198,13 @@ function run_completion_tasks(): void {
     (new core\task\completion_regular_task())->execute();
     $DB->set_field_select('course_completions', 'reaggregate', time() - 1, 'reaggregate > 0');
     aggregate_completions(0);
-    foreach (core\task\manager::get_adhoc_tasks(local_esrbridge\task\check_completion::class) as $task) {
-        $task->execute();
-        $DB->delete_records('task_adhoc', ['id' => $task->get_id()]);
+    run_checks();
+}
+
+function run_checks(): void {
+    global $DB;
+    foreach ($DB->get_records('task_adhoc', ['component' => 'local_esrbridge'], 'id') as $row) {
+        core\task\manager::adhoc_task_from_record($row)->execute();
+        $DB->delete_records('task_adhoc', ['id' => $row->id]);
     }
 }

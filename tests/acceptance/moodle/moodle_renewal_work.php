@@ -133,9 +133,10 @@ function open_certificate(stdClass $user, stdClass $course): stdClass {
     return $DB->get_record('customcert_issues', $key, '*', MUST_EXIST);
 }
 
-// Returns what the top of the course's page tells a learner.
+// Returns what the top of the course's page tells a learner. A script's work is checked by cron, so that runs first.
 function read_notice(stdClass $user, stdClass $course): string {
     global $PAGE;
+    run_checks();
     core\session\manager::set_user($user);
     $PAGE->set_course($course);
     $PAGE->set_url('/course/view.php', ['id' => $course->id]);

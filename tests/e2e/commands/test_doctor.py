@@ -77,8 +77,11 @@ def test_moodle(folder, tmp_path):
     (tmp_path / "token").write_text(TOKEN)
     with serve_app(moodle_http.create_app(site)) as url:
         lms = {"driver": "moodle-plugin", "url": url, "token_file": tmp_path / "token"}
-        assert "protocol 8" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
+        assert "protocol 9" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
         assert run_doctor(folder, 1, lms=lms | {"time_zone": "Europe/Paris"})["lms"]["code"] == "time-zone"
+        assert "lms.reminders" not in run_doctor(folder, 0, lms=lms)
+        site.plugin.break_task("reminders-off")
+        assert run_doctor(folder, 0, lms=lms)["lms.reminders"]["status"] == "warning"
 
 
 def test_file_drivers_create_no_folders_and_an_unusable_one_is_named(folder):

@@ -123,7 +123,7 @@ final class expiry extends base {
         [$rows] = self::begin(__FUNCTION__, func_get_args());
         $users = array_filter(people::by_key(array_column($rows, 'user')));
         $keys = array_column($users, 'personkey', 'id');
-        $due = writes::run_locked(fn() => reset_queue::list_upcoming(array_keys($keys)));
+        $due = writes::run_locked(fn() => reset_queue::select_allowed(reset_queue::list_upcoming(array_keys($keys))));
         return array_values(array_map(fn($reset) => [
             'user' => $keys[$reset['userid']],
             'course' => courses::load()[$reset['courseid']]->idnumber,

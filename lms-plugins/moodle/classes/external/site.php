@@ -22,6 +22,7 @@ use local_esrbridge\clock;
 use local_esrbridge\courses;
 use local_esrbridge\health;
 use local_esrbridge\profile_fields;
+use local_esrbridge\reminders;
 
 /**
  * The function that the bridge's site check calls.
@@ -32,7 +33,7 @@ use local_esrbridge\profile_fields;
  */
 final class site extends base {
     /** @var int Raised when a function is added or changed. */
-    public const PROTOCOL = 8;
+    public const PROTOCOL = 9;
 
     /** @var string[] What the driver moodle-plugin needs, besides what this function does. */
     private const CAPABILITIES = ['local/esrbridge:exchange', 'moodle/user:create', 'moodle/user:update'];
@@ -62,6 +63,7 @@ final class site extends base {
             'timezone' => clock::zone()->getName(),
             'maxvariables' => (int) ini_get('max_input_vars'),
             'lacks' => [...$missing, ...(empty($CFG->enablecompletion) ? ['completion-off'] : [])],
+            'reminds' => reminders::are_sent(),
             'fields' => (new profile_fields())->describe(),
             'courses' => $missing ? [] : array_column(courses::load(), 'idnumber'),
             'problems' => $missing ? [] : health::list_problems(),
@@ -75,7 +77,7 @@ final class site extends base {
      */
     public static function get_site_returns(): external_single_structure {
         return new external_single_structure(self::values([
-            'protocol', 'timezone', 'maxvariables',
+            'protocol', 'timezone', 'maxvariables', 'reminds',
             'lacks' => self::texts('A capability that the caller lacks, or completion-off'),
             'fields' => self::rows(['shortname', 'datatype', 'hidden']),
             'courses' => self::texts('ID number of a course'),

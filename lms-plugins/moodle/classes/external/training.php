@@ -25,6 +25,7 @@ use local_esrbridge\cursor;
 use local_esrbridge\evidence;
 use local_esrbridge\feed;
 use local_esrbridge\listing;
+use local_esrbridge\mappings;
 use local_esrbridge\requirements;
 use local_esrbridge\unmappable;
 use local_esrbridge\writes;
@@ -294,7 +295,8 @@ final class training extends base {
      */
     public static function get_changes(string $prefix, string $cursor, bool $withbasis): array {
         [$prefix, $cursor, $withbasis] = self::begin(__FUNCTION__, func_get_args());
-        return writes::run_locked(fn() => feed::read($prefix, cursor::parse($cursor), $withbasis));
+        $page = writes::run_locked(fn() => feed::read($prefix, cursor::parse($cursor), $withbasis));
+        return $page + ['mappingsdigest' => mappings::note_read($prefix)];
     }
 
     /**
@@ -308,7 +310,7 @@ final class training extends base {
                 'user', 'course', 'status', 'completed', 'expires', 'resets', 'origin', 'replaces', 'relisted', 'basis',
                 'uncounted', 'uncountedbasis',
             ],
-            ['restarted']
+            ['restarted', 'mappingsdigest']
         );
     }
 }

@@ -19,6 +19,7 @@ namespace local_esrbridge\form;
 use local_esrbridge\courses;
 use local_esrbridge\expiry_settings;
 use local_esrbridge\setup;
+use local_esrbridge\site_options;
 
 defined('MOODLE_INTERNAL') || die();
 
@@ -48,6 +49,11 @@ final class setup_form extends \moodleform {
         $limit = (int) get_config('local_esrbridge', 'resetlimit');
         $this->add_number('resetlimit', get_string('resetlimit', 'local_esrbridge'), $limit ?: null);
         $form->addHelpButton('resetlimit', 'resetlimit', 'local_esrbridge');
+        foreach (site_options::ALL as $option) {
+            $form->addElement('advcheckbox', $option, get_string("option$option", 'local_esrbridge'));
+            $form->setDefault($option, (int) site_options::is_on($option));
+            $form->addHelpButton($option, "option$option", 'local_esrbridge');
+        }
         if (setup::is_done()) {
             $form->addElement('advcheckbox', 'newtoken', get_string('newtoken', 'local_esrbridge'));
         }
@@ -102,7 +108,8 @@ final class setup_form extends \moodleform {
     public static function read_settings(array $data): expiry_settings {
         $values = array_map(fn($course) => $data["months$course->id"] ?? $course->months ?? '', courses::load());
         $months = array_map(fn($value) => $value === '' ? null : (int) $value, $values);
-        return new expiry_settings($months, (int) $data['renewaldays'], (int) ($data['resetlimit'] ?? 0));
+        $options = array_map(boolval(...), array_intersect_key($data, array_flip(site_options::ALL)));
+        return new expiry_settings($months, (int) $data['renewaldays'], (int) ($data['resetlimit'] ?? 0), $options);
     }
 
     /**

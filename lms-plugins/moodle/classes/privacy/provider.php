@@ -24,6 +24,7 @@ use core_privacy\local\request\transform;
 use core_privacy\local\request\userlist;
 use core_privacy\local\request\writer;
 use local_esrbridge\login_messages;
+use local_esrbridge\renewal_calendar;
 use local_esrbridge\resets;
 use local_esrbridge\work;
 
@@ -45,7 +46,7 @@ final class provider implements
     private const TABLES = [
         'record' => [
             'userid', 'courseid', 'timecompleted', 'timeexpires', 'origin', 'basis',
-            'timecleared', 'timeuncounted', 'uncountedbasis', 'timedecided',
+            'timecleared', 'timeuncounted', 'uncountedbasis', 'timedecided', 'timenotified', 'progress',
         ],
         'result' => ['userid', 'courseid', 'cmid', 'part', 'kind', 'itemid', 'timecreated', 'amount'],
         'evidence' => ['userid', 'name', 'timecompleted', 'timeexpires'],
@@ -148,6 +149,7 @@ final class provider implements
             return;
         }
         resets::discard(['userid' => $context->instanceid]);
+        renewal_calendar::update([$context->instanceid], []);
         foreach (array_keys(self::TABLES) as $table) {
             $DB->delete_records("local_esrbridge_$table", ['userid' => $context->instanceid]);
         }

@@ -16,13 +16,10 @@
 
 namespace local_esrbridge\task;
 
-use local_esrbridge\certificates;
-use local_esrbridge\comparison;
-use local_esrbridge\courses;
-use local_esrbridge\writes;
+use local_esrbridge\work_checks;
 
 /**
- * Compares a user soon after Moodle has completed a course for them, so that a false date does not show until the night.
+ * Compares a user soon after their work has changed, so that neither a false date nor old advice shows until the night.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -36,13 +33,6 @@ final class check_completion extends \core\task\adhoc_task {
      * Runs the task.
      */
     public function execute(): void {
-        global $DB;
-        courses::load(true);
-        $userids = $DB->get_fieldset('user', 'id', ['id' => $this->get_custom_data()->userid, 'deleted' => 0]);
-        writes::run_locked(function () use ($userids): void {
-            foreach (comparison::list_ledgers($userids) as $ledger) {
-                writes::run_atomically(fn() => certificates::update($ledger));
-            }
-        }, self::LOCK_WAIT_SECONDS);
+        work_checks::run($this->get_custom_data()->userid, self::LOCK_WAIT_SECONDS);
     }
 }

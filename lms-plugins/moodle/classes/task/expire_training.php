@@ -23,13 +23,16 @@ use local_esrbridge\courses;
 use local_esrbridge\ledger;
 use local_esrbridge\links;
 use local_esrbridge\recorded_work;
+use local_esrbridge\reminders;
+use local_esrbridge\renewal_obstacles;
 use local_esrbridge\reset_queue;
 use local_esrbridge\resets;
 use local_esrbridge\setup;
 use local_esrbridge\writes;
 
 /**
- * Resets the managed accounts' courses whose training is due, and lets ratings lapse. It works while the bridge is down.
+ * Resets the managed accounts' courses whose training is due, lets ratings lapse, and reminds learners.
+ * It works while the bridge is down.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -67,12 +70,15 @@ final class expire_training extends \core\task\scheduled_task {
         foreach (array_chunk(comparison::list_users(), self::USERS_PER_BATCH) as $userids) {
             $due += writes::run_locked(fn() => $this->update_users($userids), self::LOCK_WAIT_SECONDS);
         }
+        $due = reset_queue::select_allowed($due);
         $admitted = writes::run_locked(fn() => reset_queue::admit($due), self::LOCK_WAIT_SECONDS);
         foreach (array_chunk(array_unique(array_column($admitted, 'userid')), self::USERS_PER_BATCH) as $userids) {
             writes::run_locked(fn() => $this->reset_users($userids, $admitted), self::LOCK_WAIT_SECONDS);
         }
         competencies::lapse_notes();
         recorded_work::delete_old();
+        $this->failures += reminders::run();
+        array_map(renewal_obstacles::remember(...), array_keys(courses::load()));
         if ($this->failures) {
             throw new \moodle_exception('taskfailed', 'local_esrbridge', '', $this->failures);
         }
@@ -109,6 +115,7 @@ final class expire_training extends \core\task\scheduled_task {
                 });
             }
         }
+        comparison::run($userids); // Their course pages now have more to list.
     }
 
     /**

@@ -27,8 +27,13 @@ defined('MOODLE_INTERNAL') || die();
 $string['archived'] = 'Archived';
 $string['archives'] = 'Earlier work';
 $string['archivesintro'] = 'This work was taken out of the course so that the course could be taken again. It has not been deleted.';
-$string['askforreset'] = 'It cannot be taken again until it has been reset. If it is not reset by tomorrow, ask your learning team.';
-$string['awaitsmark'] = 'Your new work is waiting to be marked. Please finish any other activities that this course needs.';
+$string['askforreset'] = 'It is time to renew this course. If an activity does not let you try again, ask your learning team to reset it.';
+$string['awaitsmark'] = 'Your new work is waiting to be marked: {$a}.';
+$string['calendardue'] = '{$a->course}: renew by {$a->day}';
+$string['calendarexpired'] = '{$a->course}: expired on {$a->day}';
+$string['calendaropen'] = 'Open {$a}';
+$string['calendarrenew'] = 'Renew {$a}';
+$string['checking'] = 'Your latest work is being checked. Please look again in a few minutes.';
 $string['cliapprove'] = 'To approve exactly these, run this again with --approve={$a}';
 $string['cliconfirm'] = 'Nothing was changed. If this is right, add --confirm.';
 $string['clicourse'] = 'No course has the ID number "{$a}". Set it in the course settings first. Nothing was changed.';
@@ -40,6 +45,9 @@ Options:
   --confirm               Accept shorter periods, and settings under which more completions are due.
   --renewal-days=30       Reset a course this many days before it expires. A new site has 60.
   --reset-limit=50        More resets than this in one night wait for approval. The default, 0, is automatic.
+  --reminders=yes|no      Put renewals on learners\' calendars and timelines, and remind them. A new site does.
+  --resets=yes|no         With no, the plugin resets nothing, and leaves that to Course recompletion or to teachers.
+  --strict-views=yes|no   Before the renewal days, only opening activities renews nothing. A new site has that.
   --framework=4           Keep ratings in this existing competency framework.
   --new-token             Replace the token. The old one stops working.
   -h, --help              Show this text.';
@@ -61,6 +69,7 @@ $string['cliresetshelp'] = 'Lists the course resets that wait for approval.
 Options:
   --approve=CHECKSUM  Approve the list that was shown with this checksum.
   -h, --help          Show this text.';
+$string['cliswitch'] = '--{$a} must be yes or no. Nothing was changed.';
 $string['cliwaiting'] = '{$a->course}: {$a->name} (user id {$a->userid}), completed on {$a->day}';
 $string['completed'] = 'Completed';
 $string['completedinesr'] = 'Completed on {$a}, and transferred from ESR.';
@@ -78,9 +87,10 @@ $string['confirmtitle'] = 'Record a new pass';
 $string['correct'] = 'Correct a completion';
 $string['correctcopy'] = 'This training came from ESR, so correct it there. A change here does not reach ESR, and ESR Bridge reports the difference.';
 $string['correctlink'] = 'correct';
-$string['correctown'] = 'ESR Bridge sends the change to ESR. If the only completion is removed, the course is reset and the work is archived.';
+$string['correctown'] = 'ESR Bridge sends the change to ESR. If the only completion is removed, the course is incomplete again. On a site that uses the plugin\'s resets, the work is archived.';
 $string['coursechanged'] = 'cannot be put back, because its activities have changed';
 $string['datefuture'] = 'The date must not be in the future.';
+$string['earlylook'] = 'Before {$a}, opening this course\'s activities does not by itself renew your training.';
 $string['esrbridge:correct'] = 'Correct or remove course completions, reset courses and put work back';
 $string['esrbridge:exchange'] = 'Exchange accounts and training with ESR Bridge';
 $string['esrbridge:viewtraining'] = 'View the training of other users';
@@ -100,6 +110,16 @@ $string['frameworkchoice'] = 'Competency framework';
 $string['frameworkchoice_help'] = 'Transferred training also rates the competency that has the ID number of its course. If ESR Bridge has rated people on this site before, choose that framework. Its expired ratings then lapse.';
 $string['frameworkown'] = 'Create one';
 $string['inputinvalid'] = 'The input of this operation is not valid: {$a}';
+$string['mapping:delete'] = 'Deleting it deletes its completions here. ESR keeps the training that it has, and nothing more is exchanged for it until the mapping is changed in ESR Bridge.';
+$string['mapping:mapped'] = 'This course is mapped to ESR: {$a}.';
+$string['mapping:rename'] = 'A new name or ID number keeps the mapping, so do not reuse the course for other training. It must keep an ID number.';
+$string['mapping:renamebyidnumber'] = 'A new name keeps the mapping, so do not reuse the course for other training. A new ID number stops the exchange until the mapping is changed in ESR Bridge.';
+$string['mapping:starts'] = 'for training from {$a}';
+$string['mapping:to-esr'] = 'only to ESR';
+$string['mapping:to-lms'] = 'only from ESR';
+$string['mapping:trust'] = 'for trust {$a}';
+$string['mapping:until'] = 'for training until {$a}';
+$string['messageprovider:reminder'] = 'Training is due for renewal';
 $string['messageprovider:reset'] = 'A course is ready to be taken again';
 $string['mytraining'] = 'My training';
 $string['newtoken'] = 'Replace the token. The old one stops working.';
@@ -110,6 +130,12 @@ $string['notpassed'] = 'Your latest work here is unfinished, unmarked or not a p
 $string['numberinvalid'] = 'Enter a whole number from 0 to {$a}.';
 $string['obstacle'] = 'This course cannot be renewed at present, because of how it is set up. Please ask your learning team.';
 $string['operationunknown'] = 'There is no such operation: {$a}';
+$string['optionreminders'] = 'Remind learners of their renewals';
+$string['optionreminders_help'] = 'Each expiry is on the learner\'s calendar and timeline. They get one message for all their courses when the days to renew begin, and 30 and 7 days before the expiry. Days that have already passed are not made up for. This applies only to accounts whose training ESR Bridge manages.';
+$string['optionresets'] = 'Reset courses that are due';
+$string['optionresets_help'] = 'Without this, the plugin archives no work and replaces no certificate, and learners have no "Start my renewal". Use Course recompletion, or reset courses yourself. Training still expires, and renewals still go to ESR.';
+$string['optionstrictviews'] = 'Before the days to renew, a view alone renews nothing';
+$string['optionstrictviews_help'] = 'In a course that needs only a view, a learner who opens it early may just be looking something up. With this, she renews early by choosing "Start my renewal". Without it, any view in the second half of the period is a renewal.';
 $string['origin'] = 'Source';
 $string['originbridge'] = 'ESR';
 $string['originlms'] = 'This site';
@@ -144,6 +170,7 @@ $string['privacy:metadata:origin'] = 'Whether the completion came from ESR';
 $string['privacy:metadata:part'] = 'The activity, grade or sign-off that the work was for';
 $string['privacy:metadata:personkey'] = 'The number of the trust and of the person in ESR';
 $string['privacy:metadata:profile'] = 'Names, user name, e-mail address, last access and profile fields, to match accounts to people';
+$string['privacy:metadata:progress'] = 'What its renewal still needs';
 $string['privacy:metadata:record'] = 'Current and earlier course completions';
 $string['privacy:metadata:reset'] = 'Work that was taken out of a course so that it could be taken again';
 $string['privacy:metadata:result'] = 'What a learner did in an activity, and when';
@@ -153,12 +180,14 @@ $string['privacy:metadata:timecompleted'] = 'When the training was completed';
 $string['privacy:metadata:timecreated'] = 'When the work was done';
 $string['privacy:metadata:timedecided'] = 'When work was last done that a teacher has counted as a renewal, or declined';
 $string['privacy:metadata:timeexpires'] = 'When the training expires';
+$string['privacy:metadata:timenotified'] = 'When the learner was last asked to renew it';
 $string['privacy:metadata:timeuncounted'] = 'When work was done that may have been a renewal, but renewed nothing';
 $string['privacy:metadata:uncountedbasis'] = 'What that work was, such as a mark or an attempt';
 $string['privacy:metadata:userid'] = 'The user';
 $string['problemactivityclosed'] = 'Nobody can renew it, because "{$a}" is hidden or closed. Show that activity, or remove its closing date or its restriction by date.';
 $string['problemactivityonce'] = 'Nobody can renew it, because "{$a}" can be done only once and cannot be archived. Take it out of "Course completion", or reset the course yourself each period.';
 $string['problemcertificateopen'] = 'Opening "{$a}" completes it, which is no training. Restrict access to that certificate by the assessment, or add the assessment under "Course completion".';
+$string['problemcolumnsunknown'] = 'It is not reset, because this release of the plugin does not know these columns of Moodle\'s tables: {$a}. Upgrade the plugin.';
 $string['problemcompletionoff'] = 'Completion tracking is off. Turn it on in the course settings.';
 $string['problemcriteriamissing'] = 'It has no completion conditions, so nobody can complete it here. Add them under "Course completion".';
 $string['problemcriteriarecur'] = 'A date or a length of enrolment completes it, which renews nothing. Under "Course completion", require an activity too.';
@@ -166,7 +195,18 @@ $string['problemenrolmentoff'] = 'Manual enrolment is off, so only people who ar
 $string['problemidnumbershared'] = 'An older course has the same ID number, so this one is ignored.';
 $string['problemperiodmissing'] = 'It has no period, so a completion earned here never expires. If that is right, give it 0 months.';
 $string['ratingwithdrawn'] = 'The training was withdrawn.';
+$string['remindersubject'] = 'Please renew {$a->course}';
+$string['remindersubjectmany'] = 'Please renew {$a->count} of your courses';
+$string['remindertext'] = 'Hello {$a->firstname},
+
+It is time to renew this training:
+
+{$a->courses}
+
+Each course\'s page says what to do. If a course has been reset so that you can take it again, your earlier work is listed under "My training":
+{$a->link}';
 $string['remove'] = 'Remove it: the training did not take place';
+$string['renewal'] = 'Renewal';
 $string['renewaldays'] = 'Days to renew before the expiry';
 $string['renewaldays_help'] = 'Courses are reset this many days before they expire, so that people can renew in time. The training stays valid until it expires.';
 $string['renewals'] = 'Renewals';
@@ -182,11 +222,19 @@ $string['renewalswaiting'] = 'Learners whose work may have renewed their trainin
 $string['renewalswork:attempt'] = 'Worked in a package or tool, with no new result that counted';
 $string['renewalswork:mark'] = 'The mark was saved again, with no new work or no new value';
 $string['renewalswork:view'] = 'Opened everything again, with no new tick or answer that counted';
+$string['renewcertificates'] = 'Until you have renewed, you may not be able to open: {$a}. If you need a copy, download it first.';
+$string['renewcloses'] = 'You will no longer see your earlier answers, files, marks and feedback in: {$a}.';
 $string['renewconfirm'] = 'Your earlier work in this course will be archived, so that you can do it afresh. It stays listed under "My training", and anything that you have recently passed again still counts. Your training stays valid until it expires.';
 $string['renewdone'] = 'Your renewal has started. Please do the activities again.';
 $string['renewoffer'] = 'Opening your earlier work does not renew it. To begin every activity afresh, choose:';
-$string['renewrefused'] = 'Your renewal has already started, or it is too early to renew. Nothing was changed.';
+$string['renewrefused'] = 'Your renewal has already started, or cannot be started at present. Nothing was changed. If you cannot do the activities again, ask your learning team.';
 $string['renewstart'] = 'Start my renewal';
+$string['renewstarted'] = 'You started your renewal on {$a}. Until you begin new work, you can get your earlier work back:';
+$string['renewundo'] = 'Undo the start of the renewal';
+$string['renewundoable'] = 'You can undo this until you begin new work, or the course is reset for the renewal.';
+$string['renewundoconfirm'] = 'The earlier attempts, marks and feedback will return to the course, and what they unlocked will open again. The expiry stays the same, and the renewal can be started again later.';
+$string['renewundodone'] = 'The earlier work is back in the course.';
+$string['renewundorefused'] = 'This cannot be undone, because new work has begun, or the course has been renewed, reset or changed since. Nothing was changed.';
 $string['resetgone'] = 'This has changed since the page was opened. Open the training record again.';
 $string['resetlimit'] = 'Resets in one night without approval';
 $string['resetlimit_help'] = 'If more resets than this fall due in one night, they wait for approval. If it is empty, the limit is 2% of the completions in the accounts that ESR Bridge manages, and at least 10.';
@@ -194,7 +242,7 @@ $string['resetlink'] = 'reset now';
 $string['resetrecord'] = 'Reset a course';
 $string['resetrecordconfirm'] = 'The work on the completion conditions will be archived, so that the course can be taken again. Recent work towards the renewal stays. If the course uses Course recompletion, its settings decide what is taken out.';
 $string['resetrecorddone'] = 'The course has been reset, and the work is listed under "Earlier work".';
-$string['resetrecordrefused'] = 'This course is not due any more, so nothing was changed.';
+$string['resetrecordrefused'] = 'This course is not due any more, or the plugin may not reset it. Nothing was changed.';
 $string['resetsubject'] = '{$a->course}: please take this course again';
 $string['resettext'] = 'Hello {$a->firstname},
 
@@ -220,7 +268,7 @@ $string['statusexpired'] = 'Expired: due now';
 $string['statusoutlasted'] = 'Not used: the completion on this site lasts longer';
 $string['stilltodo'] = 'Still to do for your renewal: {$a}.';
 $string['takeagain'] = 'Please take this course again.';
-$string['taskexpire'] = 'Reset courses whose training has expired';
+$string['taskexpire'] = 'Reset courses that are due, and remind learners';
 $string['taskfailed'] = '{$a} courses could not be updated. The task log names them.';
 $string['tokenkept'] = 'The existing token still works. If it is lost, run the set-up again and replace it (--new-token).';
 $string['tokennew'] = 'Save this token in the file that token_file names. It is not shown again:';

@@ -4,7 +4,7 @@ from typing import Final
 
 from shared.lms.products.moodle.plugin.reader import BASIS_PROTOCOL_VERSION
 from shared.lms.products.moodle.plugin.responses import Problem, Site
-from shared.lms.writer_port import PluginDescription, SiteProblem
+from shared.lms.writer_port import PluginDescription, SiteProblem, SiteWarning
 
 RESETS_PROTOCOL_VERSION: Final = 3
 """From this version on, the plugin archives work, and resets only the accounts that the bridge names."""
@@ -51,6 +51,15 @@ _SENTENCES: Final = {
         "archives cannot be put back. Restore them from the recycle bin or a backup, or run the plugin's set-up again "
         "to accept that."
     ),
+    "columns-unknown": (
+        "The course '{course}' is not reset, because the plugin does not know these columns of Moodle's tables: "
+        "{detail}. Install a plugin that supports this Moodle, or turn off resets in its set-up and reset courses "
+        "yourself."
+    ),
+    "certificates-unknown": (
+        "Renewals do not replace Custom certificates, because the plugin does not know these columns: {detail}. "
+        "Install a plugin that supports this release of Custom certificate."
+    ),
     "idnumber-missing": (
         "The course that had the ID number '{course}' has lost it. Give it back, or run the plugin's set-up again if "
         "the course is retired."
@@ -71,6 +80,13 @@ _OLD_PLUGIN: Final = SiteProblem(
     "from this release.",
 )
 
+_NO_REMINDERS: Final = SiteWarning(
+    "reminders",
+    "The plugin reminds nobody before their training expires.",
+    "Turn on reminders in the plugin's set-up (--reminders=yes), and keep 'Training is due for renewal' enabled in "
+    "Moodle's notification settings. Ignore this if something else reminds people.",
+)
+
 
 def describe_site(site: Site) -> PluginDescription:
     """Return the plugin's version and the site's problems."""
@@ -78,7 +94,8 @@ def describe_site(site: Site) -> PluginDescription:
     courses = None if site.courses is None else frozenset(site.courses)
     is_limited = RESETS_PROTOCOL_VERSION <= site.protocol < BASIS_PROTOCOL_VERSION
     limits = "which cannot report what a completion rests on" if is_limited else ""
-    return PluginDescription(f"plugin protocol {site.protocol}", limits, problems, courses)
+    warnings = [_NO_REMINDERS] if site.reminds is False else []
+    return PluginDescription(f"plugin protocol {site.protocol}", limits, problems, courses, warnings=warnings)
 
 
 def _describe_problem(problem: Problem) -> SiteProblem:

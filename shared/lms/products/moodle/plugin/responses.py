@@ -25,7 +25,7 @@ class Problem(msgspec.Struct, frozen=True):
     used: bool
     count: int
     detail: str = ""
-    """The name of the activity concerned. It is users' text."""
+    """The name of the activity or the columns concerned. It is users' text."""
 
 
 class Site(msgspec.Struct, frozen=True):
@@ -38,6 +38,8 @@ class Site(msgspec.Struct, frozen=True):
     fields: list[SiteField]
     courses: list[str] | None = None
     problems: list[Problem] = []
+    reminds: bool | None = None
+    """Whether learners are reminded before their training expires. Plugins before 6.0 do not say."""
 
 
 class Course(msgspec.Struct, frozen=True):

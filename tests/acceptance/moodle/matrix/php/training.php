@@ -3,6 +3,7 @@
 
 namespace matrix;
 
+use local_esrbridge\course_notice;
 use local_esrbridge\early_renewal;
 
 const SECONDS_OF_WORK = 25 * MINSECS;
@@ -39,18 +40,28 @@ function for_each(array $sittings, callable $step): void {
     }
 }
 
-// Chooses "Start my renewal" if Moodle refuses something that the training consists of.
+// Chooses "Start my renewal" if Moodle refuses something that the training consists of, or the page says that a view is too little.
 function find_way_in(sitting $sitting): void {
     if (!$sitting->passes) {
         return;
     }
     $assessed = array_filter($sitting->parts, fn($part) => $part->plan->is_assessed);
     foreach ($assessed ?: $sitting->parts as $part) {
-        if ($part->is_refused() && start_renewal($sitting, $part->course)) {
+        if (($part->is_refused() || is_warned($sitting, $part->course)) && start_renewal($sitting, $part->course)) {
             $sitting->help[] = 'start';
         }
         $sitting->isblocked = $sitting->isblocked || $part->is_refused();
     }
+}
+
+function is_warned(sitting $sitting, \stdClass $coursewithpart): bool {
+    foreach ([$coursewithpart, find_course($sitting->plan->name)] as $course) {
+        act_as($sitting->user, $course);
+        if (str_contains(course_notice::load($sitting->user->id, $course->id)?->render() ?? '', 'does not by itself renew')) {
+            return true;
+        }
+    }
+    return false;
 }
 
 function start_renewal(sitting $sitting, \stdClass $coursewithpart): bool {
