@@ -21,6 +21,7 @@ require(__DIR__ . '/moodle_privacy.php');
 require(__DIR__ . '/moodle_work.php');
 require(__DIR__ . '/moodle_renewal_work.php');
 require(__DIR__ . '/moodle_activities.php');
+require(__DIR__ . '/moodle_pages.php');
 
 core\session\manager::set_user(get_admin());
 $input = json_decode(stream_get_contents(STDIN), true);
@@ -85,6 +86,7 @@ switch ($argv[2]) {
         $DB->set_field('task_scheduled', 'nextruntime', time() + 20 * YEARSECS);
         set_config('timeinstalled', time(), 'local_esrbridge');
         set_config('renewaldays', 0, 'local_esrbridge'); // A story that needs them sets them.
+        local_esrbridge\site_options::set('reminders', false);
         $token = local_esrbridge\setup::run(0, true);
         echo json_encode(['token' => $token, 'url' => $CFG->wwwroot, 'framework' => (int) get_config('local_esrbridge', 'framework')]);
         break;
@@ -109,6 +111,24 @@ switch ($argv[2]) {
     case 'set_period':
         local_esrbridge\courses::set_months($course->id, $input['months']);
         set_config('renewaldays', $input['days'], 'local_esrbridge');
+        break;
+    case 'turn_on_reminders':
+        local_esrbridge\site_options::set('reminders', true);
+        break;
+    case 'allow_sign_in':
+        echo allow_sign_in($user, $input['password']);
+        break;
+    case 'train_everywhere':
+        train_everywhere($input['keys']);
+        break;
+    case 'show_plugin':
+        set_config('timesetup', $input['shows'] ? time() : 0, 'local_esrbridge');
+        break;
+    case 'add_manager':
+        echo add_manager();
+        break;
+    case 'add_locked_certificate':
+        add_locked_certificate($course, get_activity($course, $input['key']));
         break;
     case 'add_competency':
         core_competency\api::create_competency((object) [
