@@ -1,6 +1,7 @@
 """The HTTP endpoints of the simulated Totara: OAuth tokens and GraphQL.
 
-As in the product, errors have status 200, except the rate limit (429), a wrong method (400) and an outage (503).
+As in the product, errors have status 200, except the rate limit (429), a wrong method or a disabled API (400)
+and an outage (503).
 """
 
 import base64
@@ -51,8 +52,10 @@ def create_app(site: SandboxTotara) -> FastAPI:
 
 
 def _refuse_at_gateway(site: SandboxTotara, body: bytes) -> Response | None:
-    """Return a simulated web server or gateway error if one is configured, otherwise None."""
+    """Return the error of a disabled API, or of a simulated web server or gateway, otherwise None."""
     settings = site.settings
+    if not settings.api_enabled:
+        return JSONResponse({"errors": [{"message": "Feature api is not available."}]}, 400)
     if settings.gateway_responses:
         (status, headers), settings.gateway_responses = settings.gateway_responses[0], settings.gateway_responses[1:]
         return Response("Gateway error page", status, headers)

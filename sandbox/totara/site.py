@@ -67,6 +67,8 @@ class SandboxTotara(TotaraCatalogue):
             return {"error": "unsupported_grant_type", "error_description": "The grant type is not supported"}
         if not is_known_client or self.settings.client_disabled:
             return {"error": "invalid_client", "error_description": "Client authentication failed"}
+        if not self.settings.api_enabled:
+            return {"error": "access_denied", "hint": "'totara_api' feature is not enabled."}
         access_token = secrets.token_urlsafe(24)
         self._tokens.add(access_token)
         return {"token_type": "Bearer", "expires_in": 86400, "access_token": access_token}

@@ -77,6 +77,7 @@ class TotaraSettings:
 
     client_id: str = "esr-bridge"
     client_secret: str = "invented-secret"  # noqa: S105 - a dummy secret
+    api_enabled: bool = True
     client_disabled: bool = False
     service_suspended: bool = False
     service_zone: str = "Europe/Paris"

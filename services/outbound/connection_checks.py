@@ -12,10 +12,10 @@ from services.outbound.lms.drivers import DriverFactory, describe_plugins
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.contracts.administration.connections import ConnectionCheck
-from shared.errors import BridgeError
+from shared.errors import BridgeError, LmsMisconfiguredError
 from shared.events import CertificationLink
 from shared.lms.driver_state import DriverStateStorage, StateEntries
-from shared.lms.writer_port import Account, PluginDescription
+from shared.lms.writer_port import Account, Channel, Finding, PluginDescription
 from shared.platform.connection_checks import (
     LMS_REMEDY,
     Probe,
@@ -78,7 +78,7 @@ async def _check_lms(
         is_in_files = bool(trust.lms.url) and "://" not in trust.lms.url
         drivers = await create_drivers(trust, files if is_in_files else Path(scratch), clock, NO_RECORDS)
         try:
-            findings = dict.fromkeys([finding for channel in drivers.channels for finding in await channel.check()])
+            findings = dict.fromkeys([finding for channel in drivers.channels for finding in await _check(channel)])
             summary = f"{', '.join(sorted(trust.lms.drivers))} {trust.lms.url}".strip()
             failures = [report_failure("lms", item.code, item.sentence, LMS_REMEDY) for item in findings]
             checks = failures or [report_success("lms", summary)]
@@ -89,6 +89,14 @@ async def _check_lms(
             return checks
         finally:
             await drivers.close()
+
+
+async def _check(channel: Channel) -> Sequence[Finding]:
+    """One driver's refusal must not hide what the others would find."""
+    try:
+        return await channel.check()
+    except LmsMisconfiguredError as error:
+        return [Finding(error.finding, error.sentence)]
 
 
 def _report_plugin(plugin: PluginDescription, mapped: set[str]) -> Iterator[ConnectionCheck]:

@@ -187,6 +187,14 @@ class HierarchyItem:
     parent: str = ""
 
 
+WithdrawalReason = Literal["", "ended", "removed", "corrected", "uncounted", "undone"]
+"""Why a copy is withdrawn, for the LMS to tell the learner. It is empty for a write, and for a repair.
+
+ESR has ``ended`` the training early, ``removed`` it or ``corrected`` its day. It is ``uncounted`` if ESR still has it
+but it no longer leads to this copy, and ``undone`` by a rollback or the correction of a link.
+"""
+
+
 @dataclass(frozen=True, slots=True)
 class Certification:
     """A certification completion reported by ESR. Dates are ISO days in the UK.
@@ -204,6 +212,7 @@ class Certification:
     """Wrong days that this completion corrects. They may still be in an LMS that cannot withdraw them."""
     is_repeat: bool = False
     """Whether this day was written before and is not known to be lost, so that at most its expiry is new."""
+    reason: WithdrawalReason = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -217,6 +226,7 @@ class Evidence:
     expires_on: str
     replaces: tuple[str, ...] = ()
     """Wrong days that this item corrects. It is then written even though its reference was written before."""
+    reason: WithdrawalReason = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -37,6 +37,13 @@ final class clock {
         return $time > 0 ? self::at($time)->format('Y-m-d\TH:i:sP') : '';
     }
 
+    /**
+     * Returns the date of a timestamp for people to read. It is the site's day, wherever the reader is.
+     */
+    public static function display(int $time): string {
+        return userdate($time, get_string('strftimedate', 'langconfig'), self::zone()->getName());
+    }
+
     public static function milliseconds(): int {
         return (int) (microtime(true) * 1000);
     }

@@ -54,7 +54,7 @@ final class comparison {
         $transaction = $DB->start_delegated_transaction();
         self::save_days($stored, $days);
         if ($deletedids = array_keys(array_filter(array_column($users, 'deleted', 'id')))) {
-            foreach ([evidence::TABLE, links::TABLE, assignments::TABLE] as $table) {
+            foreach ([evidence::TABLE, links::TABLE, assignments::TABLE, reasons::TABLE] as $table) {
                 $DB->delete_records_list($table, 'userid', $deletedids);
             }
         }

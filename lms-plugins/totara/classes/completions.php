@@ -76,15 +76,16 @@ final class completions {
     /**
      * Withdraws completions. Each user gets back the record that they would have without it.
      *
-     * @param array $input rows as for record
+     * @param array $input rows as for record, each with an optional reason
      * @return array outcomes: withdrawn, absent or refused
      */
     public static function withdraw(array $input): array {
         self::load_libraries();
-        $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
+        $rows = operations::rows($input, ['user', 'certification', 'completed_on', 'reason']);
         return operations::run_locked(function() use ($rows) {
             $outcomes = [];
             foreach (self::resolve($rows, $outcomes) as $index => $row) {
+                $row->reason = $rows[$index]['reason'];
                 $outcomes[$index] = withdrawal::run($row);
             }
             ksort($outcomes);

@@ -30,11 +30,11 @@ final class evidence {
             $outcomes = $batch = [];
             $items = self::load_items(array_column($users, 'id'));
             foreach ($rows as $index => $row) {
-                $name = self::format_name($row);
+                $name = new evidence_name($row['name'], $row['expires_on']);
                 $idnumber = self::format_idnumber($row['reference']);
                 $existing = $items[$users[$index]->id][$idnumber] ?? [];
                 $matching = array_filter($existing, function($item) use ($name, $row) {
-                    return $item->shortname === $name && clock::day((int) $item->timecompleted) === $row['completed_on'];
+                    return $name->matches($item->shortname) && clock::day((int) $item->timecompleted) === $row['completed_on'];
                 });
                 if (!clock::midnight($row['completed_on'])) {
                     $outcomes[$index] = operations::outcome('refused', 'date-invalid');
@@ -43,7 +43,7 @@ final class evidence {
                 } else {
                     self::delete($users[$index]->id, $idnumber, $items);
                     $batch[$index] = (object) ['userid' => $users[$index]->id, 'fields' => [
-                        'certificationshortname' => $name,
+                        'certificationshortname' => $name->format(),
                         'certificationidnumber' => $idnumber,
                         'completiondate' => (string) max(0, clock::midnight($row['completed_on'])),
                     ]];
@@ -75,14 +75,16 @@ final class evidence {
             }
         }
         $DB->insert_records('totara_evidence_type_info_data', $values);
-        self::register(self::load_items(array_column($items, 'userid')));
+        $stored = self::load_items(array_column($items, 'userid'));
+        self::register($stored);
+        reasons::forget_evidence($stored);
         return array_fill_keys(array_keys($items), operations::outcome('added'));
     }
 
     /**
      * Withdraws evidence by its reference.
      *
-     * @param array $input rows: [{user, reference}]
+     * @param array $input rows: [{user, reference, reason}]
      * @return array outcomes: withdrawn, absent or refused
      */
     public static function withdraw(array $input): array {
@@ -90,8 +92,14 @@ final class evidence {
             $outcomes = [];
             $items = self::load_items(array_column($users, 'id'));
             foreach ($rows as $index => $row) {
-                $existed = self::delete($users[$index]->id, self::format_idnumber($row['reference']), $items);
-                $outcomes[$index] = operations::outcome($existed ? 'withdrawn' : 'absent');
+                $userid = $users[$index]->id;
+                $idnumber = self::format_idnumber($row['reference']);
+                $item = $items[$userid][$idnumber][0] ?? null;
+                self::delete($userid, $idnumber, $items);
+                if ($item) {
+                    reasons::save_for_evidence($userid, $idnumber, $item, $row['reason']);
+                }
+                $outcomes[$index] = operations::outcome($item ? 'withdrawn' : 'absent');
             }
             return $outcomes;
         });
@@ -109,7 +117,7 @@ final class evidence {
         $records = [];
         foreach ($DB->get_records_list(self::TABLE, 'userid', array_keys($users), 'id') as $row) {
             $item = $items[$row->userid][$row->idnumber][0] ?? null;
-            $expires = $item && preg_match('/ \(until (\d{4}-\d\d-\d\d)\)$/', $item->shortname, $parts) ? $parts[1] : '';
+            $expires = $item ? evidence_name::parse($item->shortname)->expires : '';
             $records[] = [
                 $users[$row->userid]->personkey, 'evidence', (string) substr($row->idnumber, strlen(self::PREFIX)),
                 clock::day((int) ($item ?? $row)->timecompleted), $expires, 'bridge', !$item, '',
@@ -122,7 +130,7 @@ final class evidence {
      * Runs the callback for the rows whose user exists. Users and rows are keyed by row index.
      */
     private static function process_rows(array $input, callable $callback): array {
-        $rows = operations::rows($input, ['user', 'reference', 'name', 'completed_on', 'expires_on']);
+        $rows = operations::rows($input, ['user', 'reference', 'name', 'completed_on', 'expires_on', 'reason']);
         return operations::run_locked(function() use ($rows, $callback) {
             $people = people::by_key(array_column($rows, 'user'));
             $users = $outcomes = [];
@@ -139,14 +147,6 @@ final class evidence {
         });
     }
 
-    /**
-     * This type of evidence has no expiry field, so the expiry date goes into the name.
-     */
-    private static function format_name(array $row): string {
-        $until = $row['expires_on'] === '' ? '' : " (until {$row['expires_on']})";
-        return \core_text::substr($row['name'], 0, 255 - \core_text::strlen($until)) . $until;
-    }
-
     private static function format_idnumber(string $reference): string {
         return \core_text::substr(self::PREFIX . $reference, 0, 100);
     }
@@ -154,7 +154,7 @@ final class evidence {
     /**
      * Returns lists of the bridge's items (id, shortname, timecompleted), by user id and ID number.
      */
-    private static function load_items(array $userids): array {
+    public static function load_items(array $userids): array {
         global $DB;
         if (!$userids) {
             return [];
@@ -202,9 +202,9 @@ final class evidence {
     }
 
     /**
-     * Deletes a user's items with an ID number, also from the loaded items. Returns whether there were any.
+     * Deletes a user's items with an ID number, also from the loaded items.
      */
-    private static function delete(int $userid, string $idnumber, array &$items): bool {
+    private static function delete(int $userid, string $idnumber, array &$items): void {
         global $DB;
         $existing = $items[$userid][$idnumber] ?? [];
         unset($items[$userid][$idnumber]);
@@ -212,6 +212,5 @@ final class evidence {
         foreach ($existing as $item) {
             evidence_item::load_by_id($item->id)->delete();
         }
-        return (bool) $existing;
     }
 }

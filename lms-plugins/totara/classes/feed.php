@@ -97,7 +97,7 @@ final class feed {
         $hadprefix = $DB->sql_like('s.useridnumber', '?');
         $hasdata = implode(' OR ', array_map(function($table) {
             return 'EXISTS (SELECT 1 FROM {' . $table . '} t WHERE t.userid = u.id)';
-        }, [days::TABLE, evidence::TABLE, links::TABLE, assignments::TABLE]));
+        }, [days::TABLE, evidence::TABLE, links::TABLE, assignments::TABLE, reasons::TABLE]));
         $sql = "SELECT u.id
                   FROM {user} u
                  WHERE ($hasprefix

@@ -40,6 +40,20 @@ final class health {
         return ['problems' => $problems];
     }
 
+    /**
+     * Tells a caller that may not use the plugin which capabilities it lacks itself, and nothing about the site.
+     *
+     * @param array $input capabilities, as for check()
+     */
+    public static function check_caller(array $input): array {
+        $missing = array_filter(operations::keys($input, 'capabilities'), [self::class, 'is_missing']);
+        $problems = [];
+        foreach (array_unique(array_merge([operations::CAPABILITY], $missing)) as $name) {
+            $problems[] = ['code' => 'capability-missing', 'subject' => $name];
+        }
+        return ['problems' => $problems];
+    }
+
     private static function check_tasks(): array {
         global $DB;
         $lastrun = (int) $DB->get_field_sql('SELECT MAX(lastruntime) FROM {task_scheduled}');

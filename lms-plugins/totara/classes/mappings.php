@@ -11,6 +11,9 @@ defined('MOODLE_INTERNAL') || die();
  * A setting's name has the service account's tenant, so that no tenant can replace another's list.
  */
 final class mappings {
+    /** Needed in the system context to see every mapping. */
+    public const CAPABILITY = 'totara/certification:configurecertification';
+
     /** Each change of a setting empties the cache of the plugin's settings. */
     private const CALL_PRECISION_SECONDS = MINSECS;
 

@@ -18,7 +18,7 @@ final class withdrawal {
     /**
      * Withdraws a completion atomically.
      *
-     * @param \stdClass $row user, program, time and day
+     * @param \stdClass $row user, program, time, day and reason
      * @return array the outcome: withdrawn, absent or refused
      */
     public static function run(\stdClass $row): array {
@@ -32,6 +32,9 @@ final class withdrawal {
         }
         $transaction = $DB->start_delegated_transaction();
         $iswritten = self::delete($row, $stored);
+        if ($iswritten) {
+            reasons::save_for_completion($row);
+        }
         $days = comparison::run([$key['userid']], [(object) ($key + ['day' => $row->day])]);
         $transaction->allow_commit();
         assignments::remove_if_unused($row, $days[$key['userid']][$key['certifid']]);

@@ -48,5 +48,12 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
         upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
     }
 
+    if ($oldversion < 2027010500) {
+        if (!$manager->table_exists('local_esrbridge_reason')) {
+            $manager->install_one_table_from_xmldb_file(__DIR__ . '/install.xml', 'local_esrbridge_reason');
+        }
+        upgrade_plugin_savepoint(true, 2027010500, 'local', 'esrbridge');
+    }
+
     return true;
 }

@@ -77,7 +77,7 @@ class SandboxPlugin:
     def reinstall(self) -> None:
         """Uninstall the plugin, which drops its tables, and install it again."""
         with database.transaction(self._path) as db:
-            for table in ("day", "evidence", "status", "token", "link", "assignment", "mappings"):
+            for table in ("day", "evidence", "status", "token", "link", "assignment", "mappings", "reason"):
                 db.execute(f"delete from plugin_{table}")  # noqa: S608
         self._install()
 
@@ -125,14 +125,17 @@ class SandboxPlugin:
             "changes": self._read_changes,
             "set_mappings": _set_mappings,
             "record_completions": partial(_record_completions, self._settings),
-            "withdraw_completions": partial(_write_rows, UserWriter.withdraw_completion),
-            "add_evidence": partial(_write_rows, UserWriter.add_evidence),
-            "withdraw_evidence": partial(_write_rows, UserWriter.withdraw_evidence),
+            "withdraw_completions": partial(_withdraw, self._settings, UserWriter.withdraw_completion),
+            "add_evidence": partial(_add_evidence, self._settings),
+            "withdraw_evidence": partial(_withdraw, self._settings, UserWriter.withdraw_evidence),
         }
         return {f"{NAME}_{name}": partial(self._run, name, handler) for name, handler in handlers.items()}
 
     def _run(self, operation: str, handler: Handler, **arguments: Json) -> Json:
         if "local/esrbridge:exchange" not in self._settings.capabilities:
+            if operation == "health" and self._settings.plugin_protocol >= 9:
+                missing = _list_missing_capabilities(self._settings, arguments["input"])
+                return {"problems": [{"code": "capability-missing", "subject": name} for name in missing]}
             raise RefusedError(REFUSED)
         if self._settings.plugin_protocol < _FIRST_PROTOCOL.get(operation, 1):
             raise RefusedError(f"There is no such operation: {operation}")
@@ -168,6 +171,24 @@ def _write_rows(write: Callable[[UserWriter, Json], Json], comparison: Compariso
             write(UserWriter(comparison, user), row) if user else build_outcome("refused", "unknown-account")
         )
     return {"outcomes": [outcomes[index] for index in sorted(outcomes)]}
+
+
+def _add_evidence(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
+    add = partial(UserWriter.add_evidence, shortens_name=settings.plugin_protocol >= 9)
+    return _write_rows(add, comparison, params)
+
+
+def _withdraw(
+    settings: TotaraSettings, write: Callable[[UserWriter, Json], Json], comparison: Comparison, params: Json
+) -> Json:
+    """The simulated site has no pages, so it only logs the reasons that it is given."""
+    if settings.plugin_protocol < 9 and any("reason" in row for row in params["rows"]):
+        raise RefusedError('Field "reason" is not defined')
+    response = _write_rows(write, comparison, params)
+    for row, outcome in zip(params["rows"], response["outcomes"], strict=True):
+        if outcome["outcome"] == "withdrawn" and row.get("reason"):
+            state.insert(comparison.db, "plugin_reason", {"user": row["user"], "reason": row["reason"]})
+    return response
 
 
 def _set_mappings(comparison: Comparison, params: Json) -> Json:
@@ -215,18 +236,20 @@ TASKS: Final = frozenset(
 def check_site(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
     """Return the site's problems, each as a code and the task, capability or certification concerned."""
     rows = [row for row in state.find(comparison.db, "certif") if row["idnumber"]]
-    harmless = () if settings.hides_suspension else ("moodle/user:viewhiddendetails",)
     subjects = {
         "cron-stopped": [""] * settings.cron_stopped,
         "task-disabled": sorted(settings.disabled_tasks & TASKS),
         "certification-duplicated": [name for name, n in Counter(row["idnumber"] for row in rows).items() if n > 1],
         "certification-unusable": [row["idnumber"] for row in rows if not _can_expire(settings, comparison, row["id"])],
         "exception-unresolved": _list_exceptions(comparison, params["prefix"]) if "prefix" in params else [],
-        "capability-missing": [
-            name for name in params.get("capabilities") or () if name not in {*settings.capabilities, *harmless}
-        ],
+        "capability-missing": _list_missing_capabilities(settings, params),
     }
     return {"problems": [{"code": code, "subject": name} for code, names in subjects.items() for name in names]}
+
+
+def _list_missing_capabilities(settings: TotaraSettings, params: Json) -> list[str]:
+    harmless = () if settings.hides_suspension else ("moodle/user:viewhiddendetails",)
+    return [name for name in params.get("capabilities") or () if name not in {*settings.capabilities, *harmless}]
 
 
 def _list_exceptions(comparison: Comparison, prefix: str) -> list[str]:

@@ -22,6 +22,7 @@ create table if not exists plugin_user_feed (id integer primary key, removes_unl
 create table if not exists plugin_evidence (
     id integer primary key autoincrement, userid integer not null, reference text not null, day text not null,
     unique (userid, reference));
+create table if not exists plugin_reason (id integer primary key, user text not null, reason text not null);
 create table if not exists plugin_assignment (
     id integer primary key autoincrement, userid integer not null, assignmentid integer not null unique,
     noticed integer not null);

@@ -19,6 +19,12 @@ from shared.common.json_types import Json
 UserCertification = tuple[int, int]
 
 
+def shorten_name(competence: str) -> str:
+    """Return the last part of a name such as ``NHS|CSTF|Fire Safety - 1 Year|``."""
+    last = competence.rstrip("|").rpartition("|")[2].strip()
+    return last if competence.endswith("|") and last else competence
+
+
 class UserWriter:
     """Writes one user's training. A method that takes an input row returns its outcome."""
 
@@ -89,14 +95,16 @@ class UserWriter:
         result = send_once(self._db, user["id"], row["kind"], send)
         return build_outcome("refused", result) if result == "not-sent" else build_outcome(result)
 
-    def add_evidence(self, row: Json) -> Json:
+    def add_evidence(self, row: Json, *, shortens_name: bool) -> Json:
         """Add an item of evidence, replacing one with the same reference and other details."""
         until = f" (until {row['expires_on']})" if row.get("expires_on") else ""
-        name, idnumber = f"{row['name']}{until}", EVIDENCE_PREFIX + row["reference"]
+        given = row["name"] + until
+        name = shorten_name(row["name"]) + until if shortens_name else given
+        idnumber = EVIDENCE_PREFIX + row["reference"]
         completed_at = self._calendar.to_midnight(row.get("completed_on") or "")
         if not completed_at:
             return build_outcome("refused", "date-invalid")
-        if self._find_evidence(idnumber, shortname=name, completiondate=completed_at):
+        if any(self._find_evidence(idnumber, shortname=known, completiondate=completed_at) for known in (name, given)):
             return build_outcome("held")
         self.withdraw_evidence(row)
         self._import_evidence(idnumber, row["completed_on"], name)

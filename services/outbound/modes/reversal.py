@@ -285,7 +285,7 @@ class Reverter(SyncWorker):
             written = gained[key] = set(row.delivery.written.difference(earlier[key] if earlier else ()))
             inherited = {TrainingCopy(item.certification, item.completed_on) for item in old if item.certification}
             changes += [
-                build_withdrawal(self._vpd, row.person_id, row.key, copy, NoLimit.REVERSAL, name)
+                build_withdrawal(self._vpd, row.person_id, row.key, copy, NoLimit.REVERSAL, name, reason="undone")
                 for copy in sorted(written - known.own[row.person_id] - inherited)
             ]
         # Newest first, so that each withdrawal brings back the state that its write had replaced.

@@ -3,7 +3,7 @@
 from shared.lms.products.totara.graphql.writer import TotaraWithoutPlugin
 from shared.lms.products.totara.health import ACCOUNT_CAPABILITIES, JOB_CAPABILITIES, VIEW_HIDDEN_FIELDS, VIEW_NAMES
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
-from tests.acceptance.totara_manual import read_capabilities
+from tests.acceptance.totara_manual import API_USER, read_added_capabilities, read_capabilities
 
 PLUGIN_CAPABILITIES = {"local/esrbridge:exchange", "totara/evidence:manageanyevidenceonothers"}
 TASK = r"\totara_certification\task\update_certification_task"
@@ -26,6 +26,25 @@ async def test_the_manual_lists_exactly_the_capabilities_that_are_checked(rig):
     missing = manual - PLUGIN_CAPABILITIES - {VIEW_HIDDEN_FIELDS}  # the site hides no field
     assert (problem.code, problem.count) == ("capability-missing", len(missing))
     assert {name for name in manual if name in problem.sentence} == missing
+
+
+async def test_the_role_api_user_and_the_manuals_two_capabilities_are_enough(rig):
+    assert read_added_capabilities() == PLUGIN_CAPABILITIES
+    if rig.site.is_real:
+        query = "SELECT capability FROM {role_capabilities} JOIN {role} r ON r.id = roleid AND archetype = 'apiuser'"
+        assert {row["capability"] for row in rig.site.select(query)} - PLUGIN_CAPABILITIES == API_USER
+    rig.site.grant(API_USER | PLUGIN_CAPABILITIES)
+    assert await list_problems(rig) == {}
+
+
+async def test_account_that_may_not_use_the_plugin_is_told_all_that_it_lacks(rig):
+    missing = {*PLUGIN_CAPABILITIES, VIEW_NAMES}
+    rig.site.grant(read_capabilities() - missing)
+    rig.site.stop_cron()
+    (finding,) = await TotaraPlugin(rig.client, "Europe/London", ACCOUNT_CAPABILITIES).check()
+    assert {name for name in read_capabilities() if name in finding.sentence} == missing
+    report = await rig.client.request("health", {"capabilities": []})
+    assert "cron-stopped" not in str(report)
 
 
 async def test_hidden_names_are_reported_without_the_plugin(rig):

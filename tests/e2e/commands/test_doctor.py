@@ -71,6 +71,19 @@ def test_a_wrong_secret_a_missing_one_and_no_server(folder, totara, tmp_path):
     assert "FAILED" in run_cli("doctor", folder, code=1).stdout
 
 
+def test_every_missing_capability_in_one_run_and_an_api_that_is_off(folder, totara):
+    site, lms = totara
+    needed = site.settings.capabilities - {"moodle/user:viewhiddendetails", "totara/hierarchy:assignuserposition"}
+    for granted in (frozenset(), frozenset({"local/esrbridge:exchange"})):
+        site.settings.capabilities = granted
+        run_doctor(folder, 1, lms=lms)
+        output = run_cli("doctor", folder, code=1).stdout
+        assert {name for name in needed if name in output} == needed - granted
+    site.settings.api_enabled = False
+    check = run_doctor(folder, 1, lms=lms)["lms"]
+    assert (check["code"], "secret" in check["detail"]) == ("services-off", False)
+
+
 def test_moodle(folder, tmp_path):
     site = create_moodle_site(tmp_path / "moodle.sqlite")
     site.plugin.set_up()

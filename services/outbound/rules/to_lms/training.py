@@ -23,7 +23,7 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.holds.dependencies import depend_on_certification, depend_on_withdrawal
 from shared.events import TrainingCopy
-from shared.lms.writer_port import Certification, Evidence, OperationResult
+from shared.lms.writer_port import Certification, Evidence, OperationResult, WithdrawalReason
 
 EXPIRED_CODES: Final = ("run-out", "window-passed")
 """Rejection codes for a certification that would expire or reset the learner's progress within an hour."""
@@ -50,9 +50,16 @@ def decide_withdrawals(vpd: str, row: DeliveryRow, known: KnownTraining) -> list
     changes = []
     for copy in sorted(row.delivery.withdrawals - others):
         if not is_needed(copy, row.delivery, known.needed[row.person_id]):
-            withdrawal = build_withdrawal(vpd, row.person_id, row.key, copy, limit, row.content["competence_name"])
+            name = row.content["competence_name"]
+            withdrawal = build_withdrawal(vpd, row.person_id, row.key, copy, limit, name, reason=_explain(row, copy))
             changes.append(replace(withdrawal, source=_get_source(row)))
     return changes
+
+
+def _explain(row: DeliveryRow, copy: TrainingCopy) -> WithdrawalReason:
+    if row.delivery.ended == "withdrawn":
+        return "ended" if "original_expiry" in row.content else "removed"
+    return "uncounted" if copy.completed_on == row.content["achieved_on"] else "corrected"
 
 
 def decide_write(
@@ -86,14 +93,22 @@ def decide_write(
 
 
 def build_withdrawal(
-    vpd: str, person_id: str, key: str, copy: TrainingCopy, limit: Limit, name: str = ""
+    vpd: str,
+    person_id: str,
+    key: str,
+    copy: TrainingCopy,
+    limit: Limit,
+    name: str = "",
+    *,
+    reason: WithdrawalReason = "",
 ) -> TrainingChange:
     """Return the withdrawal of a copy. Evidence is found by its achievement's ``key``."""
     account = make_idnumber(vpd, person_id)
     if copy.certification:
-        completion = Certification(account, copy.certification, copy.completed_on, "")
+        completion = Certification(account, copy.certification, copy.completed_on, "", reason=reason)
         return Change(person_id, "withdraw_completion", completion, limit, copy, key)
-    return Change(person_id, "withdraw_evidence", Evidence(account, key, name, copy.completed_on, ""), limit, copy, key)
+    evidence = Evidence(account, key, name, copy.completed_on, "", reason=reason)
+    return Change(person_id, "withdraw_evidence", evidence, limit, copy, key)
 
 
 def find_refused_withdrawals(

@@ -31,6 +31,10 @@ _CLIENT_REJECTED: Final = (
     "Totara rejected the client secret. Replace it, then try again. If it is correct, check 'graphql.client_id' and "
     "that the API client is enabled"
 )
+_API_OFF: Final = (
+    "The API is turned off in Totara. Tick 'Enable API' in Site administration, System information, Configure "
+    "features, Shared services settings"
+)
 _UNKNOWN_OUTCOME_STATUSES: Final = (
     HTTPStatus.INTERNAL_SERVER_ERROR,
     HTTPStatus.BAD_GATEWAY,
@@ -169,6 +173,8 @@ class TotaraClient:
         token = body.get("access_token") if isinstance(body, dict) else None
         if isinstance(token, str) and token:
             return token
+        if isinstance(body, dict) and "feature is not enabled" in str(body.get("hint")):  # the secret was accepted
+            raise LmsMisconfiguredError(_API_OFF, "services-off")
         raise LmsMisconfiguredError(_CLIENT_REJECTED, "client-refused")
 
     async def _send(self, path: str, **options: Any) -> httpx2.Response:  # noqa: ANN401
@@ -188,6 +194,8 @@ def _require_success(response: httpx2.Response) -> None:
         raise LmsMisconfiguredError(finding.sentence, finding.code)
     if status in _UNKNOWN_OUTCOME_STATUSES:
         raise LostReplyError(f"Totara returned HTTP {status}")
+    if status == HTTPStatus.BAD_REQUEST and "Feature api is not available" in response.text:
+        raise LmsMisconfiguredError(_API_OFF, "services-off")
     if response.is_client_error and status != HTTPStatus.REQUEST_TIMEOUT:
         message = f"Totara returned HTTP {status}. Check 'lms.url' and that the external API is enabled"
         raise LmsMisconfiguredError(message, "api-differs")

@@ -9,6 +9,9 @@ from shared.lms.writer_port import SiteProblem
 VIEW_NAMES: Final = "moodle/site:viewfullnames"
 VIEW_HIDDEN_FIELDS: Final = "moodle/user:viewhiddendetails"
 
+PLUGIN_CAPABILITIES: Final = ("local/esrbridge:exchange", "totara/evidence:manageanyevidenceonothers")
+"""Those that Totara's role *API User* lacks. It has all the others."""
+
 ACCOUNT_CAPABILITIES: Final = (
     "moodle/user:create",
     "moodle/user:update",

@@ -47,6 +47,9 @@ STARTERS_PROTOCOL_VERSION: Final = 7
 CATALOGUE_PROTOCOL_VERSION: Final = 8
 """The first protocol version that lists the whole catalogue, with Totara's own IDs."""
 
+PAGES_PROTOCOL_VERSION: Final = 9
+"""The first protocol version with pages, which show the mappings and why training was withdrawn."""
+
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
 

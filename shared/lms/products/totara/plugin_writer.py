@@ -25,6 +25,7 @@ from shared.lms.products.totara.plugin_client import (
     MAX_LIGHT_ROWS_PER_CALL,
     MAX_ROWS_PER_CALL,
     MIN_PROTOCOL_VERSION,
+    PAGES_PROTOCOL_VERSION,
     STARTERS_PROTOCOL_VERSION,
     PluginCall,
     PluginClient,
@@ -104,7 +105,8 @@ class TotaraPlugin:
         try:
             site = await self._plugin.describe_site(refresh=True)
         except LmsMisconfiguredError as error:
-            return [Finding(error.finding, error.sentence)]
+            is_refused = error.finding == "right-missing"
+            return [Finding(error.finding, await self._list_missing_rights() if is_refused else error.sentence)]
         findings = [
             Finding(code, PREREQUISITE_ADVICE.get(code, "Totara does not meet one of the plugin's requirements."))
             for code in site["lacks"]
@@ -117,6 +119,17 @@ class TotaraPlugin:
                 Finding("time-zone", f"The site's time zone is {site['time_zone']}, but lms.time_zone is {self._zone}.")
             )
         return findings
+
+    async def _list_missing_rights(self) -> str:
+        """Name every capability at once. Before protocol 9, a plugin that refuses the account cannot say which."""
+        needed = list(dict.fromkeys((*health.PLUGIN_CAPABILITIES, *self._capabilities)))
+        where = "in the system context, or in the account's tenant"
+        try:
+            report = await self._plugin.request("health", {"capabilities": needed})
+        except LmsMisconfiguredError:
+            return f"The service account lacks {needed[0]}. It needs all of {', '.join(needed)} {where}."
+        missing = [item["subject"] for item in report["problems"] if item["code"] == health.CAPABILITY_MISSING]
+        return f"The service account lacks {', '.join(missing) or needed[0]}. Allow each in its role, {where}."
 
     async def describe_plugin(self) -> PluginDescription:
         """Ask the plugin for its version, Totara's, and the site's health."""
@@ -187,12 +200,24 @@ class TotaraPlugin:
         return await self._keys.send(certifications, self._withdraw_completions, REJECTED)
 
     async def _withdraw_completions(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        return await self._send_rows("withdraw_completions", [_completion_row(item) for item in certifications])
+        rows = [_completion_row(item) for item in certifications]
+        return await self._send_rows("withdraw_completions", await self._add_reasons(rows, certifications))
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Withdraw evidence by its reference."""
         rows = [{"user": item.idnumber, "reference": item.reference} for item in evidence]
-        return await self._send_rows("withdraw_evidence", rows)
+        return await self._send_rows("withdraw_evidence", await self._add_reasons(rows, evidence))
+
+    async def _add_reasons(
+        self, rows: Sequence[Mapping[str, str]], items: Sequence[Certification | Evidence]
+    ) -> Sequence[Mapping[str, str]]:
+        """An older plugin would refuse the whole call for a field that it does not know."""
+        if (
+            not any(item.reason for item in items)
+            or await fetch_protocol_version(self._plugin) < PAGES_PROTOCOL_VERSION
+        ):
+            return rows
+        return [{**row, "reason": item.reason} for row, item in zip(rows, items, strict=True)]
 
     @property
     def keeps_assigning(self) -> bool:

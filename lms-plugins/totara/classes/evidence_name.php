@@ -1,0 +1,57 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * The name of an item of evidence. This type of evidence has no expiry field, so the expiry date goes into the name.
+ */
+final class evidence_name {
+    private const MAX_LENGTH = 255;
+
+    /** @var string the competence in ordinary words */
+    public $title;
+
+    /** @var string YYYY-MM-DD, or empty */
+    public $expires;
+
+    /** @var string the competence as it was given, such as "NHS|CSTF|Fire Safety - 1 Year|" */
+    private $competence;
+
+    public function __construct(string $competence, string $expires) {
+        $this->competence = $competence;
+        $this->expires = $expires;
+        $parts = explode('|', rtrim($competence, '|'));
+        $last = trim(end($parts));
+        $this->title = substr($competence, -1) === '|' && $last !== '' ? $last : $competence;
+    }
+
+    /**
+     * Reads a stored name, whichever version wrote it.
+     */
+    public static function parse(string $name): self {
+        preg_match('/^(.*?)(?: \(until (\d{4}-\d\d-\d\d)\))?$/sD', $name, $parts);
+        return new self($parts[1], $parts[2] ?? '');
+    }
+
+    /**
+     * Returns the name to store.
+     */
+    public function format(): string {
+        return $this->append_expiry($this->title);
+    }
+
+    /**
+     * Returns whether a stored name is this one. Versions before 7.2 stored ESR's own, and those items are left alone.
+     */
+    public function matches(string $name): bool {
+        return $name === $this->format() || $name === $this->append_expiry($this->competence);
+    }
+
+    private function append_expiry(string $text): string {
+        $until = $this->expires === '' ? '' : " (until $this->expires)";
+        return mb_substr($text, 0, self::MAX_LENGTH - mb_strlen($until)) . $until;
+    }
+}
