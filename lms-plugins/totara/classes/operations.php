@@ -60,7 +60,7 @@ final class operations {
         if (!isset(self::ALL[$name])) {
             throw new \moodle_exception('operationunknown', 'local_esrbridge', '', $name);
         }
-        if ($name === 'health' && !has_capability(self::CAPABILITY, tenant::context())) {
+        if ($name === 'health' && !empty($input['capabilities']) && !has_capability(self::CAPABILITY, tenant::context())) {
             return health::check_caller($input);
         }
         require_capability(self::CAPABILITY, tenant::context());

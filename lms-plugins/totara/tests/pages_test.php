@@ -67,6 +67,15 @@ final class pages_test extends tests\testcase {
         self::assertFalse(admin_get_root(true, false)->locate('local_esrbridge')->check_access());
     }
 
+    public function test_caller_without_exchange_learns_only_its_own_missing_capabilities(): void {
+        self::setUser($this->create_caller([self::MANAGE_EVIDENCE]));
+
+        $report = operations::run('health', ['prefix' => '901-', 'capabilities' => [self::MANAGE_EVIDENCE, 'moodle/user:create']]);
+
+        self::assertSame([self::EXCHANGE, 'moodle/user:create'], array_column($report['problems'], 'subject'));
+        self::assertSame([], mappings::list_trusts());
+    }
+
     public function test_trust_that_has_left_is_only_on_the_page_of_mappings(): void {
         $fire = $this->create_certification();
         $this->set_mappings($this->serviceaccount, '901-', $fire);

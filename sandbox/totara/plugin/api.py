@@ -133,7 +133,7 @@ class SandboxPlugin:
 
     def _run(self, operation: str, handler: Handler, **arguments: Json) -> Json:
         if "local/esrbridge:exchange" not in self._settings.capabilities:
-            if operation == "health" and self._settings.plugin_protocol >= 9:
+            if operation == "health" and arguments["input"].get("capabilities") and self._settings.plugin_protocol >= 9:
                 missing = _list_missing_capabilities(self._settings, arguments["input"])
                 return {"problems": [{"code": "capability-missing", "subject": name} for name in missing]}
             raise RefusedError(REFUSED)

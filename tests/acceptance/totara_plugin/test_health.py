@@ -43,7 +43,7 @@ async def test_account_that_may_not_use_the_plugin_is_told_all_that_it_lacks(rig
     rig.site.stop_cron()
     (finding,) = await TotaraPlugin(rig.client, "Europe/London", ACCOUNT_CAPABILITIES).check()
     assert {name for name in read_capabilities() if name in finding.sentence} == missing
-    report = await rig.client.request("health", {"capabilities": []})
+    report = await rig.client.request("health", {"capabilities": [VIEW_NAMES]})
     assert "cron-stopped" not in str(report)
 
 
