@@ -76,6 +76,9 @@ final class work_checks {
      * @param int $courseid
      */
     public static function request(int $userid, int $courseid): void {
+        if (CLI_SCRIPT && writes::is_running()) {
+            return; // The nightly resets regrade thousands of learners, and compare them afterwards.
+        }
         if (CLI_SCRIPT || WS_SERVER || (self::$userid && self::$userid !== $userid)) {
             self::queue($userid, $courseid);
         } else if (!self::$userid) {
@@ -145,10 +148,11 @@ final class work_checks {
         }
         $sql = "SELECT DISTINCT g.userid
                   FROM {grade_items} i
-                  JOIN {grade_grades} g ON g.itemid = i.id AND g.timemodified >= ?
+                  JOIN {grade_grades} g ON g.itemid = i.id AND (g.timemodified >= ? OR g.overridden >= ?)
                   JOIN {local_esrbridge_record} r ON r.userid = g.userid AND r.courseid = i.courseid
                  WHERE i.courseid = ?";
-        foreach ($DB->get_fieldset_sql($sql, [time() - self::SAVING_SECONDS, $courseid]) as $userid) {
+        $since = time() - self::SAVING_SECONDS;
+        foreach ($DB->get_fieldset_sql($sql, [$since, $since, $courseid]) as $userid) {
             self::request($userid, $courseid);
         }
     }

@@ -27,6 +27,9 @@ final class writes {
     /** @var int Shorter than the bridge's default timeout. */
     private const LOCK_WAIT_SECONDS = 20;
 
+    /** @var bool Whether this process is inside run_locked(). */
+    private static bool $isrunning = false;
+
     /**
      * Runs a function under the plugin's lock. Throws "locktimeout" if the lock stays taken.
      *
@@ -39,11 +42,22 @@ final class writes {
         if (!$lock) {
             throw new \moodle_exception('locktimeout');
         }
+        self::$isrunning = true;
         try {
             return $function();
         } finally {
+            self::$isrunning = false;
             $lock->release();
         }
+    }
+
+    /**
+     * Returns whether this process holds the lock, so that a change is the plugin's own.
+     *
+     * @return bool
+     */
+    public static function is_running(): bool {
+        return self::$isrunning;
     }
 
     /**
