@@ -28,7 +28,7 @@ final class renewal_calendar {
     /** @var array What the plugin's events have in common. */
     private const KEY = ['component' => 'local_esrbridge', 'eventtype' => 'renewal'];
 
-    /** @var int The timeline shows the next seven days by default. */
+    /** @var int By default, the timeline shows today and this many more days. */
     private const DAYS_SHOWN = 6;
 
     /** @var int The timeline's button has to fit on a phone. */
@@ -107,9 +107,9 @@ final class renewal_calendar {
         $values = ['course' => $name, 'day' => clock::display($record->timeexpires)];
         $deadline = self::get_deadline($record);
         $link = \html_writer::link(new \moodle_url('/course/view.php', ['id' => $record->courseid]), s($name));
-        // The timeline drops what is two weeks overdue, so an open renewal is kept in its view. The name has the real day.
+        // An open renewal is kept in the timeline's default view, even once it is overdue. The name has the real day.
         $timesort = match (true) {
-            $rules->has_expired($record) => max($deadline, clock::add(time(), '0 day') - MINSECS),
+            $rules->has_expired($record) => clock::add(time(), '0 day') + MINSECS,
             $rules->is_due($record) => min($deadline, clock::add(time(), self::DAYS_SHOWN . ' day') - MINSECS),
             default => $deadline,
         };

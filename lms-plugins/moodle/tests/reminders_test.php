@@ -151,7 +151,7 @@ final class reminders_test extends tests\testcase {
         return $this->run_as($user, function (): array {
             \core_calendar\local\event\container::reset_caches();
             $today = usergetmidnight(time());
-            $events = \core_calendar\local\api::get_action_events_by_timesort($today - 14 * DAYSECS, $today + 7 * DAYSECS);
+            $events = \core_calendar\local\api::get_action_events_by_timesort($today, $today + 7 * DAYSECS);
             return array_map(fn($event) => $event->get_name(), $events);
         });
     }
