@@ -62,3 +62,19 @@ function local_esrbridge_core_calendar_provide_event_action(
 ): core_calendar\local\event\entities\action_interface {
     return local_esrbridge\renewal_calendar::create_action($event, $factory);
 }
+
+/**
+ * Completes the renewals in the timeline's list of events. Moodle calls this for every external function.
+ *
+ * @param stdClass $function
+ * @param array $params
+ * @return stdClass|false false to leave the call to Moodle
+ */
+function local_esrbridge_override_webservice_execution(stdClass $function, array $params): stdClass|false {
+    if ($function->name !== 'core_calendar_get_action_events_by_timesort') {
+        return false;
+    }
+    $result = [$function->classname, $function->methodname](...$params);
+    local_esrbridge\renewal_calendar::complete_events($result->events);
+    return $result;
+}

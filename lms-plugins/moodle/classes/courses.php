@@ -53,7 +53,7 @@ final class courses {
                   ORDER BY c.id";
             self::$cache = $DB->get_records_sql($sql, [SITEID]);
             $recompletiondays = recompletion::load_periods();
-            $remembered = array_column($DB->get_records(self::TABLE, null, 'id'), 'months', 'idnumber');
+            $remembered = array_column($DB->get_records_select(self::TABLE, 'idnumber IS NOT NULL', null, 'id'), 'months', 'idnumber');
             foreach (self::$cache as $course) {
                 $course->recompletiondays = $recompletiondays[$course->id] ?? 0;
                 self::set_period($course, $course->months ?? $remembered[$course->idnumber] ?? null);

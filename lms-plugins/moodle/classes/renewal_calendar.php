@@ -88,11 +88,30 @@ final class renewal_calendar {
         $record = renewal_list::load([$event->userid], $courseid)[$event->userid][$courseid] ?? null;
         $iscurrent = $record && self::get_deadline($record) == $event->timestart && site_options::is_on(site_options::REMINDERS);
         $name = $record ? shorten_text(renewal_list::get_name($record), self::MAX_NAME_LENGTH) : '';
-        // By this anchor, the style sheet finds the row.
-        $url = new \moodle_url('/course/view.php', ['id' => $courseid], 'local-esrbridge-renewal');
+        $url = new \moodle_url('/course/view.php', ['id' => $courseid]);
         $isopen = $record && ledger::get_site_rules()->get_halfway_time($record) <= time();
         $label = get_string($isopen ? 'calendarrenew' : 'calendaropen', 'local_esrbridge', s($name));
         return $factory->create_instance($label, $url, (int) $iscurrent, true);
+    }
+
+    /**
+     * Gives the renewals among the timeline's events their name, link and course. Moodle does that only for activities.
+     *
+     * From Moodle 5.3, an event without a course breaks the whole timeline.
+     *
+     * @param \stdClass[] $events as Moodle has exported them
+     */
+    public static function complete_events(array $events): void {
+        global $DB, $PAGE;
+        foreach (array_filter($events, fn($event) => $event->component === self::KEY['component']) as $event) {
+            $course = get_course($DB->get_field('event', 'instance', ['id' => $event->id]));
+            $related = ['context' => \context_course::instance($course->id)];
+            $exporter = new \core_course\external\course_summary_exporter($course, $related);
+            $event->course = $exporter->export($PAGE->get_renderer('core_calendar'));
+            $event->activityname = $event->name;
+            $event->activitystr = get_string('mytraining', 'local_esrbridge');
+            $event->url = $event->action->url;
+        }
     }
 
     /**

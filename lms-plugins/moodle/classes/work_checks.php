@@ -33,7 +33,7 @@ final class work_checks {
         \mod_assign\event\assessable_submitted::class, \mod_assign\event\submission_graded::class,
         \mod_assign\event\workflow_state_updated::class, \mod_assign\event\submission_status_updated::class,
         \mod_quiz\event\attempt_submitted::class, \mod_quiz\event\question_manually_graded::class,
-        \mod_quiz\event\attempt_deleted::class, \mod_scorm\event\attempt_deleted::class,
+        \mod_quiz\event\attempt_graded::class, \mod_quiz\event\attempt_deleted::class, \mod_scorm\event\attempt_deleted::class,
         \mod_lesson\event\lesson_ended::class, \mod_h5pactivity\event\statement_received::class,
         \mod_choice\event\answer_created::class, \mod_feedback\event\response_submitted::class,
         \local_recompletion\event\completion_reset::class,

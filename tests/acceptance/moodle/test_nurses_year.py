@@ -27,7 +27,9 @@ def read_timeline(page):
     page.goto("/my/")
     block = page.locator(".block_timeline")
     block.locator(".timeline-event-list-item:visible, [data-region$=empty-message]:visible").first.wait_for()
-    return [link.get_attribute("title") for link in block.locator(".event-name a").all()]
+    # Moodle 5.3 cannot show an event without its course, which follows the dot.
+    assert all("·" in row.inner_text() for row in block.locator(".timeline-event-list-item").all())
+    return [link.inner_text().strip() for link in block.locator(".event-name a").all()]
 
 
 def open_activity(page, name, course=COURSE):
