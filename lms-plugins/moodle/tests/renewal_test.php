@@ -96,7 +96,7 @@ final class renewal_test extends tests\testcase {
         $this->assertSame(self::day(0), $this->get_shown_day($nurse, $course));
     }
 
-    public function test_starting_a_renewal_archives_the_work_once_and_keeps_the_completion(): void {
+    public function test_starting_a_renewal_archives_only_old_work_and_keeps_the_completion(): void {
         $course = $this->create_course();
         $quiz = $this->add_quiz($course);
         $nurse = $this->create_learner();
