@@ -210,9 +210,10 @@ trait site_steps {
         $names = '/^(local_esrbridge_|local_recompletion_cc|course_completion|course_modules_|grade_grades|event$|user_enrolments'
             . '|competency_evidence|quiz_(attempts|grades)|question_attempt|assign_(submission|grades)|customcert_issues'
             . '|scorm_scoes_value|lesson_(timer|grades|attempts)|h5pactivity_attempts|choice_answers|feedback_completed$)/';
+        $times = '/^time|^(overridden|starttime|lessontime|completed|reaggregate|noticedms)$/';
         foreach (array_filter(preg_grep($names, $DB->get_tables()), fn($table) => $DB->record_exists($table, [])) as $table) {
             $columns = array_keys(array_filter($DB->get_columns($table), fn($column) => $column->max_length >= 10));
-            foreach (preg_grep('/^time|^(overridden|starttime|lessontime|completed|noticedms)$/', $columns) as $column) {
+            foreach (preg_grep($times, $columns) as $column) {
                 $amount = $column === 'noticedms' ? $seconds * 1000 : $seconds;
                 $DB->execute("UPDATE {{$table}} SET $column = $column - ? WHERE $column > ?", [$amount, YEARSECS * 10]);
             }
