@@ -150,6 +150,7 @@ final class comparison {
         }
         $archive = recompletion::load_archive($userids);
         $criteria = new criteria_reader(array_keys($stored + $completions + $archive));
+        $started = early_renewal::list_candidates($userids);
         $ledgers = [];
         $hasremovals = false;
         foreach ($userids as $userid) {
@@ -161,7 +162,8 @@ final class comparison {
                 $ledger->criteria = $criteria->read($ledger);
                 $observer = new ledger_observer($ledger, $completion, $archive[$userid][$courseid] ?? []);
                 $hasremovals = $observer->observe() || $hasremovals;
-                renewal_progress::note($ledger, $courses);
+                $canundo = isset($started[$userid][$courseid]) && early_renewal::list_undoable($ledger);
+                renewal_progress::note($ledger, $courses, $canundo);
             }
         }
         return [$ledgers, $hasremovals];

@@ -174,8 +174,7 @@ final class course_notice {
         $url = new \moodle_url('/local/esrbridge/renew.php', ['id' => $this->ledger->course->id]);
         if ($start = early_renewal::find_start($this->ledger)) {
             $link = \html_writer::link(new \moodle_url($url, ['undo' => 1]), self::get_text('renewundo'));
-            $hasbegun = $start->isreset || $this->progress->tried;
-            return $hasbegun ? '' : self::get_text('renewstarted', clock::display($start->timecreated)) . " $link";
+            return $this->progress->canundo ? self::get_text('renewstarted', clock::display($start->timecreated)) . " $link" : '';
         }
         if (!$this->progress->hasoldwork || !site_options::is_on(site_options::RESETS) || !early_renewal::is_open($this->ledger)) {
             return '';

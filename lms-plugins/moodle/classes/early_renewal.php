@@ -81,6 +81,23 @@ final class early_renewal {
     }
 
     /**
+     * Returns the courses in which users may have started a renewal, so that the others need no closer look.
+     *
+     * @param array $userids
+     * @return array true by user id and course id
+     */
+    public static function list_candidates(array $userids): array {
+        global $DB;
+        [$in, $params] = $DB->get_in_or_equal($userids);
+        $where = "userid $in AND state = ? AND timecompleted = 0";
+        $courses = [];
+        foreach ($DB->get_records_select(resets::TABLE, $where, [...$params, resets::DONE], '', 'id, userid, courseid') as $row) {
+            $courses[$row->userid][$row->courseid] = true;
+        }
+        return $courses;
+    }
+
+    /**
      * Returns whether an archive was made by starting a renewal.
      *
      * @param \stdClass $reset

@@ -35,6 +35,7 @@ final class renewal_progress {
      * @param bool $hasoldwork
      * @param bool $lacksowntick
      * @param bool $needsonlylooks
+     * @param bool $canundo
      */
     public function __construct(
         /** @var string[] The parts that the renewal still needs. */
@@ -50,7 +51,9 @@ final class renewal_progress {
         /** @var bool Whether Moodle waits for them to mark the course as complete. */
         public readonly bool $lacksowntick = false,
         /** @var bool Whether the course needs nothing but opening its activities. */
-        public readonly bool $needsonlylooks = false
+        public readonly bool $needsonlylooks = false,
+        /** @var bool Whether they have started the renewal, and can still undo that. */
+        public readonly bool $canundo = false
     ) {
     }
 
@@ -69,14 +72,15 @@ final class renewal_progress {
      *
      * @param ledger $ledger with its criteria
      * @param array $courses as courses::load() returns them
+     * @param bool $canundo
      */
-    public static function note(ledger $ledger, array $courses): void {
+    public static function note(ledger $ledger, array $courses, bool $canundo): void {
         $leading = $ledger->get_leading();
         foreach ($ledger->records as $record) {
             $record->progress = null;
         }
         if ($leading) {
-            $values = array_filter(get_object_vars(self::derive($ledger, $courses)));
+            $values = array_filter(['canundo' => $canundo] + get_object_vars(self::derive($ledger, $courses)));
             $leading->progress = $values ? json_encode($values, JSON_THROW_ON_ERROR) : null;
         }
     }

@@ -27,13 +27,15 @@ use core\event\base as event;
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class work_checks {
-    /** @var string[] The events that say that a learner has finished something, or has been assessed. */
+    /** @var string[] The events that say that a learner has begun or finished something, or has been assessed. */
     private const EVENTS = [
         \core\event\course_completed::class, \core\event\course_module_completion_updated::class, \core\event\user_graded::class,
         \mod_assign\event\assessable_submitted::class, \mod_assign\event\submission_graded::class,
         \mod_assign\event\workflow_state_updated::class, \mod_assign\event\submission_status_updated::class,
         \mod_quiz\event\attempt_submitted::class, \mod_quiz\event\question_manually_graded::class,
         \mod_quiz\event\attempt_graded::class, \mod_quiz\event\attempt_deleted::class, \mod_scorm\event\attempt_deleted::class,
+        \mod_quiz\event\attempt_started::class, \mod_assign\event\submission_created::class,
+        \mod_assign\event\submission_updated::class, \mod_scorm\event\sco_launched::class,
         \mod_lesson\event\lesson_ended::class, \mod_h5pactivity\event\statement_received::class,
         \mod_choice\event\answer_created::class, \mod_feedback\event\response_submitted::class,
         \local_recompletion\event\completion_reset::class,

@@ -60,8 +60,10 @@ final class renewal_undo_test extends tests\testcase {
     public function test_it_is_refused_once_things_have_moved_on(string $ending): void {
         [$nurse, $course, $assignment, $quiz] = $this->create_trained();
         $this->start($nurse, $course);
+        $quizzes = $this->getDataGenerator()->get_plugin_generator('mod_quiz');
         match ($ending) {
             'handed in' => $this->hand_in($nurse, $assignment, 'New answers'),
+            'begun' => $this->run_as($nurse, fn() => $quizzes->create_attempt($quiz->id, $nurse->id)),
             'failed' => $this->take_quiz($nurse, $quiz, false),
             'marked' => $this->mark($nurse, $assignment, 10),
             'reset' => $this->pass_days(120),
@@ -69,6 +71,7 @@ final class renewal_undo_test extends tests\testcase {
         $this->run_night();
         $before = $this->read_tables(self::TABLES);
 
+        $this->assertFalse(renewal_progress::read(ledger::load($nurse->id, $course->id)->get_leading())->canundo);
         $this->assertFalse(early_renewal::undo($nurse->id, $course->id));
         $this->assertFalse(early_renewal::start($nurse->id, $course->id));
         $this->assertEquals($before, $this->read_tables(self::TABLES));
@@ -80,7 +83,7 @@ final class renewal_undo_test extends tests\testcase {
      * @return array
      */
     public static function endings_provider(): array {
-        return [['handed in'], ['failed'], ['marked'], ['reset']];
+        return [['handed in'], ['begun'], ['failed'], ['marked'], ['reset']];
     }
 
     public function test_work_in_modules_returns_too(): void {
