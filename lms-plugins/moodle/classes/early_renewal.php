@@ -149,21 +149,29 @@ final class early_renewal {
             if (!$archives) {
                 return false;
             }
-            writes::run_atomically(function () use ($ledger, $archives): void {
-                foreach ($archives as $archive) {
-                    $course = new ledger($ledger->userid, (object) ['id' => $archive->courseid]);
-                    resets::return_work($course, $archive);
-                    event\reset_changed::create_for($course, 'undone')->trigger();
-                }
-                // An earlier time is that of someone else's reset, which still stands.
-                if ($ledger->get_own()->timecleared >= min(array_column($archives, 'timecreated'))) {
-                    $ledger->get_own()->timecleared = 0;
-                }
-                $ledger->save();
-            });
+            writes::run_atomically(fn() => self::put_back($ledger, $archives));
             comparison::run([$userid]);
             return true;
         });
+    }
+
+    /**
+     * Puts back the archives of a start. Callers hold the lock, in a transaction.
+     *
+     * @param ledger $ledger
+     * @param array $archives as list_undoable() returns them
+     */
+    public static function put_back(ledger $ledger, array $archives): void {
+        foreach ($archives as $archive) {
+            $course = new ledger($ledger->userid, (object) ['id' => $archive->courseid]);
+            resets::return_work($course, $archive);
+            event\reset_changed::create_for($course, 'undone')->trigger();
+        }
+        // An earlier time is that of someone else's reset, which still stands.
+        if ($ledger->get_own()->timecleared >= min(array_column($archives, 'timecreated'))) {
+            $ledger->get_own()->timecleared = 0;
+        }
+        $ledger->save();
     }
 
     /**

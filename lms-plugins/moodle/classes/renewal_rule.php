@@ -113,7 +113,9 @@ final class renewal_rule {
      */
     public function list_tried_parts(): array {
         $opening = $this->get_opening_time();
-        $isnew = fn($attempt) => $attempt->time >= $opening && self::is_later_day($attempt->time, $this->ledger->get_newest());
+        $isnew = fn($attempt) => $attempt->time >= $opening
+            && self::is_later_day($attempt->time, $this->ledger->get_newest())
+            && !$this->was_used($attempt);
         $tried = array_filter($this->criteria->list_single(), fn($criterion) => array_filter($criterion->attempts, $isnew));
         return array_intersect($this->list_missing_parts(), array_column($tried, 'part'));
     }
@@ -437,7 +439,17 @@ final class renewal_rule {
         if ($isclass && $last && $result->time < clock::add($last->timecompleted, self::SAME_CLASS_PERIOD)) {
             return false;
         }
-        return !array_filter($this->ledger->records, fn($record) => self::has_used($record, $result));
+        return !$this->was_used($result);
+    }
+
+    /**
+     * Returns whether any record has used a result.
+     *
+     * @param result $result
+     * @return bool
+     */
+    private function was_used(result $result): bool {
+        return (bool) array_filter($this->ledger->records, fn($record) => self::has_used($record, $result));
     }
 
     /**

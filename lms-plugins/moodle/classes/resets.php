@@ -177,6 +177,10 @@ final class resets {
         }
         writes::run_atomically(function () use ($ledger, $reset): void {
             self::put_back($ledger, $reset);
+            // If the learner had started their renewal and done nothing, the reset found no work, and the start has it.
+            if ($reset->timecompleted && $archives = early_renewal::list_undoable($ledger)) {
+                early_renewal::put_back($ledger, $archives);
+            }
             self::add($ledger, $reset->timecompleted, self::KEPT);
             event\reset_changed::create_for($ledger, 'undone')->trigger();
         });

@@ -353,6 +353,7 @@ final class work {
                 'course_modules_completion' => $row['completionstate'] && $row['timemodified'] > $time,
                 'grade_grades' => self::is_new_grade($row, $time),
                 'assign_submission' => $row['status'] !== 'new', // Opening an assignment stores that.
+                'assign_grades' => ($row['grade'] ?? -1) >= 0, // Opening it to mark it stores a negative one.
                 default => true,
             };
             if (array_filter($rows, $isprogress)) {

@@ -36,9 +36,11 @@ final class renewal_undo_test extends tests\testcase {
         $before = $this->read_tables(self::TABLES);
         $this->start($nurse, $course);
         $this->assertNull($this->read_workbook($nurse, $assignment));
-        // Opening the assignment stores an empty submission.
+        // Opening the assignment stores an empty submission, and opening it to mark it an empty marking.
         $activity = get_fast_modinfo($course)->get_cm($assignment->cmid);
-        (new \assign($activity->context, $activity, $course))->get_user_submission($nurse->id, true);
+        $assign = new \assign($activity->context, $activity, $course);
+        $assign->get_user_submission($nurse->id, true);
+        $assign->get_user_grade($nurse->id, true);
 
         $this->assertTrue(early_renewal::undo($nurse->id, $course->id));
 
@@ -84,6 +86,19 @@ final class renewal_undo_test extends tests\testcase {
      */
     public static function endings_provider(): array {
         return [['handed in'], ['begun'], ['failed'], ['marked'], ['reset']];
+    }
+
+    public function test_putting_back_the_reset_that_followed_an_idle_start_returns_the_work(): void {
+        [$nurse, $course, $assignment] = $this->create_trained();
+        $this->start($nurse, $course);
+        $this->pass_days(120);
+        $this->run_night();
+        $reset = $this->list_archives($nurse)[1];
+
+        $this->assertTrue(writes::run_locked(fn() => resets::undo_by_hand($reset->id)));
+
+        $this->assertSame('My workbook', $this->read_workbook($nurse, $assignment));
+        $this->assertSame([self::day(-321), []], [$this->get_shown_day($nurse, $course), $this->list_archives($nurse)]);
     }
 
     public function test_work_in_modules_returns_too(): void {
