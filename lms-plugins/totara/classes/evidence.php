@@ -19,6 +19,8 @@ final class evidence {
 
     const PREFIX = 'ESR-';
 
+    private const MAX_ITEM_NAME_LENGTH = 1024;
+
     /**
      * Adds evidence.
      *
@@ -66,6 +68,7 @@ final class evidence {
         foreach ($items as $item) {
             $source = $item->fields['certificationshortname'] === '' ? 'idnumber' : 'shortname';
             $name = get_string("evidence_{$source}_certification", 'totara_completionimport', $item->fields["certification$source"]);
+            $name = \core_text::substr($name, 0, self::MAX_ITEM_NAME_LENGTH);
             $id = $DB->insert_record('totara_evidence_item', [
                 'typeid' => $typeid, 'name' => $name, 'user_id' => $item->userid, 'status' => evidence_item::STATUS_ACTIVE,
                 'imported' => 1, 'created_by' => $USER->id, 'modified_by' => $USER->id, 'created_at' => time(), 'modified_at' => time(),

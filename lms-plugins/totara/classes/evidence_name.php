@@ -32,15 +32,17 @@ final class evidence_name {
      * Reads a stored name, whichever version wrote it.
      */
     public static function parse(string $name): self {
-        preg_match('/^(.*?)(?: \(until (\d{4}-\d\d-\d\d)\))?$/sD', $name, $parts);
+        preg_match('/^(.*?)(?: \(until (\d{4}-\d\d-\d\d)\))?$/sD', self::unescape($name), $parts);
         return new self($parts[1], $parts[2] ?? '');
     }
 
     /**
-     * Returns the name to store.
+     * Returns the name to store. Totara strips whatever follows a "<", even the expiry, so such a name is escaped.
      */
     public function format(): string {
-        return $this->append_expiry($this->title);
+        $name = $this->append_expiry($this->title);
+        $isplain = strpos($name, '<') === false && self::unescape($name) === $name;
+        return $isplain ? $name : htmlspecialchars($name, ENT_NOQUOTES);
     }
 
     /**
@@ -48,6 +50,10 @@ final class evidence_name {
      */
     public function matches(string $name): bool {
         return $name === $this->format() || $name === $this->append_expiry($this->competence);
+    }
+
+    private static function unescape(string $name): string {
+        return htmlspecialchars_decode($name, ENT_NOQUOTES);
     }
 
     private function append_expiry(string $text): string {

@@ -72,19 +72,28 @@ final class training {
     /**
      * Returns the evidence, including what ESR has ended or removed, the newest first.
      *
+     * Training that ESR has entered again has a new reference, so a withdrawal is hidden by anything later of its name and day.
+     *
      * @return training_item[]
      */
     public function list_evidence(): array {
         global $DB;
         $items = [];
+        $listed = [];
         foreach (evidence::load_items([$this->userid])[$this->userid] ?? [] as [$stored]) {
             $name = evidence_name::parse($stored->shortname);
             $items[] = $item = new training_item();
             $item->name = $name->title;
             $item->timecompleted = $stored->timecompleted;
             $item->timeexpires = clock::midnight($name->expires);
+            $listed[$item->name][clock::day($item->timecompleted)] = true;
         }
-        foreach ($DB->get_records(reasons::TABLE, ['userid' => $this->userid, 'certifid' => 0]) as $row) {
+        foreach ($DB->get_records(reasons::TABLE, ['userid' => $this->userid, 'certifid' => 0], 'id DESC') as $row) {
+            $day = clock::day((int) $row->timecompleted);
+            if (isset($listed[$row->name][$day])) {
+                continue;
+            }
+            $listed[$row->name][$day] = true;
             $items[] = $item = new training_item();
             $item->name = (string) $row->name;
             $item->timecompleted = (int) $row->timecompleted;

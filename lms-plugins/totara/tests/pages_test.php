@@ -139,6 +139,46 @@ final class pages_test extends tests\testcase {
         self::assertSame([''], array_column((new training($learner->id))->list_evidence(), 'reason'));
     }
 
+    public function test_evidence_keeps_a_name_that_looks_like_markup(): void {
+        $names = ['Café & "Hot" Drinks <under 5s> O\'Neill', 'Care of the <5s', '<b>R&amp;D</b>', 'A &lt; B', 'R&D > 5'];
+        foreach ($names as $number => $name) {
+            $learner = $this->create_learner("RX1-$number");
+            $row = ['user' => $learner->idnumber, 'reference' => 'A1', 'name' => "999|LOCAL|$name|"];
+            $row += ['completed_on' => self::day(-9), 'expires_on' => self::day(9), 'reason' => 'removed'];
+            $this->mutate('add_evidence', [$row]);
+
+            [$item] = (new training($learner->id))->list_evidence();
+            self::assertSame([$name, self::day(9)], [$item->name, clock::day($item->timeexpires)]);
+            self::assertSame(['held'], $this->mutate('add_evidence', [$row]));
+            $this->mutate('withdraw_evidence', [$row]);
+            self::assertSame([$name], array_column((new training($learner->id))->list_evidence(), 'name'));
+        }
+    }
+
+    public function test_evidence_that_esr_entered_again_is_listed_once(): void {
+        $learner = $this->create_learner();
+        $withdraw = function (string $reference, string $reason) use ($learner): array {
+            $this->mutate('withdraw_evidence', [['user' => $learner->idnumber, 'reference' => $reference, 'reason' => $reason]]);
+            return array_column((new training($learner->id))->list_evidence(), 'reason');
+        };
+        $this->add_evidence($learner, 'OLDER', -400);
+        $withdraw('OLDER', 'removed');
+        $this->add_evidence($learner, 'A1');
+        $withdraw('A1', 'removed');
+        $this->add_evidence($learner, 'A2');
+        $this->add_evidence($learner, 'A3');
+
+        self::assertSame(['', 'removed'], $withdraw('A2', 'removed'));
+        self::assertSame(['ended', 'removed'], $withdraw('A3', 'ended'));
+    }
+
+    public function test_removal_by_hand_claims_nothing_about_esr(): void {
+        $item = new training_item();
+        $item->isremoved = true;
+
+        self::assertStringNotContainsString('ESR', $item->describe());
+    }
+
     public function test_reasons_are_exported_purged_and_deleted_with_their_user(): void {
         global $DB;
         $fire = $this->create_certification();
