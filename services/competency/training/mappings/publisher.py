@@ -3,23 +3,35 @@
 It compares the active mappings with the last list, so it does not matter how they came to change.
 """
 
+from collections.abc import Callable
+
 import msgspec
 
-from services.competency.training.mappings.store import MappedList, load_mapped_list, update_mapped_lists
+from services.competency.training.mappings.directions import NO_DIRECTION, describe_mappings
+from services.competency.training.mappings.store import (
+    MappedList,
+    load_mapped_list,
+    lock_changed_mappings,
+    save_mapped_list,
+)
+from services.competency.training.store.definitions import load_catalogue
 from shared.common.upgrade import Upgrade
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import CertificationsMapped, MappedCompetence
 from shared.events.terms import NO_CAUSE
+from shared.formats.framework.meanings import Framework
 
 
-async def publish_changes(work: UnitOfWorkFactory, upgrade: Upgrade) -> int:
-    """Publish each trust's list if it has changed, and return how many had."""
+async def publish_changes(work: UnitOfWorkFactory, upgrade: Upgrade, get_framework: Callable[[str], Framework]) -> int:
+    """Publish each trust's list if it may have changed, and return how many were published."""
     if upgrade.is_unfinished:  # an earlier ingest service would drop the event
         return 0
     async with work.unit() as uow:
-        changed = await update_mapped_lists(uow.connection)
-        for mapped in changed:
-            _publish(uow, mapped)
+        changed = await lock_changed_mappings(uow.connection)
+        for trust in changed:
+            catalogue = await load_catalogue(uow.connection, trust.vpd, trust.mappings, get_framework(trust.vpd))
+            competences = msgspec.to_builtins(describe_mappings(catalogue))
+            _publish(uow, await save_mapped_list(uow.connection, trust, competences))
     return len(changed)
 
 
@@ -34,7 +46,9 @@ async def republish_mapped(uow: UnitOfWork, vpd: str, after: str, limit: int) ->
 
 def _publish(uow: UnitOfWork, mapped: MappedList) -> None:
     names = tuple(sorted(set(mapped.certifications)))
-    competences = msgspec.convert(mapped.competences, tuple[MappedCompetence, ...])
+    described = msgspec.convert(mapped.competences, list[MappedCompetence])
+    # A plugin would show a direction that it does not know as both ways.
+    competences = tuple(item for item in described if item.direction != NO_DIRECTION)
     event = CertificationsMapped(
         vpd=mapped.vpd, cause=NO_CAUSE, number=mapped.number, certifications=names, competences=competences
     )

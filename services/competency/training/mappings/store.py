@@ -16,6 +16,7 @@ from services.competency.training.store.definitions import (
 )
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
+from shared.db.bulk import to_json
 from shared.db.conditions import has_rows
 
 CONFIRM_ACTION: Final = "confirm"
@@ -79,9 +80,30 @@ class MappedList(NamedTuple):
     """The mappings, with the fields of ``MappedCompetence``."""
 
 
-async def update_mapped_lists(connection: AsyncConnection) -> list[MappedList]:
-    """Store and return the lists that the active mappings have changed."""
-    return [MappedList(*row) for row in await connection.execute(_SAVE_CHANGES)]
+class ChangedMappings(NamedTuple):
+    """A trust's active mappings, whose last list may be out of date."""
+
+    vpd: str
+    mappings: MappingSet
+    basis: str
+    """A digest of all that the list depends on."""
+
+
+async def lock_changed_mappings(connection: AsyncConnection) -> list[ChangedMappings]:
+    """Return the trusts whose mappings, framework or competences have changed since their last list."""
+    return [
+        ChangedMappings(row.vpd, mappings_from_json(row.content or {}, stored=True), row.basis)
+        for row in await connection.execute(_LOCK_CHANGED)
+    ]
+
+
+async def save_mapped_list(
+    connection: AsyncConnection, changed: ChangedMappings, competences: Sequence[Json]
+) -> MappedList:
+    """Store and return a trust's next list. It has one of ``competences`` for each mapping."""
+    entries = [competence | {"basis": changed.basis} for competence in competences]
+    saved = await connection.execute(_SAVE_LIST, {"vpd": changed.vpd, "competences": to_json(entries)})
+    return MappedList(*saved.one())
 
 
 async def load_mapped_list(connection: AsyncConnection, vpd: str) -> MappedList | None:
@@ -129,26 +151,26 @@ _ACTIVE: Final = """COALESCE(
 
 _MAPPED: Final = f"jsonb_path_query_array({_ACTIVE}, '$.mappings[*].certification')"
 
-# As in a mapping, the competence's ID takes precedence over its name.
-_COMPETENCES: Final = f"""(SELECT COALESCE(jsonb_agg(jsonb_strip_nulls(jsonb_build_object(
-    'certification', m -> 'certification',
-    'competence', COALESCE(
-        (SELECT f.data ->> 'competence_name' FROM competency.facts f
-        WHERE (f.vpd, f.entity, f.key) = (s.vpd, 'competence', m ->> 'competence_id')),
-        m ->> 'competence', m ->> 'competence_id'),
-    'direction', COALESCE(m ->> 'direction', 'both'), 'starts', m -> 'from', 'until', m -> 'until'
-)) ORDER BY position), '[]')
-FROM jsonb_array_elements({_ACTIVE} -> 'mappings') WITH ORDINALITY AS listed(m, position))"""
+# SQL cannot tell a mapping's real direction, so an idle night compares only what that depends on.
+_BASIS: Final = f"""md5(concat_ws('/', {_ACTIVE}, s.framework, (
+    SELECT string_agg(concat_ws('/', f.key, f.data ->> 'competence_name', f.data ->> 'date_from'), '/' ORDER BY f.key)
+    FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
+    WHERE f.vpd = s.vpd AND f.owner = '' AND f.entity = 'competence'
+        AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)))))"""
 
-_HAS_CHANGED: Final = f"(s.mapped <> {_MAPPED} OR s.competences <> {_COMPETENCES})"
+_HAS_CHANGED: Final = f"""(s.mapped <> {_MAPPED}
+    OR s.mapped <> '[]' AND s.competences -> 0 ->> 'basis' IS DISTINCT FROM {_BASIS})"""
 
 HAS_NEWLY_MAPPED: Final = has_rows("competency.mapping_state s", _HAS_CHANGED)
 
 # A trust whose mappings are in use is left for the next run.
-_SAVE_CHANGES: Final = text(f"""
+_LOCK_CHANGED: Final = text(f"""
+SELECT s.vpd, {_ACTIVE} AS content, {_BASIS} AS basis FROM competency.mapping_state s
+WHERE {_HAS_CHANGED} FOR UPDATE SKIP LOCKED
+""")
+
+_SAVE_LIST: Final = text(f"""
 UPDATE competency.mapping_state s
-SET mapped = {_MAPPED}, competences = {_COMPETENCES}, mapped_number = mapped_number + 1
-WHERE {_HAS_CHANGED}
-AND vpd IN (SELECT vpd FROM competency.mapping_state s WHERE {_HAS_CHANGED} FOR UPDATE SKIP LOCKED)
-RETURNING vpd, mapped, mapped_number, competences
+SET mapped = {_MAPPED}, competences = CAST(:competences AS jsonb), mapped_number = mapped_number + 1
+WHERE vpd = :vpd RETURNING vpd, mapped, mapped_number, competences
 """)

@@ -8,13 +8,14 @@ import pytest
 from services.competency.handlers import CompetencyHandlers
 from services.competency.training.decisions import views
 from services.competency.training.mappings.publisher import publish_changes, republish_mapped
+from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import queue, summary
 from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events
 from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.errors import DecisionError
-from shared.formats.framework.meanings import load_built_in
+from shared.formats.framework.meanings import Framework, load_built_in
 from tests.support.competency.mapping_rig import (
     BOTH,
     CONFIGURED,
@@ -270,13 +271,55 @@ async def test_affected_people_are_rederived_in_bounded_batches(
             assert await summary.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}
 
 
+def get_framework(vpd: str) -> Framework:
+    return load_built_in()
+
+
+async def publish_directions(rig: MappingRig) -> dict[str, str]:
+    """Publish the one change, and return the direction that the LMS is to show for each certification."""
+    assert [await publish_changes(rig.work, NO_UPGRADE, get_framework) for _ in range(2)] == [1, 0]
+    async with rig.work.unit() as uow:
+        await republish_mapped(uow, VPD, "", 1)
+        [event] = [events.decode(message.type, message.body) for message in uow.messages]
+    assert isinstance(event, events.CertificationsMapped)
+    return {item.certification: item.direction for item in event.competences or ()}
+
+
+async def test_published_direction_is_the_one_in_which_training_is_exchanged(
+    database: str, passwords: Mapping[str, str]
+) -> None:
+    rows = [
+        *CONFIGURED,
+        {"competence": NAMES[FIRE], "certification": "FIRE-BY-NAME"},
+        {"competence_id": COOKING, "certification": "COOK"},
+        {"competence_id": COOKING, "certification": "BAKE", "direction": "to-esr"},
+        {"competence_id": "901", "certification": "NEW"},
+    ]
+    shown = {"FIRE": "both", "FIRE-BY-NAME": "to-esr", "COOK": "to-lms", "NEW": "both"}
+    async with running_rig(database, passwords) as rig:
+
+        async def activate(**content: object) -> None:
+            async with rig.work.unit() as uow:
+                await versions.save_configured(uow.connection, VPD, mappings_from_json(content))
+
+        await activate(mappings=rows)
+        assert await publish_directions(rig) == shown
+
+        await rig.deliver_records(definition("901", "999|LOCAL|Knitting|"))
+        await activate(mappings=rows)
+        assert await publish_directions(rig) == shown | {"NEW": "to-lms"}
+
+        await activate(mappings=rows, for_esr=[NAMES[COOKING], "901"])
+        assert await publish_directions(rig) == shown | {"COOK": "both", "BAKE": "to-esr"}
+
+
 async def test_mapped_certifications_are_published_once_after_an_upgrade_and_again_on_request(
     database: str, passwords: Mapping[str, str]
 ) -> None:
     async with running_rig(database, passwords) as rig:
         await rig.run_until_idle()
         upgrades = (Upgrade({"ingest": "0.3.0"}), NO_UPGRADE, NO_UPGRADE)
-        assert [await publish_changes(rig.work, upgrade) for upgrade in upgrades] == [0, 1, 0]
+        assert [await publish_changes(rig.work, upgrade, get_framework) for upgrade in upgrades] == [0, 1, 0]
         async with rig.work.unit() as uow:
             await republish_mapped(uow, VPD, "", 1)
             [event] = [events.decode(message.type, message.body) for message in uow.messages]
