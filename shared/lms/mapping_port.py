@@ -22,6 +22,10 @@ class ShownMapping(msgspec.Struct, frozen=True):
     direction: str
     starts: str
     until: str
+    unlisted_id: int = 0
+    """Without an ``id``, the ID of the one that last had the key. It may be deleted, or have lost its ID number."""
+    unlisted_created: int = 0
+    """When that one was created, because a replaced site uses its IDs again."""
 
 
 class MappingList(msgspec.Struct, frozen=True):

@@ -45,7 +45,7 @@ final class evidence {
                 } else {
                     self::delete($users[$index]->id, $idnumber, $items);
                     $batch[$index] = (object) ['userid' => $users[$index]->id, 'fields' => [
-                        'certificationshortname' => $name->format(),
+                        'certificationshortname' => $name->format_for_storage(),
                         'certificationidnumber' => $idnumber,
                         'completiondate' => (string) max(0, clock::midnight($row['completed_on'])),
                     ]];

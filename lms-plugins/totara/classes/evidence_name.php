@@ -23,9 +23,7 @@ final class evidence_name {
     public function __construct(string $competence, string $expires) {
         $this->competence = $competence;
         $this->expires = $expires;
-        $parts = explode('|', rtrim($competence, '|'));
-        $last = trim(end($parts));
-        $this->title = substr($competence, -1) === '|' && $last !== '' ? $last : $competence;
+        $this->title = self::shorten($competence);
     }
 
     /**
@@ -37,10 +35,17 @@ final class evidence_name {
     }
 
     /**
-     * Returns the name to store. Totara strips whatever follows a "<", even the expiry, so such a name is escaped.
+     * Returns the name as plain text.
      */
     public function format(): string {
-        $name = $this->append_expiry($this->title);
+        return $this->append_expiry($this->title);
+    }
+
+    /**
+     * Returns the name to store. Totara strips whatever follows a "<", even the expiry, so such a name is escaped.
+     */
+    public function format_for_storage(): string {
+        $name = $this->format();
         $isplain = strpos($name, '<') === false && self::unescape($name) === $name;
         return $isplain ? $name : htmlspecialchars($name, ENT_NOQUOTES);
     }
@@ -49,7 +54,22 @@ final class evidence_name {
      * Returns whether a stored name is this one. Versions before 7.2 stored ESR's own, and those items are left alone.
      */
     public function matches(string $name): bool {
-        return $name === $this->format() || $name === $this->append_expiry($this->competence);
+        return in_array($name, [$this->format_for_storage(), $this->format(), $this->append_expiry($this->competence)], true);
+    }
+
+    /**
+     * Drops the framework. ESR's names have four parts, of which the last is usually empty.
+     */
+    private static function shorten(string $competence): string {
+        $parts = array_map('trim', explode('|', rtrim($competence, '|')));
+        $words = [];
+        if (substr($competence, -1) === '|') {
+            $words = array_slice($parts, -1);
+        } else if (count($parts) >= 4) {
+            $words = array_slice($parts, 2);
+        }
+        $title = implode(' - ', array_filter($words, 'strlen'));
+        return $title === '' ? $competence : $title;
     }
 
     private static function unescape(string $name): string {

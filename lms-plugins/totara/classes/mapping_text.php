@@ -13,6 +13,7 @@ final class mapping_text {
      * Says which competences a certification is mapped to, and what renaming or deleting it will do. Empty if none.
      */
     public static function describe_certification(int $programid): string {
+        global $DB;
         $byvpd = [];
         $followsids = true;
         foreach (mappings::list_trusts() as $trust) {
@@ -34,11 +35,13 @@ final class mapping_text {
         if (!$competences) {
             return '';
         }
-        return implode(' ', [
+        $lacksidnumber = (string) $DB->get_field('prog', 'idnumber', ['id' => $programid]) === '';
+        return implode(' ', array_filter([
             get_string('mapped', 'local_esrbridge', implode('; ', array_unique($competences))),
+            $lacksidnumber ? \html_writer::tag('strong', get_string('idnumbermissing', 'local_esrbridge')) : '',
             get_string($followsids ? 'mappedrename' : 'mappedrenamebyidnumber', 'local_esrbridge'),
             get_string('mappeddelete', 'local_esrbridge'),
-        ]);
+        ]));
     }
 
     /**

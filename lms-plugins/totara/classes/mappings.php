@@ -79,11 +79,21 @@ final class mappings {
     }
 
     private static function read_mapping($sent): array {
-        $mapping = ['id' => (int) self::read_text($sent, 'id')];
+        $mapping = ['id' => (int) self::read_text($sent, 'id') ?: self::find_unlisted($sent)];
         foreach (self::TEXTS as $name) {
             $mapping[$name] = self::read_text($sent, $name);
         }
         return $mapping;
+    }
+
+    /**
+     * Returns the id of a mapped certification that the bridge no longer finds although it is still here, or 0.
+     */
+    private static function find_unlisted($sent): int {
+        global $DB;
+        $id = (int) self::read_text($sent, 'unlisted_id');
+        $created = (int) self::read_text($sent, 'unlisted_created');
+        return $id && $DB->record_exists('prog', ['id' => $id, 'timecreated' => $created]) ? $id : 0;
     }
 
     private static function read_text($sent, string $name): string {

@@ -14,7 +14,8 @@ final class mappings_page {
 
     public static function export(): array {
         global $DB;
-        $programs = $DB->get_records_select('prog', 'certifid > 0 AND ' . tenant::program_condition('id'), [], '', 'id, fullname');
+        $where = 'certifid > 0 AND ' . tenant::program_condition('id');
+        $programs = $DB->get_records_select('prog', $where, [], '', 'id, fullname, idnumber');
         $trusts = [];
         foreach (mappings::list_trusts() as $trust) {
             if ($trust->is_visible()) {
@@ -31,6 +32,7 @@ final class mappings_page {
             $rows[] = [
                 'name' => $program ? certifications::to_plain_text((string) $program->fullname) : $mapping->key,
                 'url' => $program ? (new \moodle_url('/totara/program/edit.php', ['id' => $program->id]))->out(false) : '',
+                'lacksidnumber' => $program && (string) $program->idnumber === '',
                 'title' => $mapping->title,
                 'competence' => $mapping->competence,
                 'limits' => mapping_text::describe_limits($mapping) ?: get_string('mappingboth', 'local_esrbridge'),

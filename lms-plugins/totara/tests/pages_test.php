@@ -58,6 +58,32 @@ final class pages_test extends tests\testcase {
         self::assertSame([''], array_column(mappings_page::export()['trusts'], 'console'));
     }
 
+    public function test_certification_without_an_id_number_stays_mapped_and_asks_for_one(): void {
+        global $DB;
+        $fire = $this->create_certification();
+        $DB->set_field('prog', 'idnumber', '', ['id' => $fire->id]);
+        $created = $DB->get_field('prog', 'timecreated', ['id' => $fire->id]);
+        $unlisted = ['id' => 0, 'unlisted_id' => $fire->id];
+
+        $this->set_mappings($this->serviceaccount, '901-', $fire, $unlisted + ['unlisted_created' => $created - 1]);
+        self::assertSame('', mapping_text::describe_certification($fire->id));
+
+        $this->set_mappings($this->serviceaccount, '901-', $fire, $unlisted + ['unlisted_created' => $created]);
+        self::assertStringContainsString('has no ID number', mapping_text::describe_certification($fire->id));
+        self::assertStringContainsString('has no ID number', $this->render_mappings());
+
+        $DB->set_field('prog', 'idnumber', 'NEW', ['id' => $fire->id]);
+        self::assertStringNotContainsString('has no ID number', mapping_text::describe_certification($fire->id));
+        self::assertStringNotContainsString('has no ID number', $this->render_mappings());
+    }
+
+    public function test_training_that_was_taken_back_is_not_called_invalid(): void {
+        $learner = $this->create_learner();
+        $this->lose_training($learner, $this->create_certification(), 'undone');
+
+        self::assertStringContainsString('no longer recorded here', $this->read_notices($learner, '/'));
+    }
+
     public function test_page_of_mappings_needs_its_capability(): void {
         global $CFG;
         require_once($CFG->libdir . '/adminlib.php');
@@ -199,11 +225,16 @@ final class pages_test extends tests\testcase {
         self::assertSame(0, $DB->count_records(reasons::TABLE));
     }
 
-    private function lose_training(\stdClass $user, \program $certification): void {
+    private function lose_training(\stdClass $user, \program $certification, string $reason = 'ended'): void {
         $this->assign($user, $certification);
         $this->record($user, $certification, -100);
-        $row = self::describe_completion($user, $certification, -100) + ['reason' => 'ended'];
+        $row = self::describe_completion($user, $certification, -100) + ['reason' => $reason];
         self::assertSame(['withdrawn'], $this->mutate('withdraw_completions', [$row]));
+    }
+
+    private function render_mappings(): string {
+        global $PAGE;
+        return $PAGE->get_renderer('core')->render_from_template('local_esrbridge/mappings', mappings_page::export());
     }
 
     private function set_mappings(\stdClass $caller, string $prefix, \program $program, array $row = [], string $url = ''): void {

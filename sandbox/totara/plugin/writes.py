@@ -20,9 +20,14 @@ UserCertification = tuple[int, int]
 
 
 def shorten_name(competence: str) -> str:
-    """Return the last part of a name such as ``NHS|CSTF|Fire Safety - 1 Year|``."""
-    last = competence.rstrip("|").rpartition("|")[2].strip()
-    return last if competence.endswith("|") and last else competence
+    """Drop the framework from a name such as ``NHS|CSTF|Fire Safety - 1 Year|`` or ``999|LOCAL|Hoists|Level 2``."""
+    parts = [part.strip() for part in competence.rstrip("|").split("|")]
+    words = []
+    if competence.endswith("|"):
+        words = parts[-1:]
+    elif len(parts) >= 4:
+        words = parts[2:]
+    return " - ".join(filter(None, words)) or competence
 
 
 class UserWriter:

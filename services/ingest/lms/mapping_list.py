@@ -1,27 +1,43 @@
 """Builds the list of mappings that a plugin shows. No I/O."""
 
 from collections.abc import Sequence
+from typing import Final
 
 from shared.events import CertificationLink, MappedCompetence
 from shared.formats.cstf import format_competence_name
 from shared.lms.mapping_port import MappingList, ShownMapping
+
+_NAME_PARTS: Final = 4
+_FRAMEWORK_PARTS: Final = 2
 
 
 def build_mapping_list(
     mapped: Sequence[MappedCompetence], links: Sequence[CertificationLink], *, console: str, follows_ids: bool
 ) -> MappingList:
     """Name each certification by the LMS's own ID, so that its pages stay right while someone edits its ID number."""
-    ids = {link.key: link.id for link in links if link.is_listed}
-    mappings = tuple(
-        ShownMapping(
-            id=ids.get(item.certification, 0),
-            key=item.certification,
-            competence=item.competence,
-            title=format_competence_name(item.competence),
-            direction=item.direction,
-            starts=item.starts,
-            until=item.until,
-        )
-        for item in mapped
-    )
+    by_key = {link.key: link for link in links}
+    mappings = tuple(_show(item, by_key.get(item.certification)) for item in mapped)
     return MappingList(mappings, console, follows_ids)
+
+
+def _show(item: MappedCompetence, link: CertificationLink | None) -> ShownMapping:
+    unlisted = link if link and not link.is_listed else None
+    return ShownMapping(
+        id=link.id if link and link.is_listed else 0,
+        key=item.certification,
+        competence=item.competence,
+        title=_format_title(item.competence),
+        direction=item.direction,
+        starts=item.starts,
+        until=item.until,
+        unlisted_id=unlisted.id if unlisted else 0,
+        unlisted_created=unlisted.created if unlisted else 0,
+    )
+
+
+def _format_title(name: str) -> str:
+    """The last of a name's four parts is usually empty, but not in ``999|LOCAL|Syringe Driver|Level 2``."""
+    parts = [part.strip() for part in name.split("|")]
+    if len(parts) >= _NAME_PARTS and parts[-1]:
+        name = " - ".join(filter(None, parts[_FRAMEWORK_PARTS:]))
+    return format_competence_name(name)
