@@ -20,7 +20,7 @@ from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
 from tests.support.outbound.issues import current_issues
 from tests.support.outbound.jobs import WITH_JOBS, job, organisation
-from tests.support.outbound.withdrawals import NoWithdrawalDriver, achieved, states
+from tests.support.outbound.withdrawals import NoWithdrawalDriver, achieved, states, withdrawal
 
 
 class RefusingLms:
@@ -184,6 +184,25 @@ async def request_retry(outbound: OutboundBench) -> None:
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://outbound") as client:
         response = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
         assert response.status_code == 200
+
+
+async def test_refused_withdrawal_is_retried_on_request(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with bench() as outbound:
+        outbound.lms.add_certification("FIRE", "Fire", 12)
+        await outbound.sync_people(make_person())
+        await outbound.handle_events(achieved())
+        await outbound.reconcile()
+        lms = RefusingLms(outbound, monkeypatch, "withdraw_completion")
+        await outbound.handle_events(withdrawal("12000002", withdraw=True))
+        await outbound.reconcile()
+        await request_retry(outbound)
+        await outbound.reconcile()
+        assert (await states(outbound))["12000002"] == ("delivered", "not-today")
+        lms.code = ""
+        await request_retry(outbound)
+        await outbound.reconcile()
+        assert (await states(outbound))["12000002"][0] == "withdrawn"
+        assert lms.refused_count == 2
 
 
 class DeferredDriver(NoWithdrawalDriver):

@@ -16,7 +16,7 @@ from services.outbound.lms.drivers import LmsReaders
 from services.outbound.store.accounts.account_store import RETRY_ACCOUNTS, RETRY_JOBS
 from services.outbound.store.accounts.people_store import HAS_REFUSALS
 from services.outbound.store.conditions import build_retry
-from services.outbound.store.schema import REFUSED_LEARNING
+from services.outbound.store.schema import REFUSED_LEARNING, UNWANTED_IN_LMS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import SupportsDeferredResults
 
@@ -43,7 +43,8 @@ async def retry_sample(work: UnitOfWorkFactory, vpd: str, site: LmsReaders) -> N
 
 
 async def retry_all(connection: AsyncConnection, vpd: str) -> None:
-    """Retry everything that was refused."""
+    """Retry everything that was refused. Withdrawals are retried only here, because someone may have dealt with them."""
+    await connection.execute(_REQUEUE_WITHDRAWALS, {"vpd": vpd, "some": None, "codes": None})
     for part in _REQUEUE:
         await _requeue(connection, vpd, part)
 
@@ -84,6 +85,17 @@ _REQUEUE: Final[Mapping[SyncPart, TextClause]] = {
         "outbound.deliveries", "person_id, key", "code", f"state = 'refused' AND {REFUSED_LEARNING}", "state = 'wanted'"
     ),
 }
+
+_REQUEUE_WITHDRAWALS: Final = build_retry(
+    "outbound.deliveries",
+    "person_id, key",
+    "code",
+    f"{UNWANTED_IN_LMS} AND ended IN ('withdrawn', 'superseded') AND state <> 'withdrawn' "
+    "AND code <> 'cannot-withdraw' AND EXISTS (SELECT FROM jsonb_array_elements(retired) c "
+    "WHERE written @> jsonb_build_array(c))",
+    "state = 'withdrawing', code = '', withdrawals = (SELECT jsonb_agg(c) FROM jsonb_array_elements(retired) c "
+    "WHERE written @> jsonb_build_array(c))",
+)
 
 _REQUEUE_ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
 """Requeues all refused organisations and positions: there are few, and others depend on them."""
