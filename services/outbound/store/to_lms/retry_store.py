@@ -43,7 +43,7 @@ async def retry_sample(work: UnitOfWorkFactory, vpd: str, site: LmsReaders) -> N
 
 
 async def retry_all(connection: AsyncConnection, vpd: str) -> None:
-    """Retry everything that was refused. Withdrawals are retried only here, because someone may have dealt with them."""
+    """Retry everything that was refused. Only this retries withdrawals, which someone may have dealt with."""
     await connection.execute(_REQUEUE_WITHDRAWALS, {"vpd": vpd, "some": None, "codes": None})
     for part in _REQUEUE:
         await _requeue(connection, vpd, part)
