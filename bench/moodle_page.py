@@ -47,6 +47,7 @@ def prepare_site(site: RealSite, clock: SiteClock, courses: int) -> list[str]:
         site.add_course_with(f"COURSE{number}", ["page"] if number else ["page", "quiz", "workbook"])
         site.set_period(f"COURSE{number}", 12, renewal_days=60)
     site.act("train_everywhere", keys=keys)
+    site.run_moodle_cron()
     site.run_cron()
     clock.set(clock.now() + timedelta(days=DAYS_UNTIL_DUE))
     site.run_cron()
@@ -90,7 +91,8 @@ def main() -> None:
     parser.add_argument("--courses", type=int, default=28)
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
-    now = datetime.now(LONDON)
+    # The pages are loaded at the real time, or PHP would take the files of the sessions for old ones.
+    now = datetime.now(LONDON) - timedelta(days=DAYS_UNTIL_DUE)
     clock = SiteClock(now)
     clock.set(now)
     with tempfile.TemporaryDirectory() as folder, open_real_site(Path(folder)) as site:
