@@ -1,9 +1,11 @@
 """Moodle is told the mappings as Totara is. Here the story gets this folder's ``trust``."""
 
+# ruff: noqa: F401
+
 import pytest
 
 from tests.acceptance.test_shown_mappings import (
-    test_each_live_trust_has_its_own_list_which_follows_its_mappings_and_a_restore,  # noqa: F401
+    test_each_live_trust_has_its_own_list_which_follows_its_mappings_and_a_restore,
 )
 
 pytestmark = pytest.mark.own_bridge
