@@ -114,6 +114,13 @@ FILES: Final = Table(
         server_default=text("false"),
         comment="it repeats most of what is known, so its records travel in bundles",
     ),
+    Column(
+        "has_stalled",
+        Boolean,
+        nullable=False,
+        server_default=text("false"),
+        comment="a message was lost, so its records travel singly",
+    ),
     Index("files_by_stream", "vpd", "stream", "number"),
     Index("files_by_arrival", "vpd", "received_at", "name", "sha256"),
     Index("files_by_status", "vpd", "status", "received_at", "name", "sha256"),
@@ -322,6 +329,7 @@ LMS_ASSIGNMENT_READS: Final = Table(
     Column("last_user_id", BigInteger, comment="how far the read has got; null once it is complete"),
     Column("since", DateTime(timezone=True), comment="when the previous complete read began"),
     Column("is_requested", Boolean, nullable=False, comment="read again without waiting for the next day"),
+    Column("not_before", DateTime(timezone=True), comment="until then, more requests may follow"),
 )
 """Each trust's latest read of assignments."""
 

@@ -36,7 +36,7 @@ class Broker(Protocol):
     #: The number of times the topology has been declared. It increases after each loss of the broker.
     declared: int
 
-    #: Whether the bridge's own queues skip the events that are marked as ``bundled``.
+    #: Whether the bridge's own queues skip the events and records that are marked as ``bundled``.
     filters_events: bool
 
     async def start(self) -> None:

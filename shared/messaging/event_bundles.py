@@ -1,7 +1,7 @@
-"""Packs a file's events into bundles for the bridge's own queues, and answers each bundle with a receipt (ADR 36).
+"""Packs events and records into bundles for the bridge's own queues, and answers with receipts (ADR 36).
 
-A bundle is only a short cut. Its events stay in the publisher's outbox until the receipt comes, and are otherwise
-published one by one. So a bundle or a receipt may always be dropped.
+A bundle is only a short cut. Its events stay in the publisher's outbox until the receipt comes, and its records' file
+stays incomplete. Both are otherwise published one by one. So a bundle or a receipt may always be dropped.
 """
 
 import hashlib
@@ -26,6 +26,12 @@ MIN_EVENTS: Final = 50
 BUNDLE_BYTES: Final = 256 * 1024
 """A bundle is full once its events' bodies reach this size."""
 
+NO_ROW: Final = 0
+"""The row of a bundle that is in no outbox, and so needs no receipt."""
+
+_UNNUMBERED_TYPES: Final = frozenset({"ingest.AssignmentsChanged"})
+"""Events that come in thousands without a file. They may be late, because a checksum shows when all have arrived."""
+
 _TOPOLOGY: Final = Topology()
 
 log = structlog.get_logger(__name__)
@@ -47,7 +53,7 @@ class _BundleBody(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class EventBundle:
-    """Some of one trust's events for one queue. ``events`` is encoded as in any outbox row."""
+    """Some of one trust's events or records for one queue. ``events`` is encoded as in any outbox row."""
 
     vpd: str
     queue: str
@@ -80,15 +86,16 @@ class UnpackedBatch:
 
 
 def can_bundle(message: Message) -> bool:
-    """Whether this is a numbered event for one of our queues. Barriers make it harmless that such events come late."""
-    return bool(message.told and _TOPOLOGY.routes(EVENTS, message.routing_key))
+    """Whether this is an event for one of our queues that may come late. Barriers allow that for a numbered one."""
+    may_be_late = message.told or message.type in _UNNUMBERED_TYPES
+    return bool(may_be_late and message.exchange == EVENTS and _TOPOLOGY.routes(EVENTS, message.routing_key))
 
 
 def pack_events(events: Sequence[Message]) -> list[EventBundle]:
-    """Return bundles that bring each event to each of our queues that is bound to it."""
+    """Return bundles that bring each event or record to each of our queues that is bound to it."""
     groups: dict[tuple[str, str], list[Message]] = defaultdict(list)
     for event in events:
-        for queue in _TOPOLOGY.routes(EVENTS, event.routing_key):
+        for queue in _TOPOLOGY.routes(event.exchange, event.routing_key):
             groups[event.vpd, queue].append(event)
     return [
         EventBundle(vpd, queue, part[0].timestamp, msgspec.msgpack.encode(part))
@@ -126,6 +133,8 @@ def _unpack_into(batch: UnpackedBatch, message: Message) -> None:
         return
     bundle = msgspec.msgpack.decode(message.body, type=_BundleBody)
     batch.messages.extend(msgspec.msgpack.decode(bundle.events, type=list[Message]))
+    if bundle.receipt.row == NO_ROW:
+        return
     receipt = msgspec.msgpack.encode(bundle.receipt)
     reply = message.to(OWN_EVENTS, format_queue_key(bundle.reply_to))
     batch.replies.append(msgspec.structs.replace(reply, type=RECEIPT_TYPE, body=receipt))

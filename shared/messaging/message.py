@@ -43,7 +43,7 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
     told: str = ""
     """On an event caused by a file: its sequence number among that file's events."""
     bundled: bool = False
-    """Whether the bridge's own queues are to skip this event, because they get it in a bundle."""
+    """Whether the bridge's own queues are to skip this message, because they get it in a bundle or do not need it."""
 
     @property
     def routing_key(self) -> str:

@@ -20,7 +20,7 @@ from shared.messaging.confirms import ConfirmTracker, PublishWindow
 from shared.messaging.frames import FrameEncoder
 from shared.messaging.message import Message
 from shared.messaging.rabbit_link import LinkChannel
-from shared.messaging.topology import DEAD, Topology
+from shared.messaging.topology import DEAD, OWN_EVENTS, Topology
 
 MAX_WINDOW_MESSAGES: Final = 500
 """The maximum number of messages in one write."""
@@ -169,7 +169,7 @@ class Publisher:
 
     def _is_mandatory(self, exchange: str, routing_key: str) -> bool:
         """Return whether a message must be routable. An event may have no subscriber; all else was declared."""
-        return exchange in ("", DEAD) or bool(self._topology.routes(exchange, routing_key))
+        return exchange in ("", DEAD, OWN_EVENTS) or bool(self._topology.routes(exchange, routing_key))
 
 
 def _raise_for_failures(windows: Sequence[PublishWindow]) -> None:

@@ -25,6 +25,9 @@ It cannot tell an empty queue from a node that has lost its consumer, its delive
 requeues whatever the broker believes it delivered, and subscribing succeeds only if the queue has a majority.
 """
 
+MAX_BATCH_BYTES: Final = 8 * 1024 * 1024
+"""A batch ends at this size, because a backlog of bundles would take too much memory to unpack at once."""
+
 
 class RabbitSubscription:
     """A consumer with a dedicated channel."""
@@ -87,10 +90,18 @@ class RabbitSubscription:
         with suppress(TimeoutError):
             async with asyncio.timeout(wait):
                 await self._wait_for_deliveries(limit)
-        batch = [self._buffer.popleft() for _ in range(min(limit, len(self._buffer)))]
+        batch = self._take_batch(limit)
         self._last_tag = batch[-1].tag
         self._unacked += len(batch)
         return [wire.from_frames(delivery.method, delivery.content, delivery.body) for delivery in batch]
+
+    def _take_batch(self, limit: int) -> list[Delivery]:
+        batch: list[Delivery] = []
+        size = 0
+        while self._buffer and len(batch) < limit and size < MAX_BATCH_BYTES:
+            batch.append(self._buffer.popleft())
+            size += len(batch[-1].body)
+        return batch
 
     async def ack(self) -> None:
         """Acknowledge all messages returned so far, using a single frame."""

@@ -10,6 +10,7 @@ from contextlib import aclosing, asynccontextmanager
 from typing import Final
 
 import structlog
+from aio_pika.abc import AbstractQueue
 from aio_pika.exceptions import ChannelNotFoundEntity, ChannelPreconditionFailed
 from aiormq.exceptions import ChannelAccessRefused
 from pamqp.common import FieldTable
@@ -29,9 +30,11 @@ from shared.messaging.topology import (
     DELIVERY_LIMIT,
     EVENT_FILTER,
     EVENTS,
+    FILTERED,
     INSTALLATION,
     NO_DELIVERY_LIMIT,
     OWN_EVENTS,
+    Queue,
     Topology,
     format_queue_key,
 )
@@ -270,13 +273,23 @@ async def declare(channel: LinkChannel, topology: Topology, *, filters_events: b
                 "x-delivery-limit": DELIVERY_LIMIT,
             },
         )
-        if filters_events and any(binding.exchange == EVENTS for binding in queue.bindings):
-            await declared.bind(OWN_EVENTS, format_queue_key(queue.name))
-        for binding in queue.bindings:
-            for key in topology.keys(binding):
-                if filters_events and binding.exchange == EVENTS:
-                    # In this order, an event always has a route. An earlier release may restore its own at any time.
-                    await declared.bind(OWN_EVENTS, key)
-                    await declared.unbind(EVENTS, key)
-                else:
-                    await declared.bind(binding.exchange, key)
+        await _bind_queue(channel, topology, queue, declared, filters_events=filters_events)
+
+
+async def _bind_queue(
+    channel: LinkChannel, topology: Topology, queue: Queue, declared: AbstractQueue, *, filters_events: bool
+) -> None:
+    filtered = FILTERED if filters_events else frozenset()
+    if any(binding.exchange in filtered for binding in queue.bindings):
+        await declared.bind(OWN_EVENTS, format_queue_key(queue.name))
+    event_filter = await channel.get_exchange(EVENT_FILTER, ensure=False)
+    for binding in queue.bindings:
+        for key in topology.keys(binding):
+            if binding.exchange not in filtered:
+                await declared.bind(binding.exchange, key)
+                continue
+            # In this order, a message always has a route. An earlier release may restore its own at any time.
+            await declared.bind(OWN_EVENTS, key)
+            if binding.exchange != EVENTS:  # the filter takes all events, but a direct exchange has no wildcard
+                await event_filter.bind(binding.exchange, key)
+            await declared.unbind(binding.exchange, key)

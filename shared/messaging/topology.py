@@ -24,7 +24,7 @@ INSTALLATION: Final = "bridge.installation"
 EVENT_FILTER: Final = "bridge.events.filter"
 BUNDLED_EVENTS: Final = "bridge.events.bundled"
 OWN_EVENTS: Final = "bridge.events.own"
-"""The filter passes each event to one of the other two. Our own queues are bound to the last (ADR 36)."""
+"""The filter passes each event and record to one of the other two. Our own queues are bound to the last (ADR 36)."""
 
 BUNDLED_KEY: Final = "bundled"
 """The second routing key of a bundled event, by which the filter knows it. Subscribers never see it."""
@@ -34,6 +34,9 @@ DIRECT: Final = frozenset((RECORDS, LMS))
 
 Every record goes through these, and pattern matching would cost RabbitMQ a third more per message (ADR 18).
 """
+
+FILTERED: Final = frozenset((EVENTS, *DIRECT))
+"""Exchanges to which our own queues are bound through the filter."""
 
 ACTIONS: Final = ("upsert", "delete")
 """A record's action: the second word of its type."""

@@ -19,10 +19,11 @@ def _build_parts(context: Context) -> Parts:
     work = context.work
     archive = context.share(build_archive)
     rebuilder = dead_letter_rebuilder.DeadLetterRebuilder(work.ledger, context.share(build_sources), archive.path)
+    on_events = partial(event_handler.on_events, work, is_embedded=context.embedded)
     return Parts(
         consumers=(
             Consumer(context.broker, QUEUE, FileAccountant(work).on_outcomes, work.dead_letter, lanes=context.lanes),
-            Consumer(context.broker, event_handler.QUEUE, partial(event_handler.on_events, work), work.dead_letter),
+            Consumer(context.broker, event_handler.QUEUE, on_events, work.dead_letter),
         ),
         jobs=_build_tasks(context),
         publishers=PUBLISHERS | {dead_letter_rebuilder.PART: rebuilder},

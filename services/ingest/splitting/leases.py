@@ -45,6 +45,8 @@ class SplitLease:
     """Another trust's file is in progress, or recently was."""
     bundled: bool = False
     """Its records are sent in bundles, because nearly all are already known."""
+    has_stalled: bool = False
+    """Its records are sent singly, because a message was lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +85,7 @@ async def claim(
         accounted=sum(row.fates.values()),
         others_active=row.others,
         bundled=row.bundled,
+        has_stalled=row.has_stalled,
         claimed=row.last_turn,
     )
 
@@ -163,7 +166,7 @@ async def start_over(connection: AsyncConnection, vpd: str = "", name: str = "")
     A replica splitting one of them loses its lease. A file restarted by name is no longer bundled, since the lost
     message may have been a bundle and could be lost again.
     """
-    unbundle = {"bundled": False} if name else {}
+    unbundle = {"bundled": False, "has_stalled": True} if name else {}
     await connection.execute(
         update(FILES)
         .where(FILES.c.status.in_(("splitting", "split")))

@@ -97,7 +97,8 @@ class FileSplitter:
         if lease is None:
             return 0
         self._unreadable_until.pop(lease.vpd, None)
-        pipeline = PublishPipeline(self._broker, lease.resume_at)
+        packs_records = self._work.outbox.bundles_events and not lease.has_stalled
+        pipeline = PublishPipeline(self._broker, lease.resume_at, packs_records=packs_records)
         try:
             return await self._send(lease, pipeline)
         except FileNotFoundError:  # archive recovery handles it; the file is skipped until then

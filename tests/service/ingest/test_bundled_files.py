@@ -13,6 +13,7 @@ from services.ingest.splitting.bundling import BUNDLE_SIZE, Bundler
 from services.ingest.splitting.leases import BUNDLED_LIMIT_FACTOR, SplitLease
 from services.ingest.splitting.stalled import StalledFileMonitor
 from shared.db.engine import make_engine
+from shared.messaging.event_bundles import MIN_EVENTS
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.tracing.tracer import TRACER
 from shared.platform.bundles.bundle import decode_bundle
@@ -58,6 +59,17 @@ async def test_stalled_bundled_file_is_resent_as_single_records(ingest: Splitter
     assert await StalledFileMonitor(ingest.work, ingest.broker).run() == 1
     await ingest.splitter().run()
     assert ingest.sent_lines() == list(range(1, 11))
+
+
+async def test_stalled_first_file_is_resent_without_bundles(ingest: SplitterRig) -> None:
+    await ingest.broker.start()
+    ingest.work.outbox.bundles_events = ingest.broker.filters_events = True
+    await ingest.admit("first", MIN_EVENTS)
+    await ingest.splitter().run()
+    await ingest.execute(LONG_AGO)
+    assert await StalledFileMonitor(ingest.work, ingest.broker).run() == 1
+    await ingest.splitter().run()
+    assert [record.bundled for record in ingest.broker.records] == [True] * MIN_EVENTS + [False] * MIN_EVENTS
 
 
 def line(type_: str, **fields: str) -> SourceLine:

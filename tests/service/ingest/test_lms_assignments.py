@@ -3,16 +3,21 @@
 from datetime import timedelta
 
 import pytest
-from sqlalchemy import delete, select
+from sqlalchemy import delete, select, update
 
 from sandbox import database as sandbox_database
 from sandbox import plugin_requirements
 from services.competency.reporting.lms_assignments import store
 from services.competency.schema import LMS_ASSIGNMENTS
+from services.ingest.event_handler import on_events
 from services.ingest.lms.assignment_store import DatabaseAssignmentStore, republish_assignments
+from services.ingest.lms.read_requests import LINKS_DELAY, ReadRequestWatcher
+from services.ingest.schema import LMS_ASSIGNMENT_READS as READS
 from shared import events
 from shared.db.engine import make_engine
+from shared.events.terms import NO_CAUSE
 from shared.lms.requirement_feed import AccountPage, ListedAccount
+from shared.messaging.message import Message
 from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import DataSubject
 from tests.support.ingest.report_rig import ingest
@@ -220,3 +225,23 @@ async def test_people_count_as_assigned_if_they_see_training(site):
     assert end.assigned == (1, 2, 4)
     *_, end = await site.list_accounts(make_account(3, FIRE, sees_training=True), make_account(4, sees_training=False))
     assert end.assigned == (3,)
+
+
+async def test_batches_of_links_lead_to_one_read_after_the_last(site):
+    await site.read()
+    work, due = site.rig.work, []
+    watcher = ReadRequestWatcher(work, [due.append])
+    links = events.LinksChanged(vpd="999", cause=NO_CAUSE)
+    message = Message(exchange="", type=events.NAMES[type(links)], message_id="1", vpd="999", body=events.encode(links))
+
+    async def let_seconds_pass(seconds):
+        async with work.engine.begin() as connection:
+            await connection.execute(update(READS).values(not_before=READS.c.not_before - timedelta(seconds=seconds)))
+        await watcher.run()
+
+    for _ in range(3):
+        await on_events(work, [message], is_embedded=False)
+        await let_seconds_pass(LINKS_DELAY.seconds / 2)
+    assert due == []
+    await let_seconds_pass(LINKS_DELAY.seconds / 2)
+    assert due == ["999"]
