@@ -1,6 +1,6 @@
 """A held change leaves only by a decision on what was shown, and a repair can be undone."""
 
-from tests.acceptance.trust import account
+from tests.acceptance.trust import FIRE, account
 from tests.support.acceptance.decisions import list_issues
 from tests.support.acceptance.holds import WHY, decide, list_holds, show
 
@@ -95,9 +95,12 @@ def test_go_live_stage_is_written_only_as_it_was_shown(trust):
     assert {change["person_id"] for change in hold["changes"]} - {""} == set(people)
     decide(trust, "reject", hold)
     people.append(trust.employ())
+    trust.esr.add(people[0], FIRE, trust.ago(30))
     trust.run_nights()
 
-    assert decide(trust, "approve", hold, code=1)["plan"]["state"] == "stale"
+    plan = decide(trust, "approve", hold, code=1)["plan"]
+    assert plan["state"] == "stale"
+    assert plan["counts"]["training"], "the plan that is shown instead has every stage"
     assert [trust.lms.account(account(person)) for person in people] == [None, None]
 
     decide(trust, "approve", list_holds(trust)["go-live-accounts"])

@@ -3,7 +3,7 @@
 A stage is approved only if a fresh plan lists what the reviewed one did.
 """
 
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Final
 from uuid import uuid4
@@ -31,6 +31,16 @@ from shared.settings import live_trusts
 PLAN_SUBJECT: Final = "plan"
 
 ORDER: Final = tuple(STAGE_LABELS)
+
+
+@dataclass(frozen=True, slots=True)
+class ApprovalCheck:
+    """How a fresh plan compares with the reviewed one. ``earlier_scope`` is for whom the stage is approved already."""
+
+    state: PlanState
+    approval: Approval
+    scope: Scope
+    earlier_scope: Scope
 
 
 def require_plan_mode(trust: TrustConfig) -> None:
@@ -73,36 +83,39 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
         return await plan_store.request(connection, vpd, now, approval)
 
 
-async def decide_approval(
-    connection: AsyncConnection, vpd: str, number: int, approval: Approval, gaps: PlanGaps, now: datetime
-) -> tuple[PlanState, Approval]:
-    """Approve the stage if plan ``number`` is complete and lists what the reviewed plan did. Return the outcome.
+async def check_approval(
+    connection: AsyncConnection, vpd: str, number: int, approval: Approval, gaps: PlanGaps
+) -> ApprovalCheck:
+    """Find out whether plan ``number`` is complete and lists what the reviewed plan did.
 
-    The caller must hold the lock of ``plan_store.lock_trust``.
+    The caller must hold the lock of ``plan_store.lock_trust`` until it has decided.
     """
     scope = await stage_store.resolve_scope(connection, vpd, approval.organisation)
     current = (await stage_store.load_stages(connection, vpd)).get(approval.stage)
     reviewed = await _load_digests(connection, vpd, approval.baseline, approval.stage, scope, current)
     fresh = await _load_digests(connection, vpd, number, approval.stage, scope, current)
     changed = tuple(sorted({kind for _, kind, _ in reviewed ^ fresh}))
-    is_incomplete = gaps.awaiting_files or (gaps.awaiting_history and approval.stage != "accounts")
-    state: PlanState
-    if is_incomplete:
+    state: PlanState = "stale" if changed else "approved"
+    if gaps.awaiting_files or (gaps.awaiting_history and approval.stage != "accounts"):
         state = "incomplete"
-    elif changed:
-        state = "stale"
-    else:
-        state = "approved"
-        earlier = current.scope if current else frozenset()
+    earlier = current.scope if current else frozenset()
+    return ApprovalCheck(state, msgspec.structs.replace(approval, changed=changed), scope, earlier)
+
+
+async def decide_approval(
+    connection: AsyncConnection, vpd: str, number: int, check: ApprovalCheck, gaps: PlanGaps, now: datetime
+) -> None:
+    """Approve the stage if plan ``number`` has passed the check, and record the outcome."""
+    approval, scope, earlier = check.approval, check.scope, check.earlier_scope
+    if check.state == "approved":
         widened = None if scope is None or earlier is None else scope | earlier
         await stage_store.save_stage(connection, vpd, approval.stage, "approved", widened, now)
         await surge_store.approve_stage(connection, vpd, approval.stage, number, scope, now.date())
         if approval.stage == "training":
             await certification_store.admit_stage(connection, vpd, now.date())
-    details = {"stage": approval.stage, "plan": number, "changed": changed, **asdict(gaps)}
-    decision = AuditedDecision(PLAN_SUBJECT, state, "rule", f"compared with plan {approval.baseline}", details)
+    details = {"stage": approval.stage, "plan": number, "changed": approval.changed, **asdict(gaps)}
+    decision = AuditedDecision(PLAN_SUBJECT, check.state, "rule", f"compared with plan {approval.baseline}", details)
     await decision_store.record_decision(connection, vpd, decision, now)
-    return state, msgspec.structs.replace(approval, changed=changed)
 
 
 async def list_changed_kinds(connection: AsyncConnection, vpd: str, old: int, new: int, scope: Scope) -> list[str]:

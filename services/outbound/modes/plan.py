@@ -8,11 +8,12 @@ import msgspec
 import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.decisions.stages import decide_approval
+from services.outbound.decisions.stages import ORDER, ApprovalCheck, check_approval, decide_approval
 from services.outbound.matching.matcher import has_bridge_idnumber
+from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.completions import CompletionCase, NextStep
 from services.outbound.model.matches import StoredMatch
-from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
+from services.outbound.model.plans import PlanGaps, PlannedChange, Stage, StoredPlan
 from services.outbound.modes.preview.night import NightPreview
 from services.outbound.rules.go_live.descriptions import describe_convention
 from services.outbound.rules.holds.surges import describe_record_in_esr
@@ -32,7 +33,6 @@ from shared.common.read_ahead import read_ahead
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
-from shared.contracts.lms.plan import PlanState
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Candidate
@@ -80,19 +80,40 @@ class Planner(SyncWorker):
         if self._context.directory is not None:
             async for rows in people_store.iter_accounts(self._work, self._trust):
                 await AccountReader(self._context).add_usernames(rows)
-        self._site_accounts = self._site.fixed_accounts or await AccountLinker(self._context).refresh()
-        await SecondAccountFinder(self._context).check_site()
+        linker = AccountLinker(self._context)
+        # A later stage concerns only the accounts that exist, and their links no longer change.
+        is_later_stage = plan.approval is not None and plan.approval.stage != "accounts"
+        settled = await linker.read_if_settled() if is_later_stage else None
+        self._site_accounts = self._site.fixed_accounts or settled or await linker.refresh()
+        if not settled:
+            await SecondAccountFinder(self._context).check_site()
         await await_linked_history(self._context)
         async with self._work.engine.begin() as connection:
             if await plan_store.lock_if_open(connection, self._vpd, plan.number):
                 await plan_store.save(connection, self._vpd, plan.number, state="matched", code="")
 
     async def _list(self, plan: StoredPlan) -> None:
-        """Store the plan's items page by page, so that memory does not grow with the trust."""
-        work, trust = self._work, self._trust
+        """List an approval's own stage first. Nobody sees the others unless that has changed."""
         abilities = await self._context.fetch_abilities()
-        preview = NightPreview(self._context, self._site_accounts or (), abilities)
+        site_accounts = self._site_accounts or ()
         self._site_accounts = None
+        plan_gaps = await self._begin(plan, abilities)
+        stages = ORDER
+        if plan.approval:
+            own_stage = plan.approval.stage
+            preview = NightPreview(self._context, site_accounts, abilities, [own_stage])
+            await self._add_stages(plan, [own_stage], preview)
+            if await self._finish(plan, plan_gaps, is_partial=True):
+                return
+            stages = tuple(stage for stage in ORDER if stage != own_stage)
+        preview = NightPreview(self._context, site_accounts, abilities, stages)
+        del site_accounts  # the preview keeps the little that it needs of them
+        await self._add_stages(plan, stages, preview)
+        await self._finish(plan, plan_gaps, is_partial=False)
+
+    async def _begin(self, plan: StoredPlan, abilities: SiteAbilities) -> PlanGaps:
+        """Return what the plan cannot know yet."""
+        work = self._work
         async with autocommit(work.engine) as connection:
             await plan_store.save(connection, self._vpd, plan.number, is_outdated=False)
         can_withdraw = self._site.learning is None or self._site.can_withdraw
@@ -101,38 +122,52 @@ class Planner(SyncWorker):
                 connection, self._vpd, work.clock.now(), can_link=abilities.can_link, can_withdraw=can_withdraw
             )
             await self._prune_items(connection)  # an interrupted attempt may have left some
-        if abilities.can_link:
-            tally = await IdnumberWriter(self._context).update_convention()
-            plan_gaps = replace(plan_gaps, idnumbers=describe_convention(trust, tally))
+        if not abilities.can_link:
+            return plan_gaps
+        tally = await IdnumberWriter(self._context).update_convention()
+        return replace(plan_gaps, idnumbers=describe_convention(self._trust, tally))
+
+    async def _add_stages(self, plan: StoredPlan, stages: Collection[Stage], preview: NightPreview) -> None:
+        """Store the items of these stages page by page, so that memory does not grow with the trust."""
+        work, trust = self._work, self._trust
+        sources = [preview.list_changes()]
+        if "accounts" in stages:
+            sources = [preview_matches(work, trust), preview_duplicates(work, self._vpd), *sources]
+        if "completions" in stages:
+            sources += [preview_completions(work, trust), preview_impossible_dates(work, self._vpd)]
         position = 1
-        for source in (
-            preview_matches(work, trust),
-            preview_duplicates(work, self._vpd),
-            preview.list_changes(),
-            preview_completions(work, trust),
-            preview_impossible_dates(work, self._vpd),
-        ):
+        for source in sources:
             async with read_ahead(source) as pages:
                 async for page in pages:
                     if page:
                         async with work.engine.begin() as connection:
                             await plan_store.add_items(connection, self._vpd, plan.number, position, page)
                         position += len(page)
-        async with work.engine.begin() as connection:
+
+    async def _finish(self, plan: StoredPlan, plan_gaps: PlanGaps, *, is_partial: bool) -> bool:
+        """Store the plan's outcome. Return False if a partial plan would have to be shown, and so must be completed."""
+        async with self._work.engine.begin() as connection:
             await plan_store.lock_trust(connection, self._vpd)
             if await plan_store.lock_if_open(connection, self._vpd, plan.number):  # a rollback cancels approvals
-                await self._finish(connection, plan, plan_gaps)
+                await plan_store.save_totals(connection, self._vpd, plan.number)
+                check = None
+                if plan.approval:
+                    check = await check_approval(connection, self._vpd, plan.number, plan.approval, plan_gaps)
+                    if is_partial and check.state != "approved":
+                        return False
+                await self._save_outcome(connection, plan, plan_gaps, check)
             await self._prune_items(connection)
-        log.info("plan finished", vpd=self._vpd, count=position - 1)
+        log.info("plan finished", vpd=self._vpd)
+        return True
 
-    async def _finish(self, connection: AsyncConnection, plan: StoredPlan, plan_gaps: PlanGaps) -> None:
+    async def _save_outcome(
+        self, connection: AsyncConnection, plan: StoredPlan, plan_gaps: PlanGaps, check: ApprovalCheck | None
+    ) -> None:
         now = self._work.clock.now()
-        approval = plan.approval
-        await plan_store.save_totals(connection, self._vpd, plan.number)
-        state: PlanState = "ready"
-        if approval is not None:
-            state, approval = await decide_approval(connection, self._vpd, plan.number, approval, plan_gaps, now)
-        outcome = msgspec.to_builtins({"approval": approval, "gaps": plan_gaps})
+        if check:
+            await decide_approval(connection, self._vpd, plan.number, check, plan_gaps, now)
+        state = check.state if check else "ready"
+        outcome = msgspec.to_builtins({"approval": check and check.approval, "gaps": plan_gaps})
         await plan_store.save(connection, self._vpd, plan.number, state=state, finished_at=now, code="", **outcome)
 
     async def _prune_items(self, connection: AsyncConnection) -> None:

@@ -106,6 +106,14 @@ class AccountLinker(SyncWorker):
             pass
         return survey.accounts.values()
 
+    async def read_if_settled(self) -> Collection[Candidate] | None:
+        """Return the site's accounts without matching anyone, or None if it has no listing or a link may change."""
+        async with self._work.reading() as connection:
+            if await people_store.load_unwritten_links(connection, self._vpd):
+                return None
+        survey = SiteSurvey(self._context)
+        return survey.accounts.values() if await survey.read_accounts(()) else None
+
     async def _review_unwritten_links(self) -> SiteSurvey:
         """Check the links against a new survey, and return it. Before go-live, nearly everyone has such a link."""
         async with self._work.engine.begin() as connection:

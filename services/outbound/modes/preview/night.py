@@ -1,6 +1,6 @@
 """Lists a whole night's changes to the LMS, a page of people at a time."""
 
-from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from services.outbound.holds.trust_holds import TrustHolds
@@ -29,10 +29,17 @@ _LIMITED_KINDS: Final[Mapping[HoldKind, Stage]] = {
 
 
 class NightPreview(SyncWorker):
-    """Lists what the sync passes would write. ``site_accounts`` are those that matching has just read."""
+    """Lists what the sync passes would write in ``stages``. ``site_accounts`` are those that matching has just read."""
 
-    def __init__(self, context: SyncContext, site_accounts: Iterable[Candidate], abilities: SiteAbilities) -> None:
+    def __init__(
+        self,
+        context: SyncContext,
+        site_accounts: Iterable[Candidate],
+        abilities: SiteAbilities,
+        stages: Collection[Stage],
+    ) -> None:
         super().__init__(context)
+        self._stages = stages
         self._live_trust = self._trust.model_copy(update={"mode": "live"})
         self._holds = TrustHolds(self._work, self._live_trust, is_preview=True)
         self._account_preview = AccountPreview(context, self._holds, site_accounts, abilities)
@@ -42,15 +49,21 @@ class NightPreview(SyncWorker):
 
     async def list_changes(self) -> AsyncGenerator[list[PlannedChange], None]:
         """Yield pages of the changes to hierarchies, accounts, jobs and training."""
-        if self._trust.syncs_jobs:
+        lists_accounts = "accounts" in self._stages
+        if lists_accounts and self._trust.syncs_jobs:
             async with self._work.reading() as connection:
                 rows = await job_store.load_all_items(connection, self._vpd)
             changes = decide_hierarchy(self._trust, rows, ())
             yield [PlannedChange("accounts", "", "", *describe_hierarchy(change)) for change in changes]
-        async with read_ahead(self._preview_pages()) as pages:
-            async for page in pages:
-                yield _place_items("accounts", page.accounts, page.accounts.items)
-                yield _place_items("training", page.accounts, await self._training_preview.describe(page))
+        if "training" in self._stages:
+            async with read_ahead(self._preview_pages()) as pages:
+                async for page in pages:
+                    if lists_accounts:
+                        yield _place_items("accounts", page.accounts, page.accounts.items)
+                    yield _place_items("training", page.accounts, await self._training_preview.describe(page))
+        elif lists_accounts:
+            async for accounts in self._decide_accounts():
+                yield _place_items("accounts", accounts, accounts.items)
         yield await self._apply_limits()
 
     async def _preview_pages(self) -> AsyncGenerator[TrainingPage, None]:
@@ -61,11 +74,15 @@ class NightPreview(SyncWorker):
                 yield page
 
     async def _decide_pages(self) -> AsyncGenerator[TrainingPage, None]:
+        async for accounts in self._decide_accounts():
+            yield await self._training_preview.decide(accounts, self._holds)
+
+    async def _decide_accounts(self) -> AsyncGenerator[AccountPage, None]:
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             page = await self._account_preview.preview(rows)
             for row in rows:
                 self._count_towards_suspension_limit(row, page.decisions[row.person_id])
-            yield await self._training_preview.decide(page, self._holds)
+            yield page
 
     def _count_towards_suspension_limit(self, stored: AccountRow, decision: AccountDecision) -> None:
         if decision.row.seen and not decision.row.seen.suspended:
@@ -78,6 +95,8 @@ class NightPreview(SyncWorker):
         """Return what the daily limits would put on hold if all were written for everyone. So it has no ward."""
         items = []
         for kind, stage in _LIMITED_KINDS.items():
+            if stage not in self._stages:
+                continue
             async with self._work.reading() as connection:
                 held = await hold_store.list_waiting_keys(connection, self._vpd, kind)
             changes = [

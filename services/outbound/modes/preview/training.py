@@ -61,8 +61,9 @@ class TrainingPreview(SyncWorker):
         today = self._work.clock.today()
         withdrawals, writes = [], []
         for row in rows:
-            retired = decide_withdrawals(self._vpd, row, known)
-            withdrawals += [change for change in retired if change.before in row.delivery.written]
+            if row.delivery.withdrawals:
+                retired = decide_withdrawals(self._vpd, row, known)
+                withdrawals += [change for change in retired if change.before in row.delivery.written]
             if not is_due(row, today) or accounts.decisions[row.person_id].row.person.same_as:
                 continue
             change = decide_write(self._vpd, row, known)

@@ -119,6 +119,7 @@ async def delete_items(connection: AsyncConnection, vpd: str, *, except_plan: in
 
 async def save_totals(connection: AsyncConnection, vpd: str, plan: int) -> None:
     """Store the counts and digests of a plan's items. A digest does not depend on their order."""
+    await connection.execute(delete(PLAN_TOTALS).where(PLAN_TOTALS.c.vpd == vpd, PLAN_TOTALS.c.plan == plan))
     await connection.execute(_SAVE_TOTALS, {"vpd": vpd, "plan": plan})
 
 
