@@ -55,10 +55,11 @@ class UnitOfWork:
         """Whether this unit of work sets that line's outcome."""
         return ((vpd, file), line) in self.outcomes_by_line
 
-    def emit(self, event: events.Event, *identity: str | int) -> None:
+    def emit(self, event: events.Event, *identity: str | int, skips_own_queues: bool = False) -> None:
         """Publish an event once the transaction is committed.
 
         ``identity``, usually a key and its revision, determines the message id, so a republished event keeps it.
+        With ``skips_own_queues``, none of our services needs the event, so only other subscribers get it.
         """
         name = events.NAMES[type(event)]
         cause = event.cause
@@ -74,6 +75,7 @@ class UnitOfWork:
                 file_no=cause.file_no,
                 timestamp=self.timestamp,
                 traceparent=TRACER.for_event(event) or (trace_of(event.vpd, cause.file, 0) if cause.file else ""),
+                bundled=skips_own_queues,
             )
         )
 

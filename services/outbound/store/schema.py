@@ -117,6 +117,7 @@ ACCOUNTS: Final = _define_table(
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
+    Index("accounts_unwritten", "vpd", "matched", "person_id", postgresql_where=text("dirty AND seen IS NULL")),
     Index("accounts_look_on", "look_on", postgresql_where=text("look_on IS NOT NULL")),
     Index("accounts_jobs_dirty", "vpd", "file_no", postgresql_where=text("jobs_dirty AND seen IS NOT NULL")),
     Index("accounts_refers_to", "refers_to", postgresql_using="gin", postgresql_where=text("refers_to <> '{}'")),

@@ -42,7 +42,14 @@ from shared.config.defaults import TRAINING_LIMIT
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import TrainingCopy
 from shared.events.terms import NO_CAUSE
+from shared.lms.product import Capability
 from shared.lms.writer_port import OperationResult, SupportsTrainingListing
+
+MAX_BATCHES_PER_PASS: Final = 5
+"""A pass costs about as much as writing a batch, so it writes several. Accounts wait no longer than that."""
+
+MAX_ROWS_PER_PASS: Final = 1_000
+"""A driver with larger batches, such as one that writes files, gets one in each pass."""
 
 _NOTHING_TO_WRITE: Final = OperationResult("applied")
 _CANNOT_WITHDRAW: Final = OperationResult("rejected", CANNOT_WITHDRAW)
@@ -64,11 +71,12 @@ class TrainingSync(SyncWorker):
         super().__init__(context)
         self._retrier = RefusalRetrier(self._vpd, "learning", self._site.learning)
         self._must_note_first_load = self._trust.has_default(TRAINING_LIMIT)
+        self._is_uploaded = Capability.MANUAL_UPLOAD in self._trust.lms.learning_capabilities
+        """Only then does ``competency`` follow up what was delivered."""
 
     async def run(self) -> int:
-        """Process one batch and return the number of achievements handled."""
-        async with self._work.reading() as connection:
-            rows = await delivery_store.load_pending_deliveries(connection, self._trust, self._work.clock.now())
+        """Process the next achievements and return their number."""
+        rows = await self._load_pending()
         if not rows:
             return 0
         if await self._read_new_accounts(rows):
@@ -84,12 +92,32 @@ class TrainingSync(SyncWorker):
         wanted = [row for row in rows if is_due(row, today) and row.person_id not in unsettled_people]
         results = [outcome.result for outcome in withdrawals]
         for kind in ("certification", "evidence"):
-            writes = await self._write([row for row in wanted if row.delivery.kind == kind], known)
-            writes = await self._write_expired_as_evidence(writes, known)
-            await self._record_writes([write for write in writes if write.result.status != "unknown"])
-            results += [write.result for write in writes]
+            results += await self._deliver([row for row in wanted if row.delivery.kind == kind], known)
         require_known(results)
         return len(rows)
+
+    async def _load_pending(self) -> list[DeliveryRow]:
+        """Return several batches of plain writes, or one batch if anything is to be withdrawn."""
+        size = self._trust.lms.learning_rows
+        batches = 1 if self._trust.lms.batch else min(MAX_BATCHES_PER_PASS, max(MAX_ROWS_PER_PASS // size, 1))
+        now = self._work.clock.now()
+        async with self._work.reading() as connection:
+            rows = await delivery_store.load_pending_deliveries(connection, self._trust, now, batches * size)
+        return rows[:size] if any(row.delivery.withdrawals for row in rows) else rows
+
+    async def _deliver(self, rows: Sequence[DeliveryRow], known: KnownTraining) -> list[OperationResult]:
+        """Write and record one batch after another, until an outcome is unknown."""
+        size = self._trust.lms.learning_rows
+        results = []
+        for start in range(0, len(rows), size):
+            writes = await self._write(rows[start : start + size], known)
+            writes = await self._write_expired_as_evidence(writes, known)
+            answered = [write for write in writes if write.result.status != "unknown"]
+            await self._record_writes(answered)
+            results += [write.result for write in writes]
+            if len(answered) < len(writes):
+                break
+        return results
 
     async def _note_first_load(self, rows: Sequence[DeliveryRow]) -> None:
         if self._must_note_first_load and any(row.delivery.kind == "certification" for row in rows):
@@ -212,7 +240,7 @@ class TrainingSync(SyncWorker):
                 revision=row.delivery.revision,
                 as_=get_written_kind(write.change),
             )
-            uow.emit(event, row.person_id, row.key, row.delivery.revision)
+            uow.emit(event, row.person_id, row.key, row.delivery.revision, skips_own_queues=not self._is_uploaded)
 
     def _publish_refusal(self, uow: UnitOfWork, row: DeliveryRow, code: str) -> None:
         refusal_store.publish_refusal(uow, self._vpd, row.key, row.delivery.revision, code, row.delivery.code)

@@ -136,3 +136,17 @@ async def test_rows_behind_a_barrier_are_not_read_even_with_stale_stats(outbound
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
     params = people_store.build_work_params(make_trusts(), NOW)
     assert await max_rows_read(outbound, _TRUSTS, params) < 100
+
+
+@pytest.mark.parametrize("known", [True, False])
+async def test_links_that_wait_for_their_stage_are_not_read(outbound: AsyncConnection, known: bool) -> None:
+    await disable_autovacuum(outbound, "outbound.accounts")
+    await open_barrier(outbound, 7)
+    await insert_rows(outbound, ACCOUNTS, many=ROW_COUNT)
+    await outbound.execute(text("UPDATE outbound.accounts SET matched = 'linked'"))
+    if known:
+        await outbound.execute(text("ANALYZE outbound.accounts"))
+    planning = [SimpleNamespace(vpd="991", syncs_jobs=False, is_planning=True)]
+    assert await max_rows_read(outbound, _TRUSTS, people_store.build_work_params(planning, NOW)) < 100
+    await outbound.execute(text("UPDATE outbound.accounts SET matched = '' WHERE person_id = '999'"))
+    assert await people_store.find_trusts_with_work(outbound, planning, NOW) == {"991"}

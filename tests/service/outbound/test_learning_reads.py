@@ -54,5 +54,5 @@ async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, k
 
 
 async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
-    rows = await delivery_store.load_pending_deliveries(outbound, build_trust_config(vpd="999", lms={"batch": 5}), NOW)
+    rows = await delivery_store.load_pending_deliveries(outbound, build_trust_config(vpd="999"), NOW, 5)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("1", "3"), ("1", "1"), ("10", "2"), ("10", "3")]

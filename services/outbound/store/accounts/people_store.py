@@ -272,8 +272,11 @@ TRUSTS_WITH_WORK: Final = f"""
 SELECT t.vpd FROM unnest(CAST(:vpds AS text[]), CAST(:syncs_jobs AS boolean[]), CAST(:is_planning AS boolean[]))
     AS t(vpd, jobs, is_planning) WHERE
 COALESCE((SELECT min(a.file_no) FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty) <= {_NEWEST_BARRIER}, false)
-    AND (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_IS_READY}
-        AND (a.seen IS NULL AND a.matched = '' OR {_MAY_WRITE_ACCOUNT}) ORDER BY a.file_no LIMIT 1)
+    AND ((SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_IS_READY}
+            AND a.seen IS NULL AND a.matched = '' ORDER BY a.person_id LIMIT 1)
+        OR {build_trust_condition("accounts", "t.vpd", "t.is_planning")}
+        AND (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_IS_READY}
+            AND {_MAY_WRITE_ACCOUNT} ORDER BY a.file_no LIMIT 1))
 OR (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.look_on <= :day AND {_IS_READY}
         AND {_MAY_WRITE_ACCOUNT} LIMIT 1)
 OR t.jobs AND (SELECT true FROM outbound.accounts a

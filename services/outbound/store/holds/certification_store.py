@@ -170,8 +170,9 @@ _REVISIONS: Final = build_unnest("person_id", "key", revision="bigint")
 _UNRELEASED: Final = text(f"""
 SELECT t.person_id, t.key, CASE WHEN d.revision <> t.revision OR {IS_TRAINING_HELD} THEN 'held' ELSE 'new' END AS state
 FROM {_REVISIONS} CROSS JOIN LATERAL (
-    SELECT * FROM outbound.deliveries WHERE (vpd, person_id, key) = (:vpd, t.person_id, t.key) OFFSET 0) d {_ACCOUNT}
-WHERE d.revision <> t.revision OR {IS_TRAINING_HELD} OR {_IS_UNADMITTED} AND NOT {_IS_STARTER}
+    SELECT * FROM outbound.deliveries d WHERE (d.vpd, d.person_id, d.key) = (:vpd, t.person_id, t.key)
+        AND (d.revision <> t.revision OR {IS_TRAINING_HELD} OR {_IS_UNADMITTED}) OFFSET 0) d {_ACCOUNT}
+WHERE d.revision <> t.revision OR {IS_TRAINING_HELD} OR NOT {_IS_STARTER}
 """)
 
 

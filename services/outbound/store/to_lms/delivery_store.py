@@ -43,6 +43,8 @@ DeliveryKey = tuple[str, str, str]
 
 DeliveryUpdate = Callable[[Delivery], Delivery]
 
+_NO_COPIES: Final[Copies] = frozenset()
+
 STATE_COLUMNS: Final = (
     "{row}.revision, {row}.kind, {row}.state, {row}.code, {row}.ended, {row}.there, "
     "NULLIF({row}.written, '[]') AS written, NULLIF({row}.retired, '[]') AS retired, "
@@ -64,7 +66,9 @@ def parse_delivery(row: Row[Any]) -> Delivery:
 
 def parse_copies(items: Sequence[Mapping[str, Any]] | None) -> Copies:
     """Return the copies in a stored list."""
-    return frozenset(events.TrainingCopy(item["certification"], item["completed_on"]) for item in items or ())
+    if not items:
+        return _NO_COPIES
+    return frozenset(events.TrainingCopy(item["certification"], item["completed_on"]) for item in items)
 
 
 async def upsert_achievements(connection: AsyncConnection, received: Sequence[DeliveryEvent]) -> None:
@@ -134,12 +138,14 @@ def _to_columns(
     )
 
 
-async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[DeliveryRow]:
+async def load_pending_deliveries(
+    connection: AsyncConnection, trust: TrustConfig, now: datetime, limit: int
+) -> list[DeliveryRow]:
     """Return pending achievements of people with an account: each person's withdrawals, then their oldest training.
 
     They are read person by person, so that a trust's first night does not scan all pending rows for each batch.
     """
-    params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": trust.lms.learning_rows}
+    params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": limit}
     params["is_planning"] = trust.is_planning
     return [
         DeliveryRow(
@@ -245,9 +251,20 @@ _COPY_COLUMNS: Final = ("written", "retired", "withdrawals")
 _KEY: Final = ("vpd", "person_id", "key")
 _TEXTS: Final = (*_KEY, "kind", "content", "state", "code", "ended", *_COPY_COLUMNS)
 
+_NEW_CONTENT: Final = f"""(SELECT CASE WHEN t.kind = 'certification' AND t.state = 'wanted' AND NOT EXISTS (
+        SELECT FROM outbound.accounts a
+        WHERE (a.vpd, a.person_id) = (t.vpd, t.person_id) AND a.seen IS NOT NULL OFFSET 0)
+    THEN d.content || jsonb_build_object('admitted', {TRAINING_FINGERPRINT}) ELSE d.content END
+    FROM (SELECT CAST(t.content AS jsonb) AS content OFFSET 0) d)"""
+"""Training that waits for an account would be admitted with it. Doing that now saves rewriting a whole first load."""
+
+_INSERT: Final = build_bulk_insert(
+    DELIVERIES, (*_TEXTS, "revision", "file_no", "there"), expressions={"content": _NEW_CONTENT}
+)
+
 _INSERT_OR_LOCK: Final = text(f"""
 WITH locked AS (
-    {build_bulk_insert(DELIVERIES, (*_TEXTS, "revision", "file_no", "there")).text}
+    {_INSERT.text}
     ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = held.revision WHERE held.revision < excluded.revision
     RETURNING held.*, held.xmax <> 0 AS existed
 )
