@@ -232,7 +232,8 @@ class ConfirmationWriter:
         counts = await asyncio.to_thread(_count_results, read_details("exceptions_only"))
         failed, warned = counts["failed"], counts["warned"]
         if not failed:
-            return FileSummary("SUCCESS", row.records, warned), read_details(detail)
+            has_details = warned or detail == "every_record"
+            return FileSummary("SUCCESS", row.records, warned), read_details(detail) if has_details else iter(())
         text = f"{failed} of {row.records} records {'was' if failed == 1 else 'were'} not loaded"
         summary = FileSummary("PARTIAL", row.records, warned, failed, "WARNING", FileCode.F000, text)
         return summary, read_details(detail)

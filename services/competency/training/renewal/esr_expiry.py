@@ -61,6 +61,7 @@ def _expiry_from_definition(
     return _add_period(achieved, period, f"under ESR definition {competence_id}", rules)
 
 
+@lru_cache(maxsize=16_384)
 def expiry_from_local_period(
     achieved: date, period: Period | None, certification: str, rules: ExpiryRules | None = None
 ) -> Expiry:

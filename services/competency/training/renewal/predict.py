@@ -121,7 +121,7 @@ def predict_state(
     """Return Totara's state after the upload and the following hourly task at ``now``."""
     outcome = after_upload(record, renewal, upload)
     next_record, steps = after_hourly_task(outcome.record, now)
-    return replace(outcome, record=next_record, steps=steps)
+    return PredictedOutcome(next_record, outcome.effect, outcome.reason, steps) if steps else outcome
 
 
 def after_upload(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow) -> PredictedOutcome:

@@ -3,7 +3,7 @@
 Messages contain dates but no personal data. Rows with a code in ``WITHHOLD_CODES`` should not be sent.
 """
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -17,9 +17,9 @@ from services.competency.training.renewal.predict import (
     UploadAction,
     UploadEffect,
     UploadRow,
+    after_hourly_task,
     after_upload,
     loses_anniversary,
-    predict_state,
 )
 from services.competency.training.renewal.totara_expiry import RenewalMethod, RenewalRules
 from shared import codes
@@ -172,7 +172,7 @@ def upload_warnings(
     results = [*_row_warnings(record, upload, now)]
     if after.effect in (UploadEffect.CERTIFIED, UploadEffect.ARCHIVED_AND_CERTIFIED):
         results += _date_warnings(record, renewal, upload, after)
-        results += _hourly_task_warnings(predict_state(record, renewal, upload, now))
+        results += _hourly_task_warnings(*after_hourly_task(after.record, now))
         results += _esr_mismatch_warnings(after, esr_expiry)
     return tuple(results)
 
@@ -245,16 +245,18 @@ def _date_warnings(
         yield RenewalWarning(RenewalCode.BEFORE_WINDOW, text)
 
 
-def _hourly_task_warnings(outcome: PredictedOutcome) -> Iterator[RenewalWarning]:
-    if HourlyTransition.EXPIRED in outcome.steps and outcome.record.due:
+def _hourly_task_warnings(
+    record: TotaraCertificationState, steps: Collection[HourlyTransition]
+) -> Iterator[RenewalWarning]:
+    if HourlyTransition.EXPIRED in steps and record.due:
         text = (
-            f"It already expired on {uk_day(outcome.record.due)}. The learner would be certified, then expire again "
+            f"It already expired on {uk_day(record.due)}. The learner would be certified, then expire again "
             "within an hour."
         )
         yield RenewalWarning(RenewalCode.PAST_EXPIRY, text)
-    elif HourlyTransition.WINDOW_OPENED in outcome.steps and outcome.record.window_opens:
+    elif HourlyTransition.WINDOW_OPENED in steps and record.window_opens:
         text = (
-            f"Its window already opened on {uk_day(outcome.record.window_opens)}. The learner's progress would be "
+            f"Its window already opened on {uk_day(record.window_opens)}. The learner's progress would be "
             "reset within an hour."
         )
         yield RenewalWarning(RenewalCode.PAST_WINDOW, text)

@@ -67,6 +67,7 @@ class Catalogue:
             self._by_certification.setdefault(row.certification, []).append(row)
             self._spellings.setdefault(row.certification.lower(), set()).add(row.certification)
         self._rows: dict[str, list[MappingRow]] = {}
+        self._rules: dict[str, RenewalRules | None] = {}
         self.counting = ExpiryRules(MonthRule(self.mapping_set.dates.months), DayRule(self.mapping_set.dates.day))
 
     def find(self, competence_id: str, name: str, day: date | None = None) -> Definition | None:
@@ -251,6 +252,11 @@ class Catalogue:
 
     def renewal_for(self, certification: str) -> RenewalRules | None:
         """Return a certification's renewal rules, from the trust's mappings or else from the LMS."""
+        if certification not in self._rules:
+            self._rules[certification] = self._find_renewal(certification)
+        return self._rules[certification]
+
+    def _find_renewal(self, certification: str) -> RenewalRules | None:
         configured = self._renewals.get(certification)
         if configured is None:
             rules = self.listed_renewal(certification)

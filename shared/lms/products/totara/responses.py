@@ -115,9 +115,9 @@ def has_missing_fields(data: object, selection: Mapping[str, Any]) -> bool:
         return any(has_missing_fields(item, selection) for item in data)
     if not selection:
         return False
-    return not isinstance(data, dict) or any(
-        name not in data or has_missing_fields(data[name], inner) for name, inner in selection.items()
-    )
+    if not isinstance(data, dict) or not selection.keys() <= data.keys():
+        return True
+    return any(has_missing_fields(data[name], inner) for name, inner in selection.items() if inner)
 
 
 def format_selection(selection: Mapping[str, Any]) -> str:
