@@ -24,7 +24,7 @@ from bench.national.sizes import RESULTS
 from bench.sizing import Cost
 
 REPO_ROOT: Final = Path(__file__).parents[1]
-BASELINE_RELEASE: Final = "7635822a"
+BASELINE_RELEASE: Final = "6c26fc92"
 """The latest commit with a compatibility promise. The first is efb387d."""
 
 PYTHON: Final = Path(sys.executable).resolve()

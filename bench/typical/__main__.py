@@ -1,112 +1,34 @@
 """``python -m bench.typical``: take the typical large trust live as services, and rotate its doctors.
 
-An earlier release goes live at the same time on servers of its own, so that a busy machine slows both alike.
+An earlier release goes live too. The two take turns, so that a drift in the machine's speed favours neither.
 """
 
 import argparse
 import json
 import tempfile
-from collections.abc import Iterator
-from concurrent.futures import ProcessPoolExecutor
-from contextlib import contextmanager
-from dataclasses import asdict, dataclass
-from datetime import datetime, timedelta
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
+from statistics import median
 from typing import Final
 
-from bench.national.servers.monitoring import monitor_processes, read_peak_mib
 from bench.national.sizes import RESULTS
 from bench.release import BASELINE_RELEASE, prepare_release
 from bench.typical.hospital import Hospital
-from bench.typical.services import Services, start_services
-from shared.common.clock import LONDON, FixedClock
+from bench.typical.services import start_services
+from bench.typical.story import CHECKS, FEW_DOCTORS, FIRST_NIGHT, POLL, START, Cost, Story
+from shared.common.clock import FixedClock
 
-PEOPLE: Final = 18_000
-DOCTORS: Final = 1_000
+PEOPLE: Final = 4_000
+DOCTORS: Final = 150
+MAX_RATIO: Final = 0.6
 MAX_MIB: Final = 300
-START: Final = datetime(2026, 8, 3, 6, tzinfo=LONDON)
-OFFER_NIGHT: Final = START + timedelta(days=1)
-ROTATION_NIGHT: Final = START + timedelta(days=2)
+
+Costs = Mapping[str, Cost]
 
 
-@dataclass(frozen=True, slots=True)
-class Cost:
-    """A step's processor time by process, its calls to the LMS, and each service's peak memory up to its end."""
-
-    seconds: dict[str, float]
-    calls: int
-    peak_mib: dict[str, int]
-
-    @property
-    def total(self) -> float:
-        return sum(self.seconds.values())
-
-
-class Story:
-    """One release's run, with the cost of each step."""
-
-    def __init__(self, name: str, hospital: Hospital, services: Services) -> None:
-        self._name = name
-        self._hospital = hospital
-        self._services = services
-        self.costs: dict[str, Cost] = {}
-
-    def go_live(self) -> None:
-        """Follow docs/connecting/go-live.md, until the bridge has read back what it wrote."""
-        services = self._services
-        with self._measure("load and match"):
-            file = self._hospital.esr.write_full(services.from_esr, START.date())
-            services.load(file)
-            services.read_lms()
-        with self._measure("plan"):
-            services.make_plan()
-        for stage in ("accounts", "training", "completions"):
-            with self._measure(stage):
-                services.apply(stage)
-                services.read_lms()
-        services.go_live()
-        records = file.read_bytes().count(b"\nCMA~")
-        self._say(f"{records:,} training records, {self._hospital.verify_training():,} certifications verified")
-
-    def rotate(self, doctors: int) -> None:
-        """Run the nights of the offers and of the hires. Nobody approves anything."""
-        hospital = self._hospital
-        accounts = hospital.count_accounts()
-        rotation = hospital.esr.announce_rotation(doctors, START.date(), ROTATION_NIGHT.date())
-        self._run_night("offers", OFFER_NIGHT)
-        hospital.esr.hire(rotation.starters, ROTATION_NIGHT.date())
-        self._run_night("rotation", ROTATION_NIGHT)
-        hospital.verify_rotation(rotation)
-        if (added := hospital.count_accounts() - accounts) != doctors:
-            raise SystemExit(f"{doctors:,} starters got {added:,} accounts")
-        self._say(f"{doctors:,} starters and leavers, {hospital.verify_training():,} certifications verified")
-
-    def _run_night(self, step: str, now: datetime) -> None:
-        services = self._services
-        with self._measure(step):
-            services.set_clock(now)
-            services.load(self._hospital.esr.write_changes(services.from_esr, now.date(), with_faults=False))
-            self._hospital.run_own_night()
-            services.read_lms()
-        self._say(f"on hold: {services.count_held() or 'nothing'}")
-
-    @contextmanager
-    def _measure(self, step: str) -> Iterator[None]:
-        bridge, counter = self._services.bridge, self._services.counter
-        pids = {name: process.pid for name, process in bridge.processes.items()}
-        calls = counter.calls
-        with monitor_processes(pids | bridge.servers.pids()) as usage:
-            yield
-        peaks = {name: read_peak_mib(pid) for name, pid in pids.items()}
-        cost = self.costs[step] = Cost(usage.cpu, counter.calls - calls, peaks)
-        self._say(f"{step}: {cost.total:.0f} s, {cost.calls:,} calls, {max(peaks.values())} MiB {cost.seconds}")
-
-    def _say(self, text: str) -> None:
-        print(f"{self._name:>8}  {text}", flush=True)
-
-
-def measure(release: Path | None, people: int, doctors: int) -> dict[str, Cost]:
-    """Return the costs of a release, or of the working tree. Only that rotates, because 0.4 numbers no starter."""
+def measure(release: Path | None, people: int, doctors: int) -> Costs:
+    """Return the costs of a release, or of the working tree. Without ``doctors``, the run ends at go-live."""
     clock = FixedClock(START)
     with tempfile.TemporaryDirectory() as place:
         folder = Path(place)
@@ -115,28 +37,69 @@ def measure(release: Path | None, people: int, doctors: int) -> dict[str, Cost]:
         with start_services(folder, hospital.totara, clock, release) as services:
             story = Story(release.name if release else "now", hospital, services)
             story.go_live()
-            if not release:
+            if doctors:
                 story.rotate(doctors)
     return story.costs
+
+
+def sum_seconds(costs: Costs) -> float:
+    """Return the processor time of the first night."""
+    return sum(costs[step].total for step in FIRST_NIGHT)
+
+
+def count_calls(costs: Costs) -> int:
+    """Return the first night's calls to the LMS."""
+    return sum(costs[step].calls for step in FIRST_NIGHT)
+
+
+def compare_first_nights(before: Sequence[Costs], now: Sequence[Costs]) -> bool:
+    """Print how the first night compares with the earlier release's, and return whether it meets the goals."""
+    ratios = sorted(sum_seconds(new) / sum_seconds(old) for old, new in zip(before, now, strict=True))
+    old_calls, new_calls = (median(map(count_calls, runs)) for runs in (before, now))
+    print(
+        f"That is {median(ratios):.2f} of {BASELINE_RELEASE}'s time ({ratios[0]:.2f} to {ratios[-1]:.2f}), which makes "
+        f"{old_calls:,.0f} calls. Goal: at most {MAX_RATIO}, and no more calls"
+    )
+    return median(ratios) <= MAX_RATIO and new_calls <= old_calls
+
+
+def describe_nights(costs: Costs, doctors: int) -> str:
+    """Return the parts of an ordinary night. An offer changes two people: an applicant and the doctor who leaves."""
+    method = costs[POLL].total
+    check = median(costs[step].total for step in CHECKS) - method
+    few, many = costs["few offers"].total - method, costs["offers"].total - method
+    per_person = (many - few) / (2 * (doctors - 2 * FEW_DOCTORS))
+    return (
+        f"A later night: {check:.1f} s for the checks, {few - 2 * FEW_DOCTORS * per_person:.1f} s for having "
+        f"starters at all, and {per_person * 1000:.1f} ms for each changed person"
+    )
 
 
 def main() -> None:
     """Print the figures. The exit code is 1 if Totara is wrong or a goal is missed."""
     parser = argparse.ArgumentParser(prog="python -m bench.typical", description=__doc__)
     parser.add_argument("--people", type=int, default=PEOPLE)
-    parser.add_argument("--doctors", type=int, default=DOCTORS)
+    parser.add_argument("--doctors", type=int, default=DOCTORS, help="0 ends at go-live (%(default)s)")
+    parser.add_argument("--rounds", type=int, default=1, help="0 leaves out the earlier release (%(default)s)")
     options = parser.parse_args()
-    releases = (prepare_release(BASELINE_RELEASE), None)
-    with ProcessPoolExecutor(len(releases)) as pool:
-        runs = [pool.submit(measure, release, options.people, options.doctors) for release in releases]
-        before, now = (run.result() for run in runs)
+    if 0 < options.doctors <= 2 * FEW_DOCTORS:
+        parser.error(f"--doctors must be 0, or more than {2 * FEW_DOCTORS}")
+    before: list[Costs] = []
+    now = [measure(None, options.people, options.doctors)]
+    for number in range(options.rounds):
+        before.append(measure(prepare_release(BASELINE_RELEASE), options.people, 0))
+        if number + 1 < options.rounds:
+            now.append(measure(None, options.people, 0))
     RESULTS.mkdir(parents=True, exist_ok=True)
     (RESULTS / "typical.json").write_text(json.dumps({BASELINE_RELEASE: before, "now": now}, default=asdict, indent=1))
-    old_ms, new_ms = (sum(costs[step].total for step in before) / options.people * 1000 for costs in (before, now))
-    peaks = now["rotation"].peak_mib
-    print(f"First night: {new_ms:.1f} ms a person, {new_ms / old_ms:.3f} of {BASELINE_RELEASE}'s. Goal: at most 1")
-    print(f"Peak MiB: {peaks}. Goal: at most {MAX_MIB}")
-    raise SystemExit(0 if new_ms <= old_ms and max(peaks.values()) <= MAX_MIB else 1)
+    seconds, calls = median(map(sum_seconds, now)), median(map(count_calls, now))
+    print(f"First night: {seconds:.0f} s, {seconds / options.people * 1000:.1f} ms a person, {calls:,.0f} calls")
+    is_fast = not before or compare_first_nights(before, now)
+    if options.doctors:
+        print(describe_nights(now[0], options.doctors))
+    peak = max(max(cost.peak_mib.values()) for costs in now for cost in costs.values())
+    print(f"Largest service: {peak} MiB. Goal: at most {MAX_MIB}")
+    raise SystemExit(0 if is_fast and peak <= MAX_MIB else 1)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from random import Random
@@ -36,17 +36,19 @@ _RECORDS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Rotation:
-    """The person IDs of the doctors who leave, and of those who take their posts."""
+    """The posts that change hands on a day, and the person IDs of the leavers and starters announced so far."""
 
-    leavers: list[str]
-    starters: list[str]
+    first_day: date
+    posts: list[dict[str, str]]
+    leavers: list[str] = field(default_factory=list)
+    starters: list[str] = field(default_factory=list)
 
 
 class RotatingEsr(SandboxEsr):
     """An ESR in which nothing happens but the rotation."""
 
-    def announce_rotation(self, doctors: int, today: date, first_day: date) -> Rotation:
-        """Give doctors their last day, and offer their posts to applicants who bring training."""
+    def plan_rotation(self, doctors: int, today: date, first_day: date) -> Rotation:
+        """Choose the posts that will change hands."""
         esr = self.inspect()
         employees = set(esr.people("employee"))
         posts = [
@@ -56,18 +58,20 @@ class RotatingEsr(SandboxEsr):
         ]
         if len(posts) < doctors:
             raise SystemExit(f"the trust has only {len(posts):,} doctors")
-        rotation = Rotation([], [])
+        return Rotation(first_day, posts[-doctors:])
+
+    def announce(self, rotation: Rotation, doctors: int, today: date) -> None:
+        """Give the next doctors their last day, and offer their posts to applicants who bring training."""
         with self._open_department() as department:
-            for post in posts[-doctors:]:
-                department.terminate(post["person_id"], first_day - timedelta(days=1))
+            for post in rotation.posts[len(rotation.leavers) :][:doctors]:
+                department.terminate(post["person_id"], rotation.first_day - timedelta(days=1))
                 offer = {name: post[name] for name in ("organisation_id", "position_id", "position_name", "job_name")}
-                offer["projected_hire_date"] = format_day(first_day)
+                offer["projected_hire_date"] = format_day(rotation.first_day)
                 starter = department.add_applicant(today, "Offer Accepted", assignment=offer)
                 for competence in BROUGHT:
                     department.record_training(starter, competence, today - timedelta(days=100), today)
                 rotation.leavers.append(post["person_id"])
                 rotation.starters.append(starter)
-        return rotation
 
     def hire(self, people: Collection[str], today: date) -> None:
         with self._open_department() as department:

@@ -28,11 +28,14 @@ from tests.support.serving import serve_app
 TIMEOUT_SECONDS: Final = 3600
 POLL_SECONDS: Final = 2
 QUIET_SECONDS: Final = 10
+BASELINE_DEFAULTS: Final = "0.5"
+"""What the earlier release's ``init`` writes. It does not account for unmapped training, so it has less to do."""
 REASON: Final = {"who": "bench", "why": "a benchmark"}
 
 _IS_BUSY: Final = """
 SELECT EXISTS (SELECT FROM ingest.files WHERE status <> 'complete') OR EXISTS (SELECT FROM competency.again)
     OR EXISTS (SELECT FROM outbound.reconciliations WHERE finished_at IS NULL)
+    OR EXISTS (SELECT FROM ingest.lms_assignment_reads WHERE is_requested)
     OR EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory')
 """
 _HAS_FILE: Final = "SELECT EXISTS (SELECT FROM ingest.files WHERE name = $1)"
@@ -128,7 +131,7 @@ def start_services(folder: Path, totara: SandboxTotara, clock: FixedClock, relea
         settings["lms"]["graphql"]["client_secret_file"] = "lms-token"
         settings["lms"]["timeout_seconds"] = 300  # the simulator answers one call at a time
         if release:
-            del settings["defaults"]  # 0.4 has no such key
+            settings["defaults"] = BASELINE_DEFAULTS
         with deploy_bridge(servers, {VPD: settings["lms"]}, settings, release=release) as bridge:
             services = Services(bridge, clock, counter)
             services.set_clock(clock.now())
