@@ -1,7 +1,7 @@
 """Compares what the services have stored with a new reading of a trust's archive, and writes the differences."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain, islice
 from typing import Final
@@ -18,6 +18,7 @@ from services.ingest.rereading.preview import Preview
 from services.ingest.rereading.reading import ArchiveReader, ReadableFile
 from services.ingest.rereading.workspace import Side, Workspace
 from shared.accounting import Fate
+from shared.common.read_ahead import read_ahead
 from shared.contracts.feeds.stored_records import DEFINITION_STATES, LIST_STORED_RECORDS, StoredRecord
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.date_slices import DETAIL_ENTITY
@@ -57,10 +58,11 @@ class ArchiveComparer:
         """Fetch the records that the services have stored."""
         done = 0
         for entity, service in SERVICES_BY_ENTITY.items():
-            async for records in self._fetch_pages(client, service, entity):
-                await asyncio.to_thread(self.workspace.add, self._convert_stored(entity, records))
-                done += len(records)
-                await self.report_progress("loading stored records", done, max(done + 1, estimate))
+            async with read_ahead(self._fetch_pages(client, service, entity)) as pages:
+                async for records in pages:
+                    await asyncio.to_thread(self.workspace.add, self._convert_stored(entity, records))
+                    done += len(records)
+                    await self.report_progress("loading stored records", done, max(done + 1, estimate))
         async for records in self._fetch_pages(client, "competency", DEFINITION_STATES):
             self.definitions.add_stored(records)
 
@@ -98,7 +100,9 @@ class ArchiveComparer:
             while await asyncio.to_thread(_write_step, lines, writer):
                 await self.report_progress("comparing", done, total)
 
-    async def _fetch_pages(self, client: ServiceClient, service: str, entity: str) -> AsyncIterator[list[StoredRecord]]:
+    async def _fetch_pages(
+        self, client: ServiceClient, service: str, entity: str
+    ) -> AsyncGenerator[list[StoredRecord], None]:
         after: str | None = ""
         while after is not None:
             page = await client.call(LIST_STORED_RECORDS.at(self.vpd).on(service), entity=entity, after=after)
@@ -122,6 +126,7 @@ class ArchiveComparer:
         if not has_new_failures and all(readable.is_whole for readable in files):
             names |= {correction.name for correction in earlier if correction.rests_on >= files[0].file.number}
         has_failed = self.workspace.has_failed if self.preview.failed_lines else lambda _: False
+        has_dead_letters = any(readable.file.failed_records for readable in files)
         by_number = {readable.file.number: readable for readable in files if not readable.is_whole}
 
         def has_earlier_layout(line: Version) -> bool:
@@ -131,7 +136,7 @@ class ArchiveComparer:
             files=names,
             has_earlier_layout=has_earlier_layout,
             has_failed=has_failed,
-            list_dead_letters=self.workspace.list_dead_letters,
+            list_dead_letters=self.workspace.list_dead_letters if has_dead_letters else lambda _entity, _key: [],
             outranks_full_file=self.workspace.outranks_full_file,
             find_misread_id=self.workspace.find_misread_id,
         )

@@ -164,5 +164,5 @@ def _list_changes(stored: Fact, read: Fact) -> list[FactChange]:
     names = stored.data.keys() | read.data.keys()
     if MINIMISED in stored.data:
         names = {name for name, value in stored.data.items() if value and name != MINIMISED}
-    changes = [FactChange(name, stored.data.get(name, ""), read.data.get(name, "")) for name in sorted(names)]
-    return [change for change in changes if change.before != change.after]
+    changed = [name for name in names if stored.data.get(name, "") != read.data.get(name, "")]
+    return [FactChange(name, stored.data.get(name, ""), read.data.get(name, "")) for name in sorted(changed)]

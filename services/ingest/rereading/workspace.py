@@ -46,7 +46,7 @@ class Workspace:
             (fact.entity, fact.key, side, fact.slice, *msgspec.structs.astuple(fact.version), encode(fact.data))
             for side, fact in records
         )
-        self._connection.executemany("INSERT OR REPLACE INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?)", rows)
+        self._connection.executemany(_ADD_RECORD, rows)
 
     def add_failed_lines(self, lines: Iterable[Version]) -> None:
         """Note lines that the profile cannot read."""
@@ -155,8 +155,7 @@ PRAGMA journal_mode = OFF;
 PRAGMA synchronous = OFF;
 PRAGMA page_size = 16384;
 PRAGMA cache_size = -16000;
-CREATE TABLE records (entity, key, side, slice, file, file_no, line, data, PRIMARY KEY (entity, key, side, slice))
-    WITHOUT ROWID;
+CREATE TABLE records (entity, key, side, slice, file, file_no, line, data, PRIMARY KEY (entity, key, side, slice));
 CREATE INDEX stored_people ON records (file_no, line) WHERE entity = 'person' AND side = {Side.STORED};
 CREATE TABLE corrections (person_id, key, lines, PRIMARY KEY (person_id, key)) WITHOUT ROWID;
 CREATE TABLE failed_lines (file_no, line, PRIMARY KEY (file_no, line)) WITHOUT ROWID;
@@ -164,6 +163,12 @@ CREATE TABLE dead_letters (file_no, line, file, entity, key, PRIMARY KEY (file_n
 CREATE INDEX dead_letters_by_record ON dead_letters (entity, key);
 CREATE TABLE listed_training (person_id, competence, day, PRIMARY KEY (person_id, competence)) WITHOUT ROWID;
 """
+"""``records`` has row IDs, so that its large rows are appended and only the small index is written at random."""
+
+_ADD_RECORD: Final = (
+    "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (entity, key, side, slice) "
+    "DO UPDATE SET file = excluded.file, file_no = excluded.file_no, line = excluded.line, data = excluded.data"
+)
 _ADD_LISTED: Final = (
     "INSERT INTO listed_training VALUES (?, ?, ?) "
     "ON CONFLICT (person_id, competence) DO UPDATE SET day = max(day, excluded.day)"
