@@ -52,7 +52,7 @@ MIN_TAKEOVER_SECONDS: Final = 10.0
 CONSUMER_CONCURRENCY: Final = 2
 """Batches in flight per busy consumer: one is processed while the other waits for the database and broker."""
 
-ALLOCATIONS_PER_COLLECTION: Final = 10_000
+ALLOCATIONS_PER_COLLECTION: Final = 50_000
 """At Python's default, the garbage collector scans a batch's objects many times while they are still in use."""
 
 BROKER_ADVICE: Final = (

@@ -79,8 +79,10 @@ async def upsert_achievements(connection: AsyncConnection, received: Sequence[De
     new = {key: apply_event(None, event, may_be_written=False) for key, event in newest.items()}
     columns = _to_columns(new, newest)
     columns["content"] = [content or "{}" for content in columns["content"]]
+    inserted = {tuple(row) for row in await connection.execute(_INSERT_OR_LOCK, columns)}
+    existing = [(*key, event.revision) for key, event in newest.items() if key not in inserted]
     outdated = {}
-    for row in await connection.execute(_INSERT_OR_LOCK, columns):
+    for row in await execute_bulk(connection, _OUTDATED, (*_KEY, "revision"), existing):
         key = (row.vpd, row.person_id, row.key)
         may_be_written = row.has_account and row.achieved_on is not None
         stored = parse_delivery(row)
@@ -263,17 +265,19 @@ _INSERT: Final = build_bulk_insert(
 )
 
 _INSERT_OR_LOCK: Final = text(f"""
-WITH locked AS (
-    {_INSERT.text}
-    ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = held.revision WHERE held.revision < excluded.revision
-    RETURNING held.*, held.xmax <> 0 AS existed
-)
-SELECT d.vpd, d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")}, COALESCE((
-    SELECT a.seen IS NOT NULL FROM outbound.accounts a
-    WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id)), false) AS has_account
-FROM locked d WHERE d.existed
+{_INSERT.text}
+ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = held.revision WHERE false RETURNING vpd, person_id, key
 """)
-"""Inserts new rows, and locks and returns outdated ones, in one pass so that all locks are taken in key order."""
+"""Inserts and returns new rows. It locks the others without writing them, so that all locks are taken in key order."""
+
+_OUTDATED: Final = text(f"""
+SELECT d.* FROM {build_unnest(*_KEY, revision="bigint")} CROSS JOIN LATERAL (
+    SELECT d.vpd, d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")}, COALESCE((
+        SELECT a.seen IS NOT NULL FROM outbound.accounts a
+        WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id)), false) AS has_account
+    FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key) AND d.revision < t.revision OFFSET 0) d
+""")
 
 _LOCK: Final = text(f"""
 SELECT d.* FROM {build_unnest(*_KEY)} CROSS JOIN LATERAL (
