@@ -41,8 +41,8 @@ def render_queues() -> str:
         ),
         render_table(("Exchange", "Type", "Routing key", "Messages"), exchanges),
         render_prose(
-            f"The bridge's own queues are bound to `{topology.EVENTS}` through `{topology.EVENT_FILTER}` and "
-            f"`{topology.OWN_EVENTS}`. Events that they get [in "
+            f"The bridge's own queues are bound to `{topology.RECORDS}`, `{topology.LMS}` and `{topology.EVENTS}` "
+            f"through `{topology.EVENT_FILTER}` and `{topology.OWN_EVENTS}`. Messages that they get [in "
             "bundles](../adr/0036-known-records-in-bundles.md#events) "
             f"end in `{topology.BUNDLED_EVENTS}` instead. Bind nothing to these three."
         ),

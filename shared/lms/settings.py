@@ -28,6 +28,7 @@ class SiteSettings(Section):
     batch: int | None = Field(default=None, ge=1, le=10_000)
     """The number of operations per sync pass.
 
+    Without it, a pass writes up to five batches of training.
     The default is 200, or 5,000 for ``totara-hr-import`` and ``completion_upload.rows`` for
     ``totara-completion-upload``.
     """
