@@ -77,9 +77,9 @@ def _drain(bridge: Deployment, servers: Servers, file: files.GeneratedFile) -> d
         )
         end = wait_until("queues drained", TIMEOUT_SECONDS, lambda: _is_drained(bridge, file))
     return {
-        "records": full,
+        "records": file.records,
         "seconds": round(end - start, 3),
-        "per second": round(full / (end - start), 1),
+        "per second": round(file.records / (end - start), 1),
         "cpu seconds": usage.cpu,
         "peak MiB": usage.peaks(),
     }
