@@ -8,12 +8,10 @@ that no longer exists.
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
-from functools import cached_property
-from typing import Any, Final, cast
+from typing import Final, cast
 
 import aio_pika
-import aiormq
-from aio_pika.abc import ConnectionParameter, TimeoutType, UnderlayConnection
+from aio_pika.abc import ConnectionParameter, TimeoutType
 from aio_pika.exceptions import CONNECTION_EXCEPTIONS
 from aiormq.channel import Channel
 from yarl import URL
@@ -61,37 +59,6 @@ class LinkChannel(aio_pika.Channel):
         self.on_closed(end)
 
 
-class RawConnection(aiormq.Connection):
-    """The underlying aiormq connection, with a fix for a memory leak.
-
-    A closed channel removes its callback from ``closing``. aiormq creates a new future on each access, so the callback
-    would stay for the connection's lifetime: 100 MB a day in a service that polls the depth of 11 queues every minute.
-    """
-
-    @cached_property
-    def closing(self) -> asyncio.Future[Any]:
-        """The single future that completes when the connection closes."""
-        return super().closing
-
-
-class Underlay(UnderlayConnection):
-    """The aio-pika wrapper around a ``RawConnection``."""
-
-    @classmethod
-    async def make_connection(  # overrides the library's method
-        cls,
-        url: URL,
-        timeout: TimeoutType = None,  # noqa: ASYNC109
-        **kwargs: Any,  # noqa: ANN401
-    ) -> RawConnection:
-        """Connect to a broker."""
-        wire = RawConnection(url, **kwargs)
-        async with asyncio.timeout(cast("float | None", timeout)):
-            await wire.connect()
-            await wire.ready()
-        return wire
-
-
 class Link(aio_pika.Connection):
     """A connection whose deliveries bypass the client library."""
 
@@ -117,8 +84,7 @@ class Link(aio_pika.Connection):
         Otherwise the library leaks a connection that succeeds just as the call is cancelled.
         """
         try:
-            self.transport = await Underlay.connect(self.url, self._on_connection_close, timeout, **self.kwargs)
-            await self._on_connected()
+            await super().connect(timeout)
         except BaseException:
             self.deliveries.abort()
             raise
