@@ -128,6 +128,7 @@ ACCOUNTS: Final = _define_table(
     Index("accounts_address", "vpd", text("lower(btrim(person->>'email'))"), postgresql_where=text(USES_ADDRESS)),
     Index("accounts_shared_address", "vpd", "shared_address", postgresql_where=text("shared_address IS NOT NULL")),
     Index("accounts_cannot_sign_in", "vpd", postgresql_where=text(CANNOT_SIGN_IN)),
+    Index("accounts_login_messages", "vpd", postgresql_where=text("login_messages <> ''")),
     Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
     Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
 )
@@ -531,6 +532,7 @@ MATCHES: Final = _define_table(
     _defaulted("next_lms_id", Text, "", comment="to link after an unlink"),
     _defaulted("evidence", JSONB, "{}", comment="by candidate"),
     Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
+    Index("matches_returning", "vpd", postgresql_where=text("state = 'returning'")),
     Index("matches_doubtful", "vpd", postgresql_where=text("reason = 'doubtful-link'")),
     Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
 )
