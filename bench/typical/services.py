@@ -59,14 +59,9 @@ class Services:
         self.settle()
 
     def read_lms(self) -> None:
-        """Wait for the next hourly poll. That goes by real time, so a change of its interval brings it forward."""
+        """Move on an hour, and wait for the poll that is then due."""
         calls = self.counter.calls
         self.set_clock(self.clock.now() + timedelta(hours=1))
-        path = self.bridge.folder / "bridge.yaml"
-        settings = yaml.safe_load(path.read_text())
-        plugin = settings["trusts"][0]["lms"].setdefault("plugin", {})
-        plugin["every_minutes"] = plugin.get("every_minutes", 60) + 1
-        path.write_text(yaml.safe_dump(settings))
         wait_until("the poll", TIMEOUT_SECONDS, lambda: self.counter.calls > calls)
         self.settle()
 

@@ -19,7 +19,7 @@ FEW_DOCTORS: Final = 10
 """The offers of the night that the others are compared with. It has every cost that comes with any change at all."""
 
 POLL: Final = "a poll alone"
-"""A step without work. It has what the method adds to each night's steps: waiting, and a change of settings."""
+"""A step without work. It has the waiting that the method adds to each night's steps."""
 
 CHECKS: Final = ("check before few offers", "check before offers", "check before rotation")
 

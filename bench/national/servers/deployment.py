@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
@@ -115,8 +116,8 @@ class Deployment:
     ) -> None:
         """Start services with the given numbers of replicas and, if ``wait`` is set, wait until they are ready.
 
-        ``module`` is run instead of ``esrbridge admin serve``. ``settings`` are extra environment variables; an empty
-        value unsets one.
+        ``module`` is run instead of ``esrbridge admin serve``. It is this tree's file, even for an earlier release.
+        ``settings`` are extra environment variables; an empty value unsets one.
         """
         services = names or SERVICES
         started = [
@@ -132,7 +133,9 @@ class Deployment:
         if name not in self.ports:
             (self.ports[name],) = free_ports(1)
         environment = os.environ | self._environment(service, name) | dict(settings)
-        command = ["-m", module, service] if module else ["-m", "esrbridge.cli", "serve", service]
+        command = ["-m", "esrbridge.cli", "serve", service]
+        if module:
+            command = ["-P", str(import_module(module).__file__), service]
         python = sys.executable
         if self.release:
             python, environment["PYTHONPATH"] = str(self.release / ".venv" / "bin" / "python"), str(self.release)
