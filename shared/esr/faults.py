@@ -216,7 +216,7 @@ class RecordCode(Code):
     R109 = (
         "R109",
         "A value is not in its list; kept as it is (warning)",
-        "No data is lost. Add the value to the list in the profile so that it is recognised.",
+        "No data is lost, but training of an unknown type or status does not count. Describe the value in the profile.",
     )
     R110 = (
         "R110",

@@ -88,3 +88,12 @@ def test_rollback_removes_training_whose_withdrawal_is_on_hold(trust):
 
     trust.run("rollback", "--stage", "training", *WHY, code=None)
     assert [trust.lms.completions(account(person), "FIRE") for person in people] == [set(), set()]
+
+
+def test_plan_before_the_first_file_says_so(trust):
+    trust.settings["mode"] = "plan"
+    trust.write_settings()
+
+    notes = trust.run("plan", "--json", code=None)["plan"]["notes"]
+
+    assert notes[0].startswith("Nobody has arrived from ESR yet")

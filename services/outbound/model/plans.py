@@ -47,6 +47,8 @@ class PlanGaps:
     """Whether a rollback of completions was waiting for ESR. They are listed again only afterwards."""
     has_only_evidence: bool = False
     """Whether ESR has training for the LMS, and none of it is a certification."""
+    has_nobody: bool = False
+    """Whether nobody had arrived from ESR."""
     overdue_history: int = 0
     """Linked accounts whose completions had not arrived in time. They no longer hold up an approval."""
     idnumbers: str = ""

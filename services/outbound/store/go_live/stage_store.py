@@ -217,6 +217,7 @@ SELECT count(*) FILTER (WHERE NOT {ACCOUNT_BARRIER} OR a.person_id IN (
     count(*) FILTER (WHERE {_IS_ONLY_LINKED} AND a.awaited_until <= :now AND {LACKS_HISTORY.format(row="a")})
         AS overdue_history,
     count(*) FILTER (WHERE {_IS_ONLY_LINKED}) AS linked,
+    count(*) = 0 AS has_nobody,
     EXISTS (SELECT FROM outbound.stages WHERE (vpd, stage, state) = (:vpd, 'completions', 'rolling-back'))
         AS is_withdrawing,
     (SELECT bool_and(kind = 'evidence') FROM outbound.deliveries WHERE vpd = :vpd) IS TRUE AS has_only_evidence
