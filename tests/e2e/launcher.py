@@ -27,10 +27,10 @@ LAZY_LIBRARIES = ("anyio._backends._asyncio", "httpcore2", "pydantic.v1", "uvico
 class Launcher:
     """An interpreter with the services of the release in ``code``."""
 
-    def __init__(self, code: Path) -> None:
+    def __init__(self, python: str, code: Path) -> None:
         environment = os.environ | {"PYTHONDONTWRITEBYTECODE": ""}
         self._interpreter = subprocess.Popen(
-            [sys.executable, __file__], cwd=code, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            [python, __file__], cwd=code, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE
         )
         self._lock = threading.Lock()
 

@@ -19,7 +19,7 @@ from sandbox import database
 from sandbox.esr.format import LAYOUTS
 from shared.db.releases import SERVICES
 from tests.e2e import feed, story
-from tests.e2e.stack import ROOT, TOKEN, Stack, find_python
+from tests.e2e.stack import TOKEN, Stack, find_python
 from tests.support.databases import tune_for_tests
 
 STAFF = range(1001, 1201)
@@ -31,14 +31,6 @@ COMPETENCES = {"3100001": story.FIRE, "3100003": story.RESUSCITATION}
 
 COMPARED_COLUMNS = ("person_id", "competence_id", "date_from", "date_to", "change_reason")
 LOGGED_TABLES = {"account": "lastname || ' ' || new.suspended", "held": "certification || ' ' || new.completed_on"}
-
-
-def unpack_release(commit: str, folder: Path) -> Path:
-    """Write a release's code to a folder. It runs on this checkout's libraries."""
-    packages = ("esrbridge", "services", "shared")
-    archive = subprocess.check_output(["git", "archive", commit, *packages], cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return folder
 
 
 class RollingStack(Stack):
@@ -102,7 +94,7 @@ def running_release(
         tune_for_tests(server.url)
         ports = dict(zip(names, free_ports(len(names)), strict=True))
         stack = RollingStack(folder, server.url, passwords, ports, LocalRabbitMQ(broker_url, "given"), cluster)
-        stack.is_forking = find_python(code) == find_python(ROOT)
+        stack.is_forking = (code / "shared" / "db" / "releases.py").exists()  # a launcher reads the services there
         stack.code = dict.fromkeys(processes, code)
         stack.write_settings(vpds)
         stack.migrate(code)

@@ -75,7 +75,7 @@ class Stack:
         """A service's replicas have different launchers, or they would share a hash seed and so the order of sets."""
         key = code, name.partition(".")[2]
         if key not in self.launchers:
-            self.launchers[key] = Launcher(code)
+            self.launchers[key] = Launcher(find_python(code), code)
         return self.launchers[key]
 
     def kill(self, name: str) -> None:

@@ -13,7 +13,7 @@ import pytest
 
 from bench.release import prepare_release
 from shared.db.releases import SERVICES
-from tests.e2e.rolling import RollingStack, Traffic, running_release, unpack_release
+from tests.e2e.rolling import RollingStack, Traffic, running_release
 from tests.e2e.stack import ROOT
 
 FIRST_RELEASE, LAST_RELEASE = "efb387da", "7635822a"
@@ -24,13 +24,14 @@ ORDERS = [(1, 3), *(pytest.param(seed, 1, marks=pytest.mark.release) for seed in
 
 
 @pytest.fixture(scope="module")
-def last_release(tmp_path_factory) -> Path:
-    return unpack_release(LAST_RELEASE, tmp_path_factory.mktemp("release"))
+def last_release() -> Path:
+    """The release with the libraries that it locked, as in its image. It need not work with this checkout's."""
+    return prepare_release(LAST_RELEASE)
 
 
 @pytest.fixture
 def stack(request, last_release, tmp_path_factory, rabbitmq_url):
-    """The last release, running. A test can name another commit, which is installed with its own libraries."""
+    """The last release, running. A test can name another commit."""
     code = prepare_release(request.param) if hasattr(request, "param") else last_release
     folders = (tmp_path_factory.mktemp(name) for name in ("stack", "cluster"))
     with running_release(code, *folders, rabbitmq_url, VPDS, PROCESSES) as running:
