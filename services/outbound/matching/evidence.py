@@ -38,14 +38,19 @@ FormerPeople = Mapping[str, Person]
 """The people of a merger's old trusts whose accounts may be claimed, by the accounts' keys."""
 
 
-def list_index_keys(details: Details) -> Iterator[IndexKey]:
-    """Yield keys, of which a person and their account share at least one unless nearly everything differs."""
+def list_keys_beyond_names(details: Details) -> Iterator[IndexKey]:
+    """Yield keys, of which a person and an account share at least one if the evidence is sufficient for a link."""
     yield from (("number", number) for number in details.numbers)
     yield from (("login", login) for login in (*details.local_parts, details.username) if login)
     if details.ni_number:
         yield "ni", details.ni_number
     if details.birth_date:
         yield "born", details.birth_date.isoformat()
+
+
+def list_index_keys(details: Details) -> Iterator[IndexKey]:
+    """Yield keys, of which a person and their account share at least one unless nearly everything differs."""
+    yield from list_keys_beyond_names(details)
     known_as = {"".join(details.first_name), *details.given_names} - {""}
     initials = {form[0] for name in known_as for form in list_forms(name)}
     for words in filter(None, (details.last_name, details.previous_last_name)):

@@ -21,6 +21,7 @@ from services.outbound.matching.evidence import (
     find_creation_limits,
     is_comparable,
     list_index_keys,
+    list_keys_beyond_names,
 )
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.matches import Match, MatchReason, MatchSubject
@@ -114,7 +115,7 @@ def match_people(
     open_accounts = [account for account in accounts if account.lms_id in holders or not has_bridge_idnumber(account)]
     old_accounts = [account for account in accounts if account.idnumber in former and account.lms_id not in holders]
     claimable = open_accounts + old_accounts
-    claims = _list_claims(claimants, claimable, settings, former) if claimable else []
+    claims = _list_claims(claimants, claimable, settings, holders, former) if claimable else []
     by_account: dict[str, list[_Claim]] = defaultdict(list)
     for claim in claims:
         by_account[claim.account.lms_id].append(claim)
@@ -194,7 +195,11 @@ def review_link(
 
 
 def _list_claims(
-    claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings, former: FormerPeople
+    claimants: Sequence[Claimant],
+    accounts: Sequence[Candidate],
+    settings: LinkSettings,
+    holders: Mapping[str, str],
+    former: FormerPeople,
 ) -> list[_Claim]:
     # People are described afresh for each pass, because a large trust's details take much memory and little time.
     known_numbers: set[str] = set()
@@ -204,14 +209,15 @@ def _list_claims(
         full_names.append(details.full_name)
     rare_names = _find_rare_names(full_names)
     described = describe_accounts(accounts, settings, known_numbers, former)
-    index = _index_accounts(described, claimants)
+    index = _index_accounts(described, [holders.get(account.lms_id) for account in accounts], claimants)
     created_by = find_creation_limits(accounts)
     claims = []
     for claimant in claimants:
         if claimant.person.same_as:
             continue  # the primary record has the account
         ours = _describe_claimant(claimant)
-        for position in {position for key in list_index_keys(ours) for position in index.get(key, ())}:
+        keys = (("holder", claimant.key), *list_index_keys(ours))
+        for position in {position for key in keys for position in index.get(key, ())}:
             account = accounts[position]
             theirs = described[position]
             if account.lms_id in claimant.excluded or not is_comparable(ours, theirs):
@@ -233,13 +239,22 @@ def _describe_claimant(claimant: Claimant) -> Details:
     return details
 
 
-def _index_accounts(accounts: Sequence[Details], claimants: Sequence[Claimant]) -> dict[IndexKey, list[int]]:
-    """Return the accounts' positions by key, without those that would make too many pairs."""
+def _index_accounts(
+    accounts: Sequence[Details], holders: Sequence[str | None], claimants: Sequence[Claimant]
+) -> dict[IndexKey, list[int]]:
+    """Return the accounts' positions by key, without those that would make too many pairs.
+
+    Only a confident claim stands against an account's holder, so a linked account is not found by its names. The pairs
+    of similar names would grow with the square of the trust's size.
+    """
     index: dict[IndexKey, list[int]] = defaultdict(list)
-    for position, details in enumerate(accounts):
-        for key in list_index_keys(details):
+    for position, (details, holder) in enumerate(zip(accounts, holders, strict=True)):
+        keys = list_index_keys(details) if holder is None else (("holder", holder), *list_keys_beyond_names(details))
+        for key in keys:
             index[key].append(position)
     crowded = {key for key, positions in index.items() if len(positions) > _MAX_CANDIDATES}
+    if not crowded:
+        return index
     people: Counter[IndexKey] = Counter()
     for details in map(_describe_claimant, claimants):
         people.update(crowded.intersection(list_index_keys(details)))

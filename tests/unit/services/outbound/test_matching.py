@@ -306,6 +306,27 @@ def test_account_of_a_known_namesake_raises_no_question() -> None:
     assert [match.verdict for match in matches.values()] == ["new", "link"]
 
 
+@pytest.mark.parametrize(
+    ("shared", "reason"),
+    [
+        ({}, "no-candidate"),
+        ({"idnumber": FERN.employee_number}, "belongs-to-another"),
+        ({"nino": FERN.ni_number}, "belongs-to-another"),
+        ({"dob": FERN.birth_date}, "belongs-to-another"),
+        ({"email": FERN.email}, "belongs-to-another"),
+        ({"username": "fplaceholder"}, "belongs-to-another"),
+    ],
+)
+def test_linked_account_is_asked_about_only_if_more_than_its_names_agree(shared, reason) -> None:
+    starter = Claimant("999-1", FERN, "fplaceholder")
+    assert match_people([starter], [named(**shared)], AUTO, {"17": "999-2"})["999-1"].reason == reason
+
+
+def test_holder_keeps_a_claim_that_rests_on_names_alone() -> None:
+    match = match_people([Claimant("999-1", FERN)], [named()], AUTO, {"17": "999-1"})["999-1"]
+    assert (match.verdict, match.among) == ("ask", ("17",))
+
+
 def test_invented_trust_meets_the_goal_in_any_order() -> None:
     population = invent_population(3_000, seed=7)
     matches = match_people(population.claimants, population.accounts, AUTO, {})
