@@ -25,8 +25,11 @@ CPU_UTILISATION: Final = 0.8
 FIRST_NIGHT_SECONDS: Final = 12 * 60
 """The slowest first night of such a trust that ``bench.first_night`` has measured on a real site."""
 
-SYNC_CPU_SECONDS: Final = 300 * STAFF / 18_000
-"""The processor time of writing it to the LMS, from ``bench.outbound``. It includes the database's."""
+FIRST_NIGHT_CPU_SECONDS: Final = 0.041 * STAFF
+"""The processor time of such a first night, from the file to the read after the last write, in ``bench.typical``."""
+
+NIGHT_CPU_SECONDS: Final = 0.0027 * STAFF
+"""What a night with starters costs there however little has changed: the checks, and the search of the site."""
 
 SINGLE_CORE_SERVICES: Final = ("ingest", "people", "competency", "outbound")
 """Processes that use at most one core each and are scaled with replicas."""
@@ -63,13 +66,15 @@ def format_duration_table(cost: Cost) -> str:
         "|---:|---|---:|---:|" + "---:|" * len(CORES),
     ]
     for trusts in TRUSTS:
-        for scenario, records, changed, costs in (
-            (f"a changes file of {CHANGES}", CHANGES, CHANGES, cost.first),
-            ("a full file with 1 % changed", RECORDS, RECORDS // 100, cost.again),
-            ("its first full file", RECORDS, RECORDS, cost.first),
+        for scenario, records, changed in (
+            (f"a changes file of {CHANGES}", CHANGES, CHANGES),
+            ("a full file with 1 % changed", RECORDS, RECORDS // 100),
+            ("its first full file", RECORDS, RECORDS),
         ):
             lms_seconds = FIRST_NIGHT_SECONDS * changed / RECORDS
-            cpu_seconds = trusts * (records * sum(costs.values()) / 1e6 + SYNC_CPU_SECONDS * changed / RECORDS)
+            unchanged_seconds = (records - changed) * sum(cost.again.values()) / 1e6
+            changed_seconds = FIRST_NIGHT_CPU_SECONDS * changed / RECORDS
+            cpu_seconds = trusts * (NIGHT_CPU_SECONDS + unchanged_seconds + changed_seconds)
             totals = [lms_seconds + cpu_seconds / cores / CPU_UTILISATION for cores in CORES]
             times = " | ".join(_format_duration(seconds) for seconds in (lms_seconds, *totals))
             rows.append(f"| {trusts} | {scenario} | {trusts * records:,} | {times} |")

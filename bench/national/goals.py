@@ -82,7 +82,7 @@ def _check_to_broker(results: Results) -> list[Goal]:
     if "to broker" not in results:
         return []
     share = results["to broker"]["of raw"]
-    return [Goal("file to broker, against raw confirmed publishing", "at least 0.60", f"{share:.2f}", share >= 0.6)]
+    return [Goal("file to broker, against single raw messages", "at least 0.60", f"{share:.2f}", share >= 0.6)]
 
 
 def _check_latency(results: Results) -> list[Goal]:
