@@ -245,11 +245,17 @@ def _index_accounts(
     """Return the accounts' positions by key, without those that would make too many pairs.
 
     Only a confident claim stands against an account's holder, so a linked account is not found by its names. The pairs
-    of similar names would grow with the square of the trust's size.
+    of similar names would grow with the square of the trust's size. The exception is an account whose other details
+    are so common, as 1 January is, that it may be left out under them.
     """
+    bearers = Counter(key for details in accounts for key in list_keys_beyond_names(details))
     index: dict[IndexKey, list[int]] = defaultdict(list)
     for position, (details, holder) in enumerate(zip(accounts, holders, strict=True)):
-        keys = list_index_keys(details) if holder is None else (("holder", holder), *list_keys_beyond_names(details))
+        keys = list(list_keys_beyond_names(details))
+        if holder is None or any(bearers[key] > _MAX_CANDIDATES for key in keys):
+            keys = list(list_index_keys(details))
+        if holder is not None:
+            keys.append(("holder", holder))
         for key in keys:
             index[key].append(position)
     crowded = {key for key, positions in index.items() if len(positions) > _MAX_CANDIDATES}

@@ -322,6 +322,16 @@ def test_linked_account_is_asked_about_only_if_more_than_its_names_agree(shared,
     assert match_people([starter], [named(**shared)], AUTO, {"17": "999-2"})["999-1"].reason == reason
 
 
+def test_linked_account_is_found_among_hundreds_with_the_same_birth_date() -> None:
+    numbers = [str(number) for number in range(100, 400)]
+    others = [Claimant(f"999-{number}", Person(number, "employee", birth_date=FERN.birth_date)) for number in numbers]
+    accounts = [named(number, first="Rowan", last="Mockford", dob=FERN.birth_date) for number in numbers]
+    accounts.append(named(dob=FERN.birth_date))
+    holders = {item.lms_id: f"999-{item.lms_id}" for item in accounts}
+    match = match_people([*others, Claimant("999-1", FERN)], accounts, AUTO, holders)["999-1"]
+    assert (match.reason, match.among) == ("belongs-to-another", ("17",))
+
+
 def test_holder_keeps_a_claim_that_rests_on_names_alone() -> None:
     match = match_people([Claimant("999-1", FERN)], [named()], AUTO, {"17": "999-1"})["999-1"]
     assert (match.verdict, match.among) == ("ask", ("17",))
