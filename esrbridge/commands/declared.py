@@ -70,6 +70,7 @@ def build_function(command: Command) -> Callable[..., None]:
         Parameter("json_", Parameter.KEYWORD_ONLY, default=False, annotation=JsonOption),
     ]
     run.__signature__ = Signature(parameters)  # type: ignore[attr-defined]
+    run.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}  # Typer prefers these
     run.__doc__ = command.help
     return run
 

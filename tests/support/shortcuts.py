@@ -12,7 +12,6 @@ import jinja2
 import pytest
 import yaml
 from fastapi._compat.v2 import ModelField
-from fastapi.dependencies import models
 from sqlalchemy import Engine
 from sqlalchemy.dialects.postgresql.asyncpg import PGDialect_asyncpg
 from sqlalchemy.sql import _elements_constructors
@@ -43,17 +42,9 @@ def _nothing_left_to_slow_later_files():
     had_listeners = Engine._has_events
     yield
     Engine._has_events = had_listeners  # it stays set after the last listener has been removed
-    _forget_endpoints()
     # Caches grow from file to file, and every full garbage collection would scan them again.
     gc.collect()
     gc.freeze()
-
-
-def _forget_endpoints():
-    """FastAPI remembers thousands of endpoints, and with them their whole services. Once frozen, they would stay."""
-    models._is_gen_callable_cached.cache_clear()
-    models._is_async_gen_callable_cached.cache_clear()
-    models._is_coroutine_callable_cached.cache_clear()
 
 
 def _build_validators_on_first_use(patch):
