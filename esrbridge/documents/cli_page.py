@@ -181,7 +181,7 @@ def _describe(parameter: Parameter) -> str:
     choices, limits = _list_choices(_get_value_type(parameter)), format_range(parameter.min, parameter.max)
     sentences = [
         parameter.help,
-        choices and f"One of {format_codes(choices)}.",
+        f"One of {format_codes(choices)}." if choices else "",
         limits and f"{limits.capitalize()}.",
         parameter.multiple and "May be repeated.",
     ]

@@ -16,5 +16,5 @@ class Screen(Console):
 
     def render_str(self, text: str, **options: Any) -> Text:  # noqa: ANN401 - passed through to Rich
         """Return a string without control characters, and without interpreting markup or emoji codes."""
-        plain = {"markup": False, "emoji": False, "highlight": False}
+        plain: dict[str, Any] = {"markup": False, "emoji": False, "highlight": False}
         return super().render_str(make_printable(text), **options | plain)

@@ -57,7 +57,7 @@ async def get_person(
         return None
     live_facts = (await facts.load_live(connection, [(vpd, person_id)])).get((vpd, person_id), [])
     groups = await pairs.load_duplicate_groups(connection, [(vpd, person_id)])
-    masked = {name: MASK for name in _MASKED if derived.get(name) and not reveal}
+    masked: dict[str, Any] = {name: MASK for name in _MASKED if derived.get(name) and not reveal}
     return PersonDetail(
         **derived | masked,
         same_human=[member for member in groups.get((vpd, person_id), ()) if member != person_id],

@@ -121,7 +121,8 @@ def read_settings(path: Path) -> LoadedSettings:
         ]
         sections = [_add_duplicate_errors(section, document.duplicates) for section in inline] + sections
     # Validate the rest of the file. The list of trusts is included only if it is not a valid list.
-    rest = data | ({TRUSTS: []} if isinstance(trust_list, list) or (trust_list is None and folder) else {})
+    has_valid_list = isinstance(trust_list, list) or (trust_list is None and folder)
+    rest = {**data, TRUSTS: []} if has_valid_list else data
     errors += _validate_top_level(path, rest, lines)
     if not sections and not errors:
         errors.append(

@@ -141,7 +141,8 @@ async def _show_stage(
     number, hold = await _get_stage_hold(work, trust, hold_id)
     after = query.after if query.after.isdecimal() else 0
     limit = min(query.limit, MAX_ROWS)
-    values = query.model_dump() | {"stage": hold_id.removeprefix(_STAGE_PREFIX), "after": after, "limit": limit}
+    values = query.model_dump()
+    values.update(stage=hold_id.removeprefix(_STAGE_PREFIX), after=after, limit=limit)
     async with work.reading() as connection:
         items = await list_masked_items(connection, trust.vpd, number, PlanItemQuery(**values))
     changes = [

@@ -134,7 +134,7 @@ class SftpSession:
         files: list[Entry] = []
         count = 0
         with _translate_errors(self._address, folder):
-            listing = cast("AsyncGenerator[asyncssh.SFTPName, None]", self._client.scandir(_path(folder)))
+            listing = cast("AsyncGenerator[asyncssh.SFTPName[bytes], None]", self._client.scandir(_path(folder)))
             async with asyncio.timeout(self._transfer_timeout), aclosing(listing) as names:
                 while (item := await self._next(names)) is not None:
                     count += 1
@@ -149,7 +149,7 @@ class SftpSession:
             )
         return files
 
-    async def _next(self, names: AsyncIterator[asyncssh.SFTPName]) -> asyncssh.SFTPName | None:
+    async def _next(self, names: AsyncIterator[asyncssh.SFTPName[bytes]]) -> asyncssh.SFTPName[bytes] | None:
         async with asyncio.timeout(self._step_timeout):
             return await anext(names, None)
 

@@ -210,8 +210,8 @@ class SimulatedSite(MoodleSite):
         periods = {self._find_course(course): count for course, count in months.items()}
         due = self.moodle.plugin.count_newly_due(periods, renewal_days)
         if confirms or not due:
-            for course, count in periods.items():
-                self.moodle.plugin.set_months(course, count)
+            for course, period in periods.items():
+                self.moodle.plugin.set_months(course, period)
             self.moodle.plugin.set_up(framework=self.framework, renewal_days=renewal_days)
         return due
 

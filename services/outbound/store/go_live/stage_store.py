@@ -130,8 +130,8 @@ async def list_doubtful_dates(
     """Return the observed completions whose dates may be impossible, each with its person and organisation."""
     params = {"vpd": vpd, "first": FIRST_PLAUSIBLE_DAY.isoformat(), "today": today.isoformat()}
     return [
-        (*row[:2], msgspec.convert(row.record, ObservedTraining))
-        for row in await connection.execute(_DOUBTFUL_DATES, params)
+        (person_id, organisation, msgspec.convert(record, ObservedTraining))
+        for person_id, organisation, record in await connection.execute(_DOUBTFUL_DATES, params)
     ]
 
 

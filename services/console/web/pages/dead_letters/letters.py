@@ -282,7 +282,7 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
     shows_values = context.may(Right.REVEAL) and not is_refresh
     if owner.name or (shows_values and any(wrong.value for wrong in explanation.wrong)):
         await record_action(context, _VIEW_OWNER.at(context.vpd, explanation.person_id), {}, "done")
-    variables = {"problem": None, "shown": {}, "column": "", "done": ""} | extra
+    variables: dict[str, Any] = {"problem": None, "shown": {}, "column": "", "done": ""} | extra
     return context.page(
         "dead_letters/letter.html",
         status,

@@ -60,7 +60,7 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         fetch_optional(context, mappings.LIST_HISTORY.at(context.vpd)),
         fetch_names(context),
     )
-    variables = {"problem": None, "done": "", "chosen": {}} | extra
+    variables: dict[str, Any] = {"problem": None, "done": "", "chosen": {}} | extra
     return context.page(
         "mappings/versions.html",
         status,

@@ -81,7 +81,7 @@ def has_values(user: Mapping[str, Any], sent: Mapping[str, object]) -> bool:
 
 def verify_account(account: Account, user: Mapping[str, Any], returned: Candidate) -> OperationResult:
     """Compare the returned user with what was sent, as far as it can be read."""
-    sent = _core_fields(account) | ({"suspended": True} if account.suspended else {})
+    sent: dict[str, Any] = _core_fields(account) | ({"suspended": True} if account.suspended else {})
     email = sent.pop("email", "")
     has_other_email = email and returned.email and email.lower() != returned.email.lower()
     has_other_key = user["idnumber"] is not None and returned.idnumber != account.idnumber
