@@ -102,7 +102,7 @@ docs: .venv/.ready ## regenerate the reference in docs/ after changing a command
 openapi: docs
 
 site: .venv/.ready ## build the manual as a searchable site, and check its links (folder dist/site/)
-	@NO_MKDOCS_2_WARNING=1 $(RUN)/mkdocs build --strict
+	@$(RUN)/python deploy/build_site.py
 
 screenshots: .venv/.ready ## take the manual's screenshots again, from invented trusts
 	@deploy/local/need-browser

@@ -1,10 +1,7 @@
-# The manual as a site: `make site`, or `.venv/bin/mkdocs serve` to read it on this machine.
+# Zensical's settings for the manual as a site, which `make site` builds with deploy/build_site.py.
 site_name: ESR Bridge
-site_dir: dist/site
-hooks: [deploy/site_hooks.py]
 
 theme:
-  name: material
   font: false  # the site loads nothing from other hosts
   features: [content.code.copy, navigation.footer, navigation.indexes, navigation.prune, search.highlight]
 
@@ -16,16 +13,14 @@ markdown_extensions:
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}  # the anchors of a Git host
 
 validation:
-  omitted_files: warn
-  absolute_links: warn
-  unrecognized_links: warn
-  anchors: warn
+  invalid_links: true
+  invalid_link_anchors: true
 
 # Other pages list these.
 not_in_nav: |
   /adr/0*
-  /reference/events/
-  /repository/
+  /reference/events/*
+  /repository/*
 
 nav:
   - Home: README.md
