@@ -10,6 +10,7 @@ from pydantic import ValidationError
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.frameworks import FRAMEWORK, FrameworkFiles
+from shared.config.named_files import list_named_files
 from shared.config.validation_errors import SettingsError, convert_validation_error, describe_duplicate_key
 from shared.errors import ConfigurationError
 from shared.formats.parsing.names import is_ignored_name
@@ -27,6 +28,9 @@ CANNOT_GO_LIVE: Final = (
     "'esrbridge go-live readiness'. For the trust itself, run 'esrbridge init' with a new folder, and take the "
     "mappings there with 'esrbridge mappings export' and 'import'"
 )
+
+_OTHER_FILES_KEYS: Final = frozenset({"extends", "kinds", "records", "columns", "subjects"})
+"""Top-level keys of profiles and frameworks, which no trust has."""
 
 
 class UnreadableSettingsError(Exception):
@@ -114,7 +118,7 @@ def read_settings(path: Path) -> LoadedSettings:
     folder_name = data.get(TRUSTS_FROM)
     folder = path.parent / folder_name if isinstance(folder_name, str) and folder_name else None
     frameworks = FrameworkFiles(path.parent, data.get(FRAMEWORK))
-    sections, errors = _load_folder(path, folder, frameworks) if folder else ([], [])
+    sections, errors = _load_folder(path, folder, frameworks, data) if folder else ([], [])
     if isinstance(trust_list, list):
         inline = [
             _parse_section(path, (TRUSTS, number), entry, lines, frameworks) for number, entry in enumerate(trust_list)
@@ -159,20 +163,37 @@ def _parse_console(data: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any Y
 
 
 def _load_folder(
-    path: Path, folder: Path, frameworks: FrameworkFiles
+    path: Path, folder: Path, frameworks: FrameworkFiles, top_level: dict[str, Any]
 ) -> tuple[list[TrustSection], list[SettingsError]]:
     try:
         files = sorted(entry for entry in folder.iterdir() if entry.suffix in (".yaml", ".yml"))
     except OSError as error:
         return [], [SettingsError(str(path), 0, TRUSTS_FROM, f"{folder} cannot be read: {error.strerror}")]
-    return [_load_trust_file(file, frameworks) for file in files if not is_ignored_name(file.name)], []
+    documents = {file: _try_reading(file) for file in files if not is_ignored_name(file.name)}
+    contents = {file: document.data for file, document in documents.items() if isinstance(document, YamlDocument)}
+    others = {file for file, data in contents.items() if isinstance(data, dict) and "vpd" not in data}
+    if others:
+        inline = top_level[TRUSTS] if isinstance(top_level.get(TRUSTS), list) else []
+        sections = (top_level, *inline, *contents.values())
+        others &= {path.parent / file.path for section in sections for file in list_named_files(section)}
+    return [_parse_file(file, document, frameworks) for file, document in documents.items() if file not in others], []
 
 
-def _load_trust_file(file: Path, frameworks: FrameworkFiles) -> TrustSection:
+def _try_reading(file: Path) -> YamlDocument | SettingsError:
     try:
-        document = _read_yaml_file(file)
+        return _read_yaml_file(file)
     except UnreadableSettingsError as error:
-        return TrustSection(file, (), LineMap(), faults=(error.fault,))
+        return error.fault
+
+
+def _parse_file(file: Path, document: YamlDocument | SettingsError, frameworks: FrameworkFiles) -> TrustSection:
+    if isinstance(document, SettingsError):
+        return TrustSection(file, (), LineMap(), faults=(document,))
+    keys = document.data if isinstance(document.data, dict) else {}
+    if "vpd" not in keys and not _OTHER_FILES_KEYS.isdisjoint(keys):
+        text = "looks like a profile or a framework, but no trust names it"
+        remedy = "Move it to the folder profiles or frameworks, and name it in the trust's settings."
+        return TrustSection(file, (), LineMap(), faults=(SettingsError(str(file), 0, "the file", text, remedy),))
     section = _parse_section(file, (), document.data, document.lines(), frameworks)
     return _add_duplicate_errors(section, document.duplicates)
 

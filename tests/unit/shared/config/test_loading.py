@@ -163,3 +163,18 @@ def test_file_without_a_trust_is_an_error(tmp_path: Path, text: str) -> None:
 
 def test_recursive_yaml_alias_is_an_error(tmp_path: Path) -> None:
     assert read(tmp_path, "trusts: &all [{vpd: 991, mappings: *all}]\n").all_errors
+
+
+@pytest.mark.parametrize(
+    ("key", "text"), [("profile", "extends: esr-cstf\nprofile: ours"), ("framework", "subjects: []")]
+)
+def test_a_profile_or_framework_among_the_trusts_is_not_read_as_one(tmp_path: Path, key: str, text: str) -> None:
+    (tmp_path / "more").mkdir()
+    (tmp_path / "more/ours.yaml").write_text(text)
+    (tmp_path / "more/991.yaml").write_text(f"vpd: 991\n{key}: more/ours.yaml")
+    loaded = read(tmp_path, "trusts_from: more")
+    assert ([section.vpd for section in loaded.sections], error_messages(loaded, tmp_path)) == (["991"], [])
+
+    (tmp_path / "more/991.yaml").write_text("vpd: 991")
+    (error,) = read(tmp_path, "trusts_from: more").all_errors
+    assert error.text == "looks like a profile or a framework, but no trust names it"
