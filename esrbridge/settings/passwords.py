@@ -1,13 +1,12 @@
 """Loads the administrator's database URL and the service passwords for ``esrbridge admin migrate``."""
 
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Final
 
+from esrbridge.settings.variables import get_secrets_folder, read_variable
 from shared.db.releases import SERVICES
 from shared.db.rights.roles import PREFIX_VARIABLE, Roles
 from shared.errors import ConfigurationError
-from shared.formats.parsing.secrets import read_key
 
 ADMINISTRATORS_URL: Final = "ESRBRIDGE_ADMIN_DATABASE_URL"
 
@@ -18,9 +17,9 @@ def service_passwords(environment: Mapping[str, str]) -> tuple[str, dict[str, st
     Each value is read from its environment variable, falling back to a file with the lower-case variable name in
     ESRBRIDGE_SECRETS_DIR (default ``/run/secrets``). Raises ConfigurationError listing all missing values.
     """
-    folder = _folder(environment)
-    url = _secret(environment, folder, ADMINISTRATORS_URL)
-    passwords = {service: _secret(environment, folder, f"ESRBRIDGE_{service.upper()}_PASSWORD") for service in SERVICES}
+    folder = get_secrets_folder(environment)
+    url = read_variable(environment, ADMINISTRATORS_URL)
+    passwords = {service: read_variable(environment, f"ESRBRIDGE_{service.upper()}_PASSWORD") for service in SERVICES}
     missing = [f"ESRBRIDGE_{name.upper()}_PASSWORD" for name, password in passwords.items() if not password]
     if not url:
         missing.insert(0, ADMINISTRATORS_URL)
@@ -34,8 +33,8 @@ def administrators_url(environment: Mapping[str, str]) -> str:
 
     Raises ConfigurationError if it is not set.
     """
-    folder = _folder(environment)
-    url = _secret(environment, folder, ADMINISTRATORS_URL)
+    folder = get_secrets_folder(environment)
+    url = read_variable(environment, ADMINISTRATORS_URL)
     if not url:
         raise ConfigurationError(f"not set in the environment or in {folder}: {ADMINISTRATORS_URL}")
     return url
@@ -46,16 +45,5 @@ def read_roles(environment: Mapping[str, str]) -> Roles | None:
 
     Returns None if it is not set. Raises ConfigurationError if it is invalid.
     """
-    prefix = _secret(environment, _folder(environment), PREFIX_VARIABLE).strip()
+    prefix = read_variable(environment, PREFIX_VARIABLE).strip()
     return Roles(prefix) if prefix else None
-
-
-def _folder(environment: Mapping[str, str]) -> Path:
-    return Path(environment.get("ESRBRIDGE_SECRETS_DIR", "/run/secrets"))
-
-
-def _secret(environment: Mapping[str, str], folder: Path, name: str) -> str:
-    if name in environment:
-        return environment[name]
-    file = folder / name.lower()
-    return read_key(file).strip() if file.is_file() else ""

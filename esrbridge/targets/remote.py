@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from http import HTTPStatus
 
+from esrbridge.settings.variables import read_variable
 from esrbridge.targets.session import Session, convert_refusal
 from shared.contracts.administration.console import GET_CALLER, TokenHolder
 from shared.errors import BridgeError, ConfigurationError
@@ -27,7 +28,7 @@ class RemoteSession(Session):
     @cached_property
     def client(self) -> ServiceClient:
         """The HTTP client. Raises ConfigurationError if no token is set."""
-        token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
+        token = read_variable(os.environ, "ESRBRIDGE_API_TOKEN").strip()
         if not token:
             raise ConfigurationError("set ESRBRIDGE_API_TOKEN to your console token, or to the services' shared token")
         return ServiceClient.over_http(self._url, token, self._who, MIN_TIMEOUT_SECONDS)

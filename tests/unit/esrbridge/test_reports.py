@@ -14,6 +14,7 @@ from esrbridge.folder import select_single_vpd, select_trusts
 from esrbridge.reports.next_steps import next_step
 from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_service_report
+from esrbridge.settings.variables import read_variable
 from esrbridge.targets.target import Target
 from shared.config import BridgeConfig
 from shared.contracts.administration.console import GET_ATTENTION
@@ -65,6 +66,13 @@ def test_missing_token_is_a_configuration_error(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.delenv("ESRBRIDGE_API_TOKEN", raising=False)
     with pytest.raises(ConfigurationError, match="set ESRBRIDGE_API_TOKEN"):
         asyncio.run(Target("https://bridge.example", "951").read(GET_ATTENTION))
+
+
+@pytest.mark.parametrize(("variable", "sent"), [(None, "the-shared-one"), ("my-own", "my-own")])
+def test_in_a_container_the_token_defaults_to_the_services_own(tmp_path, variable, sent) -> None:
+    (tmp_path / "esrbridge_api_token").write_text("the-shared-one\n")
+    environment = {"ESRBRIDGE_SECRETS_DIR": str(tmp_path)} | ({"ESRBRIDGE_API_TOKEN": variable} if variable else {})
+    assert read_variable(environment, "ESRBRIDGE_API_TOKEN") == sent
 
 
 def test_lms_findings_are_printed_with_their_messages() -> None:
