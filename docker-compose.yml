@@ -1,8 +1,8 @@
 # The whole bridge on one host. docs/hosting/containers.md explains it; deploy/compose/env.example lists what can be set.
 #
-#   deploy/compose/make-secrets && docker compose build migrate
-#   docker compose --profile sandbox up -d        with an invented ESR and LMS
-#   docker compose up -d                          with your own bridge.yaml
+#   docker build -f deploy/image/Dockerfile -t esrbridge:local .
+#   deploy/compose/init /etc/esrbridge && docker compose up -d --wait          with your own trusts
+#   deploy/compose/make-secrets && docker compose --profile sandbox up -d      with an invented ESR and LMS
 
 x-service: &service
   image: ${ESRBRIDGE_IMAGE:-esrbridge:local}
@@ -78,10 +78,20 @@ services:
 
   rabbitmq:
     <<: *backend
-    image: ${RABBITMQ_IMAGE:-rabbitmq:4.3-alpine}
+    image: ${RABBITMQ_IMAGE:-rabbitmq:4.2-alpine}
     user: rabbitmq
     # The node's data is kept under its name, so the name has to stay.
     hostname: rabbitmq
+    # Release 0.5 named RabbitMQ 4.3, on whose data 4.2 cannot start. The services refill an empty broker.
+    command:
+      - sh
+      - -c
+      - |
+        data=/var/lib/rabbitmq/mnesia
+        case $$RABBITMQ_VERSION in 4.[0-2].*)
+          if grep -qsF rabbitmq_4.3.0 $$data/*feature_flags; then mv $$data $$data-4.3-$$(date +%s); fi
+        esac
+        exec rabbitmq-server
     secrets:
       - {source: rabbitmq_conf, target: /etc/rabbitmq/conf.d/40-login.conf}
     volumes:
@@ -118,7 +128,9 @@ services:
       - {source: console_password, target: esrbridge_console_password}
     # For `docker compose run --rm migrate check`, which says what an upgrade will change.
     volumes:
-      - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:/etc/esrbridge/bridge.yaml:ro"
+      # `esrbridge init --host` sets both variables so that this is its whole folder. A single file keeps its old content
+      # when an editor replaces it.
+      - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:${ESRBRIDGE_CONFIG_MOUNT:-/etc/esrbridge/bridge.yaml}:ro"
       - &trusts "${ESRBRIDGE_TRUSTS:-./deploy/compose/trusts}:/etc/esrbridge/trusts.d:ro"
 
   # For commands that need the owner's database login and both disks. `up` does not start it:

@@ -2,6 +2,6 @@
 #   docker compose -f docker-compose.yml -f deploy/compose/management.yml up -d rabbitmq
 services:
   rabbitmq:
-    image: rabbitmq:4.3-management-alpine
+    image: rabbitmq:4.2-management-alpine
     networks: [inside, outside]
     ports: ["127.0.0.1:15672:15672"]

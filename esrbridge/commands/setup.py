@@ -2,7 +2,7 @@
 
 import sys
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -20,13 +20,20 @@ from esrbridge.commands.options import (
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.contracts.administration.connections import CHECK_ALL_CONNECTIONS
 
+if TYPE_CHECKING:
+    from esrbridge.setup.answers import Answers
+
 
 def _days_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option
     return typer.Option(metavar="DAYS", help=f"Days until {what}. Default: never.")
 
 
 def _secret_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option
-    return typer.Option(exists=True, dir_okay=False, help=f"An existing file with {what}. It is not copied.")
+    return typer.Option(exists=True, dir_okay=False, help=f"An existing file with {what}. Only --host copies it.")
+
+
+def _file_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option
+    return typer.Option(exists=True, dir_okay=False, help=f"A file with {what}. It is copied into the folder.")
 
 
 def _is_terminal() -> bool:
@@ -34,7 +41,7 @@ def _is_terminal() -> bool:
 
 
 def init(
-    folder: Annotated[Path, typer.Argument(help="The folder to create. It must have no bridge.yaml.", file_okay=False)],
+    folder: Annotated[Path, typer.Argument(help="The folder to create, or a host's folder.", file_okay=False)],
     vpd: Annotated[str, typer.Option(help="The trust's three-digit VPD.")] = "",
     name: Annotated[str, typer.Option(help="The trust's name.")] = "",
     lms: Annotated[str, typer.Option(help="totara or moodle, each with its plugin, or files for any other.")] = "",
@@ -57,6 +64,25 @@ def init(
     requirements: Annotated[
         str, typer.Option(help="What says who needs which training: lms, esr, your own rules, or later (the default).")
     ] = "",
+    profile: Annotated[Path | None, _file_option("the trust's own ESR profile")] = None,
+    framework: Annotated[Path | None, _file_option("the trust's own training framework")] = None,
+    host: Annotated[
+        bool,
+        typer.Option("--host", help="Add the trust to the services' folder of settings, and create that if needed."),
+    ] = False,
+    pilot: Annotated[
+        Path | None,
+        typer.Option(
+            "--from",
+            exists=True,
+            file_okay=False,
+            help="With --host: copy this folder's trusts, or only that of --vpd.",
+        ),
+    ] = None,
+    data: Annotated[
+        Path | None,
+        typer.Option(file_okay=False, help="With --host: where files and the archive go. Default: /srv/esrbridge."),
+    ] = None,
     ask: Annotated[bool, typer.Option(help="In a terminal, ask for whatever the options leave out.")] = True,
     sample: Annotated[
         bool, typer.Option("--sample", help="Set up an invented trust with an ESR file and a simulated Totara.")
@@ -67,6 +93,9 @@ def init(
 
     The settings are the safe ones: plan mode, automatic matching, existing ID numbers kept, and your own training rules
     added to ESR's. Secrets typed at the prompt are saved in the subfolder secrets, readable only by you.
+
+    With --host, the folder is for the services. It has a file for each trust, their profiles, frameworks and secrets,
+    and Compose's .env and passwords. The first run also asks about sign-in and mail. Run it again for each trust.
     """
     from esrbridge.folder import CONFIG, clock_at
     from esrbridge.setup import new_folder
@@ -76,10 +105,17 @@ def init(
     answers = Answers(
         vpd, name, lms, lms_url, client_id, lms_secret_file,
         esr, esr_host, esr_port, esr_user, esr_host_key, esr_password_file,
-        dict(zip(RETENTION_QUESTIONS, periods, strict=True)), archive_days, requirements,
+        dict(zip(RETENTION_QUESTIONS, periods, strict=True)), archive_days, requirements, profile, framework,
     )  # fmt: skip
-    if sample and (lms or lms_url or client_id or lms_secret_file or esr):
-        raise typer.BadParameter("--sample sets up its own LMS and ESR, so leave out their options")
+    if sample and (lms or lms_url or client_id or lms_secret_file or esr or profile or host):
+        raise typer.BadParameter("--sample sets up its own folder, LMS and ESR, so leave out their options")
+    if (pilot or data) and not host:
+        raise typer.BadParameter("--from and --data need --host")
+    if pilot and answers != Answers(vpd):
+        raise typer.BadParameter("--from copies a trust's settings as they are, so leave out its options, except --vpd")
+    if host:
+        _init_host(folder, answers, pilot, data, can_ask=ask and _is_terminal())
+        return
     with exit_on_error():
         new_folder.require_new(folder)
         if sample:
@@ -95,6 +131,28 @@ def init(
             steps = new_folder.list_next_steps(folder, answers)
     typer.echo(f"Wrote {folder / CONFIG}. Next:")
     typer.echo("\n".join(f"  {step}" for step in steps))
+
+
+def _init_host(path: Path, answers: "Answers", source: Path | None, data: Path | None, *, can_ask: bool) -> None:
+    from esrbridge.setup import host_folder
+    from esrbridge.setup.answers import Interviewer
+    from esrbridge.setup.host_answers import ask_about_host
+    from esrbridge.setup.host_steps import describe_result
+    from esrbridge.setup.new_folder import draft_trust
+    from esrbridge.setup.pilot import read_pilot
+
+    with exit_on_error():
+        folder = host_folder.open_host_folder(path, data)
+        interviewer = Interviewer(can_ask=can_ask, require_new_trust=folder.require_new_trust)
+        pilot = read_pilot(source, answers.vpd) if source else None
+        if pilot is None:
+            interviewer.complete(answers)
+            interviewer.complete_profile(answers)
+        drafts = pilot.trusts if pilot else [draft_trust(answers, f"files/{answers.vpd}")]
+        trusts = host_folder.prepare_trusts(folder, drafts, pilot)
+        host = ask_about_host(interviewer) if folder.is_new else None
+        added = host_folder.add_trusts(folder, trusts, host, pilot)
+        typer.echo("\n".join(describe_result(added, pilot)))
 
 
 @returns(CHECK_ALL_CONNECTIONS)

@@ -15,7 +15,7 @@ from esrbridge.local.docker import ContainerError, RunningContainer, container, 
 from esrbridge.local.rabbitmq_node import CONTROL_ENVIRONMENT, PrivateNode, is_broker_ready, running_node
 from shared.errors import BackendUnavailableError
 
-IMAGE = "rabbitmq:4.3-alpine"
+IMAGE = "rabbitmq:4.2-alpine"
 
 #: Install locations for Debian, Fedora and Homebrew. Checked before PATH, where Debian puts a wrapper that switches to
 #: the system account.

@@ -51,6 +51,8 @@ class Answers:
     retention: dict[str, int | None] = field(default_factory=lambda: dict.fromkeys(RETENTION_QUESTIONS))
     archive_days: int | None = None
     requirements: str = ""
+    profile: Path | None = None
+    framework: Path | None = None
     lms_secret: str = field(default="", repr=False)
     """A secret typed at the prompt, like ``esr_password``. Neither is an option, which other users could see."""
     esr_password: str = field(default="", repr=False)
@@ -59,13 +61,17 @@ class Answers:
 class Interviewer:
     """Checks the given answers and asks for the others. Without a terminal it uses the defaults."""
 
-    def __init__(self, *, can_ask: bool) -> None:
+    def __init__(self, *, can_ask: bool, require_new_trust: Callable[[str], None] | None = None) -> None:
+        """``require_new_trust`` is for a host's folder, which has other trusts."""
         self._can_ask = can_ask
+        self._require_new_trust = require_new_trust
         self._problems: list[str] = []
 
     def complete(self, answers: Answers) -> None:
         """Fill in the answers. Raises ConfigurationError, naming every option that is wrong or missing."""
         answers.vpd = self._ask("vpd", answers.vpd, "The trust's VPD (three digits)", _parse_vpd)
+        if self._require_new_trust and answers.vpd:
+            self._require_new_trust(answers.vpd)
         answers.name = self._ask("name", answers.name, "The trust's name", str, "")
         answers.lms = self._ask(
             "lms", answers.lms, "The LMS (totara, moodle or files)", _choose("totara", "moodle", "files")
@@ -88,6 +94,11 @@ class Interviewer:
         self._complete_requirements(answers)
         self._raise_problems(answers)
 
+    def complete_profile(self, answers: Answers) -> None:
+        """Ask for the profile, which a host is given with the trust. A pilot starts without one, and writes it."""
+        question = "The file with the trust's ESR profile (empty: the built-in layout)"
+        answers.profile = answers.profile or self.ask(question, _parse_file, "")
+
     def check_connection(self, answers: Answers) -> None:
         """Check only the answers about an LMS with a plugin. Raises ConfigurationError."""
         answers.lms = self._ask("lms", answers.lms, "The LMS (totara or moodle)", _choose("totara", "moodle"))
@@ -104,9 +115,9 @@ class Interviewer:
     def _complete_lms(self, answers: Answers) -> None:
         answers.lms_url = self._ask("lms_url", answers.lms_url, "The site's address", _parse_url)
         if answers.lms == "totara":
-            answers.client_id = self._ask("client_id", answers.client_id, "The API client's ID", _require_text)
+            answers.client_id = self._ask("client_id", answers.client_id, "The API client's ID", require_text)
         if not (answers.lms_secret_file or answers.lms_secret):
-            answers.lms_secret = self._ask_secret("The API client's secret" if answers.lms == "totara" else "The token")
+            answers.lms_secret = self.ask_secret("The API client's secret" if answers.lms == "totara" else "The token")
 
     def _complete_requirements(self, answers: Answers) -> None:
         if answers.lms == "files" and answers.requirements == "lms":
@@ -121,22 +132,19 @@ class Interviewer:
         )
 
     def _complete_esr(self, answers: Answers) -> None:
-        answers.esr_host = self._ask("esr_host", answers.esr_host, "The server's host name", _require_text)
-        answers.esr_port = self._ask("esr_port", answers.esr_port, "Its port (empty: the usual one)", _parse_port, "")
-        answers.esr_user = self._ask("esr_user", answers.esr_user, "The user name", _require_text)
+        answers.esr_host = self._ask("esr_host", answers.esr_host, "The server's host name", require_text)
+        answers.esr_port = self._ask("esr_port", answers.esr_port, "Its port (empty: the usual one)", parse_port, "")
+        answers.esr_user = self._ask("esr_user", answers.esr_user, "The user name", require_text)
         if answers.esr == "sftp":
             question = "The server's public key (ssh-ed25519 AAAA...)"
             answers.esr_host_key = self._ask("esr_host_key", answers.esr_host_key, question, _parse_host_key)
         if answers.esr_password_file is None:
-            answers.esr_password = self._ask_secret("The password")
+            answers.esr_password = self.ask_secret("The password")
 
     def _ask(self, key: str, given: str | int | None, question: str, parse: Parser, default: str | None = None) -> Any:  # noqa: ANN401 - what ``parse`` returns
         option, is_given = f"--{key.replace('_', '-')}", given not in ("", None)
-        while self._can_ask and not is_given:
-            try:
-                return parse(typer.prompt(question, default=default, show_default=bool(default)).strip())
-            except ValueError as error:
-                typer.echo(f"  {error}")
+        if self._can_ask and not is_given:
+            return self.ask(question, parse, default)
         if not is_given and default is None:
             self._problems.append(f"{option} is missing")
             return ""
@@ -146,7 +154,17 @@ class Interviewer:
             self._problems.append(f"{option}: {error}")
             return ""
 
-    def _ask_secret(self, name: str) -> str:
+    def ask(self, question: str, parse: Parser, default: str | None = None) -> Any:  # noqa: ANN401 - what ``parse`` returns
+        """Ask until the answer is valid. Without a terminal, take the default."""
+        while self._can_ask:
+            try:
+                return parse(typer.prompt(question, default=default, show_default=bool(default)).strip())
+            except ValueError as error:
+                typer.echo(f"  {error}")
+        return parse(default or "")
+
+    def ask_secret(self, name: str) -> str:
+        """Ask without showing the answer, which may be empty."""
         if not self._can_ask:
             return ""
         secret: str = typer.prompt(f"{name} (hidden; empty: add it later)", "", hide_input=True, show_default=False)
@@ -179,7 +197,14 @@ def _parse_vpd(text: str) -> str:
     return text
 
 
-def _parse_port(text: str) -> int | None:
+def _parse_file(text: str) -> Path | None:
+    if text and not Path(text).is_file():
+        raise ValueError(f"there is no such file. Enter its full path, or its path from {Path.cwd()}")
+    return Path(text) if text else None
+
+
+def parse_port(text: str) -> int | None:
+    """Return a port's number, or None for an empty answer."""
     if text and not (text.isdecimal() and 0 < int(text) <= 65535):
         raise ValueError("enter a number from 1 to 65535")
     return int(text) if text else None
@@ -194,7 +219,8 @@ def _choose(*choices: str) -> Parser:
     return parse
 
 
-def _require_text(text: str) -> str:
+def require_text(text: str) -> str:
+    """Return an answer that is not empty."""
     if not text:
         raise ValueError("enter a value")
     return text

@@ -1,22 +1,21 @@
 """Writes a new folder for one trust: its settings, its subfolders and its secrets."""
 
-import json
 import os
 import shlex
-import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from jinja2 import Environment, StrictUndefined
-
 from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
 from esrbridge.setup.answers import Answers, get_guide
-from shared.config import load_config
+from esrbridge.setup.templates import render_template
+from esrbridge.setup.trust_copy import TrustDraft, check_copy, copy_trust
 from shared.config.defaults import VERSIONS
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
+from shared.config.named_files import FileKind
 from shared.errors import ConfigurationError
+from shared.formats.parsing.yaml_reader import read_yaml
 
 SCHEMA: Final = "bridge.schema.json"
 SECRETS: Final = "secrets"
@@ -29,30 +28,32 @@ _ESR_PASSWORD: Final = f"{SECRETS}/esr"
 def require_new(folder: Path) -> None:
     """Raise ConfigurationError if the folder already has settings."""
     if os.path.lexists(folder / CONFIG):
-        raise ConfigurationError(f"{folder / CONFIG} already exists. Edit it, or choose another folder")
+        raise ConfigurationError(
+            f"{folder / CONFIG} already exists. Edit it, or choose another folder. To add a trust to a host, use --host"
+        )
     if (folder / READINESS_SETTINGS).exists():
         raise ConfigurationError(f"{folder}: {CANNOT_GO_LIVE}")
 
 
 def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str, str]] = ()) -> None:
     """Create the folder. Raises ConfigurationError before writing anything, or OSError."""
-    settings = _render_settings(answers, mappings)
-    with tempfile.TemporaryDirectory() as scratch:
-        (Path(scratch) / CONFIG).write_text(settings, "utf-8")
-        try:
-            load_config(Path(scratch) / CONFIG)
-        except ConfigurationError as error:
-            raise ConfigurationError(error.sentence.replace(scratch, str(folder))) from None
+    draft = draft_trust(answers, answers.vpd, mappings)
+    trust = copy_trust(draft, folder, (FileKind.PROFILE, FileKind.FRAMEWORK))
+    check_copy(trust, folder)
+    settings = render_template("bridge.yaml", schema=SCHEMA, trust=trust.text)
     folder.mkdir(parents=True, exist_ok=True)
     # Other accounts may pass through the folder itself, because PostgreSQL runs as one of them under root.
     (folder / answers.vpd).mkdir(0o770, exist_ok=True)
     for name in TRUST_FOLDERS:
         (folder / answers.vpd / name).mkdir(exist_ok=True)
     (folder / SECRETS).mkdir(0o700, exist_ok=True)
-    for name, secret in ((_LMS_SECRET, answers.lms_secret), (_ESR_PASSWORD, answers.esr_password)):
+    for name, secret in draft.typed.items():
         if secret:
             (folder / name).touch(0o600)
             (folder / name).write_text(f"{secret}\n", "utf-8")
+    for name, content in trust.files.items():
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).write_bytes(content)
     (folder / SCHEMA).write_text(render_schema(), "utf-8")
     (folder / CONFIG).write_text(settings, "utf-8")  # last, so that a failed attempt can be repeated
 
@@ -77,16 +78,16 @@ def list_next_steps(folder: Path, answers: Answers) -> list[str]:
     return [*steps, f"esrbridge doctor {address}", f"esrbridge go-live plan {address}"]
 
 
-def _render_settings(answers: Answers, mappings: Sequence[Mapping[str, str]]) -> str:
-    environment = Environment(undefined=StrictUndefined, trim_blocks=True, keep_trailing_newline=True)  # noqa: S701 - YAML
-    # A JSON string is also a YAML string, so no answer can change the file's structure.
-    environment.filters["quote"] = lambda value: json.dumps(str(value), ensure_ascii=False)
-    template = environment.from_string(Path(__file__).with_name("bridge.yaml.jinja").read_text("utf-8"))
-    return template.render(
+def draft_trust(answers: Answers, trust_folder: str, mappings: Sequence[Mapping[str, str]] = ()) -> TrustDraft:
+    """Return the settings for the answers. Their comments say that the trust's files are in ``trust_folder``."""
+    text = render_template(
+        "trust.yaml",
         answers=answers,
         mappings=mappings,
-        schema=SCHEMA,
+        trust_folder=trust_folder,
         defaults=VERSIONS[-1],
         lms_secret_file=answers.lms_secret_file.absolute() if answers.lms_secret_file else _LMS_SECRET,
         esr_password_file=answers.esr_password_file.absolute() if answers.esr_password_file else _ESR_PASSWORD,
     )
+    typed = {_LMS_SECRET: answers.lms_secret, _ESR_PASSWORD: answers.esr_password}
+    return TrustDraft(read_yaml(text).data, text, typed=typed)

@@ -9,7 +9,7 @@ metadata:
   name: esrbridge-rabbitmq
 spec:
   replicas: 3
-  image: rabbitmq:4.3-management
+  image: rabbitmq:4.2-management
   # The operator passes the memory limit to RabbitMQ, so a relative limit works here.
   resources:
     requests: {cpu: "1", memory: 2Gi}

@@ -1,0 +1,175 @@
+"""``esrbridge init --host``: one folder with the settings of the services, and of every trust that they serve."""
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from esrbridge.documents.schema import render_schema
+from esrbridge.folder import CONFIG
+from esrbridge.setup import compose_files, host_files
+from esrbridge.setup.compose_files import DEFAULT_DATA, ENV, TRUSTS_FOLDER
+from esrbridge.setup.host_answers import HostAnswers
+from esrbridge.setup.new_folder import SCHEMA, require_new
+from esrbridge.setup.pilot import Pilot
+from esrbridge.setup.templates import render_template
+from esrbridge.setup.trust_copy import TrustCopy, TrustDraft, check_copy, copy_trust
+from shared.config.frameworks import FRAMEWORK
+from shared.config.loading import read_settings
+from shared.config.named_files import FileKind
+from shared.errors import ConfigurationError
+from shared.formats.parsing.text import read_text
+from shared.formats.parsing.yaml_reader import read_yaml
+
+WAITING: Final = ".waiting"
+"""Ends the name of a trust's file that the services must not read yet."""
+
+_CLIENT_SECRET: Final = f"{FileKind.SECRET}/console-client-secret"
+_MAIL_PASSWORD: Final = f"{FileKind.SECRET}/mail"
+_FRAMEWORK: Final = f"{FileKind.FRAMEWORK}/host.yaml"
+
+
+@dataclass(frozen=True, slots=True)
+class HostFolder:
+    """A host's folder, as it was before the command."""
+
+    path: Path
+    trusts_folder: Path
+    env: str = ""
+    """The ``.env`` to write. Empty unless the folder is new."""
+    data: Path = DEFAULT_DATA
+    framework: Path | None = None
+    vpds: frozenset[str] = frozenset()
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the folder has no settings yet."""
+        return bool(self.env)
+
+    def locate_trust(self, vpd: str, *, is_waiting: bool = False) -> Path:
+        """Return the file for a trust's settings."""
+        return self.trusts_folder / f"{vpd}.yaml{WAITING if is_waiting else ''}"
+
+    def require_new_trust(self, vpd: str) -> None:
+        """Raise ConfigurationError if the folder has this trust, even with invalid or waiting settings."""
+        files = [self.locate_trust(vpd), self.locate_trust(vpd, is_waiting=True)]
+        if not self.is_new and (vpd in self.vpds or any(map(os.path.lexists, files))):
+            raise ConfigurationError(f"{self.path} already has trust {vpd}. Edit its settings. Nothing was written")
+
+
+@dataclass(frozen=True, slots=True)
+class AddedTrusts:
+    """What the command has written."""
+
+    folder: HostFolder
+    trusts: tuple[TrustCopy, ...]
+    is_waiting: bool
+    token_file: str = ""
+    missing: tuple[str, ...] = ()
+    """The secrets that someone has yet to save."""
+
+
+def open_host_folder(path: Path, data: Path | None) -> HostFolder:
+    """Read a host's folder, which need not exist. Raises ConfigurationError if no trust can be added to it."""
+    if hasattr(os, "geteuid") and os.geteuid() == host_files.CONTAINER_USER:
+        raise ConfigurationError(
+            "the containers' own user must not own the passwords. Use deploy/compose/init, or `docker run --user root`"
+        )
+    if (path / FileKind.SECRET / "admin_database_url").exists():
+        raise ConfigurationError(
+            f"{path / FileKind.SECRET} has the database's passwords, as in release 0.5. First move to one folder of "
+            "settings: see docs/hosting/upgrade-notes.md"
+        )
+    if not os.path.lexists(path / CONFIG):
+        require_new(path)
+        if any((path / TRUSTS_FOLDER).glob("*.y*ml*")):
+            raise ConfigurationError(f"{path} has trusts but no {CONFIG}. Restore that file, or choose another folder")
+        data = (data or DEFAULT_DATA).absolute()
+        return HostFolder(path, path / TRUSTS_FOLDER, compose_files.render_env(path, data), data)
+    settings = read_settings(path / CONFIG)
+    if settings.folder is None and settings.faults:
+        raise ConfigurationError(f"{settings.faults[0]}. Correct that first")
+    if settings.folder is None:
+        raise ConfigurationError(
+            f"{path / CONFIG} has no 'trusts_from', so it is not a host's. To take it over, give a new folder and "
+            f"--from {path}"
+        )
+    files = compose_files.find_files_folder(path)
+    if data and (files is None or files.resolve() != (data / "files").resolve()):
+        raise ConfigurationError(f"--data applies only to a new folder. To move the data, edit {path / ENV}")
+    framework = read_yaml(read_text(path / CONFIG)).data.get(FRAMEWORK)
+    vpds = frozenset(section.vpd for section in settings.sections)
+    return HostFolder(path, settings.folder, framework=path / framework if framework else None, vpds=vpds)
+
+
+def prepare_trusts(folder: HostFolder, drafts: Sequence[TrustDraft], pilot: Pilot | None) -> tuple[TrustCopy, ...]:
+    """Read the trusts' files, and check that the services would accept them. Raises ConfigurationError."""
+    framework = folder.framework
+    if pilot and pilot.framework:
+        if not folder.is_new and not (framework and framework.read_bytes() == pilot.framework.read_bytes()):
+            raise ConfigurationError(
+                f"the pilot has a framework for all its trusts, {pilot.framework}, and this host does not have the "
+                "same. Merge it into each trust's own framework first. Nothing was written"
+            )
+        framework = pilot.framework
+    copies = tuple(copy_trust(draft, folder.path) for draft in drafts)
+    for copy in copies:
+        folder.require_new_trust(copy.vpd)
+        check_copy(copy, folder.path, framework)
+    return copies
+
+
+def add_trusts(
+    folder: HostFolder, trusts: Sequence[TrustCopy], host: HostAnswers | None, pilot: Pilot | None
+) -> AddedTrusts:
+    """Write the trusts and, with ``host``, the rest of a new folder. A trust's own file comes last."""
+    host_files.make_folder(folder.path)
+    host_files.make_private_folders(folder.path)
+    for path in (folder.trusts_folder, folder.path / FileKind.PROFILE, folder.path / FileKind.FRAMEWORK):
+        host_files.make_folder(path)
+    missing = _write_host(folder, host, pilot.framework if pilot else None) if host else []
+    files = compose_files.find_files_folder(folder.path)
+    is_waiting = bool(pilot and pilot.has_data)
+    for trust in trusts:
+        for name, content in trust.files.items():
+            if not (folder.path / name).exists():
+                host_files.write_file(folder.path / name, content)
+        if files:
+            compose_files.make_trust_folders(files, trust.vpd)
+        host_files.write_file(folder.locate_trust(trust.vpd, is_waiting=is_waiting), trust.text.encode())
+        missing += trust.missing
+    return AddedTrusts(folder, tuple(trusts), is_waiting, _name_token_file(host) if host else "", tuple(missing))
+
+
+def _write_host(folder: HostFolder, host: HostAnswers, framework: Path | None) -> list[str]:
+    """Write what all trusts share, and return the secrets that are still missing."""
+    compose_files.make_data_folders(folder.data)
+    compose_files.write_passwords(folder.path)
+    secrets = {_name_token_file(host): compose_files.make_password()}
+    secrets |= {_CLIENT_SECRET: host.client_secret} if host.issuer else {}
+    secrets |= {_MAIL_PASSWORD: host.mail_password} if host.mail_user else {}
+    for name, secret in secrets.items():
+        if secret:
+            host_files.write_file(folder.path / name, f"{secret}\n".encode())
+    if framework:
+        host_files.write_file(folder.path / _FRAMEWORK, framework.read_bytes())
+    settings = render_template(
+        "host.yaml",
+        host=host,
+        schema=SCHEMA,
+        trusts_folder=TRUSTS_FOLDER,
+        framework=_FRAMEWORK if framework else "",
+        token_file=_name_token_file(host),
+        client_secret_file=_CLIENT_SECRET,
+        mail_password_file=_MAIL_PASSWORD,
+    )
+    if not os.path.lexists(folder.path / ENV):
+        host_files.write_file(folder.path / ENV, folder.env.encode())
+    host_files.write_file(folder.path / SCHEMA, render_schema().encode())
+    host_files.write_file(folder.path / CONFIG, settings.encode())
+    return [name for name in secrets if not (folder.path / name).exists()]
+
+
+def _name_token_file(host: HostAnswers) -> str:
+    return f"{FileKind.SECRET}/token-{host.operator}"

@@ -1,0 +1,82 @@
+"""What a host does after ``esrbridge init --host``."""
+
+import shlex
+from collections.abc import Iterator
+from typing import Final
+
+from esrbridge.folder import CONFIG
+from esrbridge.settings.validation import validate_settings
+from esrbridge.setup.compose_files import find_files_folder
+from esrbridge.setup.host_files import CONTAINER_USER, can_give_to_containers
+from esrbridge.setup.host_folder import AddedTrusts
+from esrbridge.setup.pilot import Pilot
+from shared.config.named_files import FileKind
+from shared.formats.parsing.yaml_reader import read_yaml
+
+_IN_CONSOLE: Final = "docker compose exec console esrbridge"
+_IN_ADMIN: Final = "docker compose run --rm admin esrbridge admin"
+_CONSOLE: Final = "http://console:8000"
+_START: Final = "docker compose up -d --wait"
+
+
+def describe_result(added: AddedTrusts, pilot: Pilot | None) -> Iterator[str]:
+    """Yield the lines that say what was written and what comes next."""
+    folder = added.folder
+    if added.token_file:
+        yield f"Wrote {folder.path / CONFIG}. Your token is in {folder.path / added.token_file}."
+    for trust in added.trusts:
+        yield f"Wrote {folder.locate_trust(trust.vpd, is_waiting=added.is_waiting)}."
+        for name, origin in trust.origins.items():
+            if origin != (folder.path / name).absolute():
+                yield f"  Copied {origin} to {name}."
+    yield "Next:"
+    steps = [*_list_repairs(added), *(pilot.left_out if pilot else ())]
+    steps += _list_move_steps(added, pilot) if pilot and added.is_waiting else _list_start_steps(added)
+    yield from (f"  {step}" for step in steps)
+
+
+def _list_repairs(added: AddedTrusts) -> Iterator[str]:
+    folder = added.folder
+    for name in added.missing:
+        yield f"Save the missing secret in {folder.path / name}"
+    if not added.is_waiting:
+        _, errors = validate_settings(folder.path / CONFIG, secrets=False)
+        yield from (f"Correct {error}" for error in errors)
+    if folder.is_new and not can_give_to_containers():
+        secrets, data = (shlex.quote(str(path)) for path in (folder.path / FileKind.SECRET, folder.data))
+        owner = f"-o {CONTAINER_USER} -g {CONTAINER_USER}"
+        yield f"For Compose, run as root: chgrp -R {CONTAINER_USER} {secrets} && chmod 2750 {secrets}"
+        yield f"For Compose, run as root: install -d {owner} -m 750 {data}/files {data}/archive {data}/exports"
+
+
+def _list_start_steps(added: AddedTrusts) -> Iterator[str]:
+    if added.folder.is_new:
+        yield _START
+    files = find_files_folder(added.folder.path)
+    for trust in added.trusts:
+        yield f"{_IN_CONSOLE} doctor {_CONSOLE} --trust {trust.vpd}"
+        if not read_yaml(trust.text).data.get("esr"):
+            yield f"Put a full file from ESR into {files or 'files'}/{trust.vpd}/from-esr"
+        yield f"{_IN_CONSOLE} status {_CONSOLE} --trust {trust.vpd}"
+
+
+def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
+    """Yield the steps of docs/hosting/moving.md. A trust that started empty would repeat the pilot's work."""
+    folder, vpds = added.folder, [trust.vpd for trust in added.trusts]
+    source = shlex.quote(str(pilot.folder))
+    yield "The pilot has data, so the services do not read these settings yet. See docs/hosting/moving.md"
+    if folder.is_new:
+        yield "docker compose run --rm migrate"
+    for vpd in vpds:
+        yield f'{_IN_ADMIN} pause {vpd} --why "moving here"'
+        yield shlex.join(["mv", str(folder.locate_trust(vpd, is_waiting=True)), str(folder.locate_trust(vpd))])
+    if folder.is_new:
+        yield _START
+    for vpd in vpds:
+        export = f'esrbridge admin export {vpd} {vpd}.zip --folder {source} --hand-over --why "moving to the host"'
+        yield f"Where the pilot runs: {export}"
+    for vpd in vpds:
+        yield f"Copy {vpd}.zip to the folder ESRBRIDGE_EXPORTS of .env, and give it to user {CONTAINER_USER}"
+        yield f'{_IN_ADMIN} import {vpd} /exports/{vpd}.zip --files files --archive archive --why "moving here" --yes'
+    for vpd in vpds:
+        yield f'{_IN_ADMIN} resume {vpd} --why "imported"'
