@@ -13,7 +13,7 @@ image:
   pullSecrets: []
 
 config:
-  # Name of the ConfigMap with bridge.yaml and the profiles it refers to. Mounted at /etc/esrbridge.
+  # Name of the ConfigMap with bridge.yaml. Mounted at /etc/esrbridge.
   configMap: esrbridge-config
   # Map of file name to content. If set, the chart creates the ConfigMap. If empty, the ConfigMap must already exist.
   # In a new installation, set `console.shared_token_may_decide: false`, as examples/values-first.yaml does.
@@ -27,6 +27,17 @@ trusts:
   files: {}
   # Names of Secrets whose keys are the files that bridge.yaml and the trusts refer to as `secrets/NAME`.
   secrets: [esrbridge-trusts]
+
+profiles:
+  # Name of the ConfigMap with the files that the trusts refer to as `profiles/NAME`. It need not exist.
+  configMap: esrbridge-profiles
+  # Map of file name to content, as above.
+  files: {}
+
+frameworks:
+  # The same for `frameworks/NAME`.
+  configMap: esrbridge-frameworks
+  files: {}
 
 database:
   # Secret with the keys ingest_database_url, people_database_url and so on, and for the migration ingest_password and

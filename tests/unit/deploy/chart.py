@@ -14,6 +14,8 @@ NAME = "bridge"
 EVERYTHING = """
 config: {files: {bridge.yaml: "trusts_from: trusts.d"}}
 trusts: {files: {999.yaml: "vpd: '999'"}}
+profiles: {files: {999.yaml: "profile: ours"}}
+frameworks: {files: {999.yaml: "subjects: []"}}
 defaults: {replicas: 3, env: {HTTPS_PROXY: "http://proxy.example"}, podLabels: {team: learning}}
 services: {people: {replicas: 0, env: {ESRBRIDGE_SCAN_SECONDS: 5}}}
 authorities: {configMap: authorities}

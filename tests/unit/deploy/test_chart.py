@@ -120,6 +120,32 @@ def test_changing_trust_settings_restarts_no_pod():
             assert "subPath" not in mount  # a subPath mount is not updated in a running pod
 
 
+def list_settings_folders(pod):
+    """The ConfigMap of each folder of settings."""
+    maps = {volume["name"]: volume["configMap"]["name"] for volume in pod["spec"]["volumes"] if "configMap" in volume}
+    mounts = pod["spec"]["containers"][0]["volumeMounts"]
+    assert len({mount["mountPath"] for mount in mounts}) == len(mounts)
+    return {mount["mountPath"]: maps[mount["name"]] for mount in mounts if mount["name"] in maps}
+
+
+@pytest.mark.parametrize("name", [*SERVICES, "admin"])
+def test_every_pod_that_reads_settings_has_the_profiles_and_frameworks(name):
+    folders = list_settings_folders(pods(VALUES["everything"])[name])
+    files = {
+        path: of_kind("ConfigMap", VALUES["everything"]).get(made, {}).get("data") for path, made in folders.items()
+    }
+    assert files["/etc/esrbridge/profiles"].keys() == files["/etc/esrbridge/frameworks"].keys() == {"999.yaml"}
+
+
+def test_a_hosts_own_mount_for_profiles_stays():
+    values = """
+    defaults:
+      volumes: [{name: own, configMap: {name: our-profiles}}]
+      volumeMounts: [{name: own, mountPath: /etc/esrbridge/profiles}]
+    """
+    assert list_settings_folders(pods(values)["people"])["/etc/esrbridge/profiles"] == "our-profiles"
+
+
 def test_only_services_that_use_a_volume_have_it():
     claims = {
         name: {volume["name"] for volume in pod["spec"]["volumes"] if "persistentVolumeClaim" in volume}

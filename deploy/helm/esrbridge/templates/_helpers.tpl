@@ -120,3 +120,48 @@ env:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 {{- end }}
+
+{{/*
+The subfolders of /etc/esrbridge for profiles and frameworks, as {folder: ConfigMap}. Takes root and choices. A folder
+that the values already mount is left out, and `helm upgrade --reuse-values` may lack both sections.
+*/}}
+{{- define "esrbridge.settingsFolders" -}}
+{{- $folders := dict }}
+{{- range $name := list "profiles" "frameworks" }}
+{{- $_ := set $folders $name ((index $.root.Values $name | default dict).configMap | default (printf "esrbridge-%s" $name)) }}
+{{- range $.choices.volumeMounts }}
+{{- if hasPrefix (printf "/etc/esrbridge/%s/" $name) (printf "%s/" .mountPath) }}{{ $_ = unset $folders $name }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toYaml $folders }}
+{{- end }}
+
+{{/* The mounts of the folder of settings. Takes root, choices and hasSecrets. */}}
+{{- define "esrbridge.settingsMounts" -}}
+- {name: config, mountPath: /etc/esrbridge, readOnly: true}
+- {name: trusts, mountPath: /etc/esrbridge/trusts.d, readOnly: true}
+{{- range $name, $_ := include "esrbridge.settingsFolders" . | fromYaml }}
+- {name: settings-{{ $name }}, mountPath: /etc/esrbridge/{{ $name }}, readOnly: true}
+{{- end }}
+{{- if and .hasSecrets .root.Values.trusts.secrets }}
+- {name: secrets, mountPath: /etc/esrbridge/secrets, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{/* Their volumes. Takes the same. */}}
+{{- define "esrbridge.settingsVolumes" -}}
+- {name: config, configMap: {name: {{ .root.Values.config.configMap }}}}
+- {name: trusts, configMap: {name: {{ .root.Values.trusts.configMap }}, optional: true}}
+{{- range $name, $configMap := include "esrbridge.settingsFolders" . | fromYaml }}
+- {name: settings-{{ $name }}, configMap: {name: {{ $configMap }}, optional: true}}
+{{- end }}
+{{- if and .hasSecrets .root.Values.trusts.secrets }}
+- name: secrets
+  projected:
+    defaultMode: 0440
+    sources:
+      {{- range .root.Values.trusts.secrets }}
+      - secret: {name: {{ . }}, optional: true}
+      {{- end }}
+{{- end }}
+{{- end }}

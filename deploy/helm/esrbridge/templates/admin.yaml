@@ -1,5 +1,6 @@
 {{- $of := dict "root" $ "name" "admin" }}
 {{- $choices := .Values.defaults }}
+{{- $settings := dict "root" $ "choices" dict "hasSecrets" true }}
 # A place for the commands that need the owner's database login and both disks: see docs/hosting/kubernetes.md.
 apiVersion: apps/v1
 kind: Deployment
@@ -26,16 +27,14 @@ spec:
           command: [sleep, infinity]
           {{- include "esrbridge.container" (dict "root" $ "resources" .Values.migrate.resources "env" (dict "ESRBRIDGE_ROLE_PREFIX" .Values.database.rolePrefix)) | nindent 10 }}
           volumeMounts:
-            - {name: config, mountPath: /etc/esrbridge, readOnly: true}
-            - {name: trusts, mountPath: /etc/esrbridge/trusts.d, readOnly: true}
+            {{- include "esrbridge.settingsMounts" $settings | nindent 12 }}
             - {name: exports, mountPath: /exports}
             {{- range $name, $_ := .Values.storage }}
             - {name: {{ $name }}, mountPath: /var/lib/esrbridge/{{ $name }}}
             {{- end }}
             {{- include "esrbridge.mounts" $ | nindent 12 }}
       volumes:
-        - {name: config, configMap: {name: {{ .Values.config.configMap }}}}
-        - {name: trusts, configMap: {name: {{ .Values.trusts.configMap }}, optional: true}}
+        {{- include "esrbridge.settingsVolumes" $settings | nindent 8 }}
         - {name: exports, emptyDir: {}}
         {{- range $name, $disk := .Values.storage }}
         - name: {{ $name }}

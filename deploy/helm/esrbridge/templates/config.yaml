@@ -1,4 +1,4 @@
-{{- range list .Values.config .Values.trusts }}
+{{- range list .Values.config .Values.trusts .Values.profiles .Values.frameworks | compact }}
 {{- if .files }}
 ---
 apiVersion: v1

@@ -1,6 +1,7 @@
 {{- range $name, $is := include "esrbridge.services" . | fromYaml }}
 {{- $of := dict "root" $ "name" $name }}
 {{- $choices := include "esrbridge.choices" $of | fromYaml }}
+{{- $settings := dict "root" $ "choices" $choices "hasSecrets" $is.outside }}
 {{- $env := deepCopy $choices.env }}
 {{- $controllers := list $.Values.ingress.controllerAddresses $.Values.httpRoute.controllerAddresses | compact }}
 {{- if and (eq $name "console") $controllers }}
@@ -88,11 +89,7 @@ spec:
             # Wait until traffic is no longer routed to this pod.
             preStop: {exec: {command: [sleep, "5"]}}
           volumeMounts:
-            - {name: config, mountPath: /etc/esrbridge, readOnly: true}
-            - {name: trusts, mountPath: /etc/esrbridge/trusts.d, readOnly: true}
-            {{- if and $is.outside $.Values.trusts.secrets }}
-            - {name: secrets, mountPath: /etc/esrbridge/secrets, readOnly: true}
-            {{- end }}
+            {{- include "esrbridge.settingsMounts" $settings | nindent 12 }}
             {{- range $is.volumes }}
             - {name: {{ . }}, mountPath: /var/lib/esrbridge/{{ . }}}
             {{- end }}
@@ -101,17 +98,7 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        - {name: config, configMap: {name: {{ $.Values.config.configMap }}}}
-        - {name: trusts, configMap: {name: {{ $.Values.trusts.configMap }}, optional: true}}
-        {{- if and $is.outside $.Values.trusts.secrets }}
-        - name: secrets
-          projected:
-            defaultMode: 0440
-            sources:
-              {{- range $.Values.trusts.secrets }}
-              - secret: {name: {{ . }}, optional: true}
-              {{- end }}
-        {{- end }}
+        {{- include "esrbridge.settingsVolumes" $settings | nindent 8 }}
         - name: login
           projected:
             defaultMode: 0440
