@@ -43,10 +43,11 @@ class VerificationError(Exception):
 class Stack:
     """The Docker Compose stack."""
 
-    def __init__(self, secrets: Path, **environment: str) -> None:
+    def __init__(self, secrets: Path, checkout: Path = ROOT, /, **environment: str) -> None:
         """Set up the stack; ``environment`` holds the variables that docker-compose.yml reads."""
         self.command = shlex.split(os.environ.get("COMPOSE", "docker compose"))
         self.secrets = secrets
+        self.checkout = checkout
         self.environment = os.environ | {
             "COMPOSE_PROJECT_NAME": "esrbridge-prove",
             "ESRBRIDGE_SECRETS": str(secrets),
@@ -57,8 +58,9 @@ class Stack:
 
     def run(self, *command: str | Path, check: bool = True) -> str:
         """Run a command in the project's folder and return what it printed."""
+        words = [str(part) for part in command]
         result = subprocess.run(
-            [str(part) for part in command], cwd=ROOT, env=self.environment, text=True, capture_output=True, check=False
+            words, cwd=self.checkout, env=self.environment, input="", text=True, capture_output=True, check=False
         )
         if check and result.returncode:
             raise VerificationError(
@@ -142,11 +144,18 @@ def build() -> None:
 def run_stack(stack: Stack, *options: str) -> Iterator[Stack]:
     """Start the stack and always tear it down afterwards. ``options`` are passed to ``compose up``."""
     stack.run(ROOT / "deploy/compose/make-secrets", stack.secrets)
-    stack.compose("down", "--volumes", "--remove-orphans", check=False)  # left over from a killed run
-    try:
+    with stop_afterwards(stack):
         stack.compose("up", "-d", "--no-build", *options)
         wait_for("every container healthy", lambda: is_healthy(stack))
         yield stack
+
+
+@contextmanager
+def stop_afterwards(stack: Stack) -> Iterator[None]:
+    """Tear the stack down afterwards. After a failure, first print its state."""
+    stack.compose("down", "--volumes", "--remove-orphans", check=False)  # left over from a killed run
+    try:
+        yield
     except BaseException:
         sys.stderr.write(stack.compose("ps", "-a", check=False))
         sys.stderr.write(stack.compose("logs", "--no-color", "--tail", "15", check=False))

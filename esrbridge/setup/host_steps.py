@@ -6,7 +6,6 @@ from typing import Final
 
 from esrbridge.folder import CONFIG
 from esrbridge.settings.validation import validate_settings
-from esrbridge.setup.compose_files import find_files_folder
 from esrbridge.setup.host_files import CONTAINER_USER, can_give_to_containers
 from esrbridge.setup.host_folder import AddedTrusts
 from esrbridge.setup.pilot import Pilot
@@ -52,12 +51,11 @@ def _list_repairs(added: AddedTrusts) -> Iterator[str]:
 def _list_start_steps(added: AddedTrusts) -> Iterator[str]:
     if added.folder.is_new:
         yield _START
-    files = find_files_folder(added.folder.path)
     for trust in added.trusts:
         yield f"{_IN_CONSOLE} doctor {_CONSOLE} --trust {trust.vpd}"
         if not read_yaml(trust.text).data.get("esr"):
-            yield f"Put a full file from ESR into {files or 'files'}/{trust.vpd}/from-esr"
-        yield f"{_IN_CONSOLE} status {_CONSOLE} --trust {trust.vpd}"
+            yield f"deploy/compose/put {trust.vpd} from-esr FULL_FILE"
+        yield f"{_IN_CONSOLE} files list {_CONSOLE} --trust {trust.vpd}"
 
 
 def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
