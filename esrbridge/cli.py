@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 MENU: Final = {
     "Set up a trust": {
         "demo": "Try three nights of a fictional trust.",
-        "init": "Create a folder with the settings for a trust.",
+        "init": "Create a folder of settings for a trust, or add a trust to a host's.",
         "check": "Check the settings.",
         "doctor": "Test the connections to ESR and the LMS.",
         "mappings": "Map ESR's competences to the LMS's certifications.",

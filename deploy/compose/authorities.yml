@@ -1,6 +1,5 @@
-# Adds your certificate authorities to the system's (docs/reference/access.md). Set ESRBRIDGE_AUTHORITIES in .env, then:
-#
-#   docker compose -f docker-compose.yml -f deploy/compose/authorities.yml up -d
+# Adds your certificate authorities to the system's (docs/reference/access.md).
+# In .env, set ESRBRIDGE_AUTHORITIES and add this file to COMPOSE_FILE.
 
 x-authorities: &authorities
   environment: {ESRBRIDGE_CA_FILE: /run/authorities/ca.crt}

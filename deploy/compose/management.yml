@@ -1,5 +1,5 @@
 # Overlay: RabbitMQ's management UI on http://127.0.0.1:15672. The login is in the secret file rabbitmq_conf.
-#   docker compose -f docker-compose.yml -f deploy/compose/management.yml up -d rabbitmq
+# Add this file to COMPOSE_FILE in .env.
 services:
   rabbitmq:
     image: rabbitmq:4.2-management-alpine

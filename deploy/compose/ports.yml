@@ -1,5 +1,5 @@
 # Overlay: publishes every service's API and metrics on the host's 127.0.0.1. Supports only one replica per service.
-#   docker compose -f docker-compose.yml -f deploy/compose/ports.yml up -d
+# Add this file to COMPOSE_FILE in .env.
 services:
   ingest:
     ports: ["127.0.0.1:8101:8000"]

@@ -1,6 +1,5 @@
-# Sends calls to LMSs, the identity provider and webhooks through a proxy (docs/reference/access.md). Set ESRBRIDGE_PROXY in .env, then:
-#
-#   docker compose -f docker-compose.yml -f deploy/compose/proxy.yml up -d
+# Sends calls to LMSs, the identity provider and webhooks through a proxy (docs/reference/access.md).
+# In .env, set ESRBRIDGE_PROXY and add this file to COMPOSE_FILE.
 
 x-proxy: &proxy
   environment:

@@ -1,6 +1,5 @@
 # Opens the ports for a reverse proxy on this host: they serve only sender routes and pages (docs/reference/access.md).
-#
-#   docker compose -f docker-compose.yml -f deploy/compose/public.yml up -d
+# deploy/compose/init puts this file into COMPOSE_FILE in .env.
 
 services:
   ingest:
