@@ -16,7 +16,7 @@ from shared.db.releases import SERVICES
 from tests.e2e.rolling import RollingStack, Traffic, running_release
 from tests.e2e.stack import ROOT
 
-FIRST_RELEASE, LAST_RELEASE = "efb387da", "7635822a"
+FIRST_RELEASE, LAST_RELEASE = "efb387da", "6c26fc92"
 CONTROL, UPGRADED = VPDS = ["901", "902"]
 PROCESSES = (*SERVICES, "outbound.2", "competency.2")
 ORDERS = [(1, 3), *(pytest.param(seed, 1, marks=pytest.mark.release) for seed in range(2, 6))]
@@ -48,7 +48,7 @@ async def test_upgrade_and_going_back_change_nothing_in_the_lms_or_esr(stack, la
     await asyncio.to_thread(stack.migrate, ROOT)
     # The last release would crash on this kind of alert, if it found it in the stored settings.
     channel = {"webhook": stack.get_url("lms-901"), "secret_file": "lms-token", "summary": ""}
-    stack.write_settings(VPDS, notify=[channel | {"alerts": ["outcome-failing"]}])
+    stack.write_settings(VPDS, notify=[channel | {"alerts": ["records-failing"]}])
     await roll(stack, traffic, forward, rng, ROOT)
 
     async def has_finished() -> bool:
