@@ -18,7 +18,7 @@ PASSWORD = "a password"
 
 
 class Mailbox:
-    """An aiosmtpd handler. ``replies`` overrides the reply to an address, or to ``DATA``."""
+    """An aiosmtpd handler. ``replies`` overrides the reply to an address, or to ``AUTH``, ``MAIL`` or ``DATA``."""
 
     def __init__(self):
         self.mails = []
@@ -26,6 +26,7 @@ class Mailbox:
         self.offered = []
         self.valid_tokens = set()
         self.logins = []
+        self.password = PASSWORD
         self.settings = {}
 
     def received_by(self, address):
@@ -34,7 +35,12 @@ class Mailbox:
     def subjects(self, address):
         return [message["Subject"] for message in self.received_by(address)]
 
-    async def handle_RCPT(self, server, session, envelope, address, options):  # noqa: N802 - aiosmtpd's name
+    async def handle_MAIL(self, server, session, envelope, address, options):  # noqa: N802 - aiosmtpd's name
+        if "MAIL" not in self.replies:
+            envelope.mail_from = address
+        return self.replies.get("MAIL", "250 OK")
+
+    async def handle_RCPT(self, server, session, envelope, address, options):  # noqa: N802
         self.offered.append(address)
         if address not in self.replies:
             envelope.rcpt_tos.append(address)
@@ -68,7 +74,10 @@ def run_mail_server(tls=None):
     mailbox, [port] = Mailbox(), free_ports(1)
 
     def check_password(server, session, envelope, mechanism, login):
-        return AuthResult(success=login.password == PASSWORD.encode(), handled=False)
+        mailbox.logins.append(login.login.decode())
+        if "AUTH" in mailbox.replies:
+            return AuthResult(success=False, handled=False, message=mailbox.replies["AUTH"])
+        return AuthResult(success=login.password == mailbox.password.encode(), handled=False)
 
     secure = {"tls_context": tls, "require_starttls": True, "auth_required": True, "authenticator": check_password}
     server = Controller(mailbox, hostname="127.0.0.1", port=port, enable_SMTPUTF8=False, **(secure if tls else {}))

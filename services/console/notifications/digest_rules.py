@@ -67,14 +67,15 @@ def plan_task_message(
     now: datetime,
     *,
     one_shot: bool = False,
+    extra_holidays: Collection[date] = (),
 ) -> TaskMessage | None:
     """Return the message that is due, if any. A ``one_shot`` run cannot wait for the digest's time."""
     local = now.astimezone(LONDON)
     time = local.strftime("%H:%M")
     today = local.date()
-    next_working_day = add_working_days(today, 1)
-    if not is_working_day(today):
-        tasks = [task for task in tasks if _cannot_wait(task, history, today, next_working_day)]
+    next_working_day = add_working_days(today, 1, extra_holidays)
+    if not is_working_day(today, extra_holidays):
+        tasks = [task for task in tasks if _cannot_wait(task, history, today, extra_holidays)]
     has_news = any(task.key not in history.known or task.due < next_working_day for task in tasks)
     is_quiet = settings.quiet is not None and settings.quiet.contains(time)
     is_digest_time = one_shot or (time >= (settings.summary or DIGEST_TIME) and not is_quiet)
@@ -88,10 +89,11 @@ def plan_task_message(
     return None
 
 
-def _cannot_wait(task: OperatorTask, history: DigestHistory, today: date, next_working_day: date) -> bool:
+def _cannot_wait(task: OperatorTask, history: DigestHistory, today: date, extra_holidays: Collection[date]) -> bool:
     """Return whether someone is affected before the next working day, and the channel has yet to hear of it."""
     # Days allowed never end on a day off, so a task that is due on one has a reason.
-    affects_someone = bool(task.consequence) or not is_working_day(task.due)
+    affects_someone = bool(task.consequence) or not is_working_day(task.due, extra_holidays)
+    next_working_day = add_working_days(today, 1, extra_holidays)
     already_told = history.known_as_due if task.due <= today else history.known
     return affects_someone and task.due < next_working_day and task.key not in already_told
 

@@ -9,7 +9,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.issues.collection import AttentionReport
-from services.console.notifications import digest_rules, store
+from services.console.notifications import digest_rules, lost_access, store
 from services.console.notifications.digest_rules import DigestHistory, TaskMessage
 from services.console.notifications.messages import NotificationText, name_trust
 from services.console.notifications.recipients import Channel, list_channels
@@ -79,22 +79,26 @@ class TaskWatcher:
         for channel in self._channels:
             owners = digest_rules.list_owners(channel, trust, self._config)
             tasks = [task for task in select_tasks(found.tasks) if task.owner in owners]
+            tasks = [task for task in tasks if not lost_access.is_covered_by_alert(task, channel)]
             if tasks:
-                await self._notify(connection, channel, trust.vpd, tasks, now, one_shot=one_shot)
+                await self._notify(connection, channel, trust, tasks, now, one_shot=one_shot)
 
     async def _notify(
         self,
         connection: AsyncConnection,
         channel: Channel,
-        vpd: str,
+        trust: TrustConfig,
         tasks: Sequence[OperatorTask],
         now: datetime,
         *,
         one_shot: bool,
     ) -> None:
+        vpd = trust.vpd
         today = now.astimezone(LONDON).date()
         history = await _load_history(connection, channel, vpd, today)
-        message = digest_rules.plan_task_message(channel.settings, tasks, history, now, one_shot=one_shot)
+        message = digest_rules.plan_task_message(
+            channel.settings, tasks, history, now, one_shot=one_shot, extra_holidays=trust.calendar.extra_holidays
+        )
         if message is None:
             return
         address = self._config.console.address

@@ -10,6 +10,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notifications.channels.failures import DeliveryFailure
+from services.console.notifications.failure_codes import ACCESS_CODES, NOT_SENT
 from services.console.notifications.recipients import HOSTING, Channel, list_trust_channels
 from services.console.schema import FAILING_RECIPIENTS as FAILING
 from shared.config import TrustConfig
@@ -65,7 +66,10 @@ async def record_results(
         else:
             cause = {"code": failure.code, "reason": failure.reason}
             statement = insert(FAILING).values(vpd=vpd, recipient=key, since=now, **cause)
-            await connection.execute(statement.on_conflict_do_update(index_elements=["vpd", "recipient"], set_=cause))
+            # An outage does not show that access is back, so it must not end that alert.
+            is_news = FAILING.c.code.not_in(sorted(ACCESS_CODES)) if failure.code == NOT_SENT else None
+            upsert = statement.on_conflict_do_update(index_elements=["vpd", "recipient"], set_=cause, where=is_news)
+            await connection.execute(upsert)
 
 
 async def prune_failures(connection: AsyncConnection, channels: Iterable[Channel]) -> None:

@@ -17,7 +17,7 @@ from services.console.issues.collection import (
     list_lasting,
     rank_issue,
 )
-from services.console.notifications import health, rules, store
+from services.console.notifications import health, lost_access, rules, store
 from services.console.notifications.delivery import Dispatcher
 from services.console.notifications.digests import TaskWatcher
 from services.console.notifications.messages import MessageWriter, NightStats
@@ -91,6 +91,10 @@ class Notifier:
         await self.poll(one_shot=True, is_after_pause=is_after_pause)
         await self._dispatcher.start_due()
         await self._dispatcher.wait()
+        if self._dispatcher.has_lacked_access:  # the other channels would not hear of it until the next run
+            await self.poll(one_shot=True)
+            await self._dispatcher.start_due()
+            await self._dispatcher.wait()
 
     async def poll(self, *, one_shot: bool = False, is_after_pause: bool = False) -> None:
         """Store the current issues, and queue the notifications that are due."""
@@ -125,6 +129,7 @@ class Notifier:
 
     async def test_channels(self, vpd: str) -> list["ChannelTest"]:
         """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
+        self._dispatcher.allow_login()
         return await asyncio.gather(*(self._test_channel(channel) for channel in self._channels if channel.vpd == vpd))
 
     async def _queue_due(
@@ -141,8 +146,13 @@ class Notifier:
         unavailable = report.unread
         today = now.astimezone(LONDON).date()
         worst_first = sorted(issues, key=lambda issue: rank_issue(issue.issue))
+        if any(map(rules.is_refused_login, acknowledged)):
+            acknowledged = {*acknowledged, rules.SHARED_LOGIN}
         on_page = {issue.cause for issue in list_lasting(report.issues, now)}
         stats: dict[str, NightStats] = {}
+        failing = []
+        if any(rules.is_lack_of_access(issue.issue) for issue in issues):
+            failing = await health.list_failing_recipients(connection, self._channels)
         for channel in self._channels:
             relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.issue.vpd)]
             alerted = await store.list_alerted(connection, channel)
@@ -160,14 +170,18 @@ class Notifier:
                 new_months=months,
                 incidents_only=self._incidents_only,
                 not_in_summary={issue.cause for issue in relevant} - on_page,
+                is_hosting=channel.vpd == HOSTING,
+                has_lost_access=lost_access.has_lost_access(channel, failing),
             )
             if any(notice.kind == "summary" for notice in due.notifications):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
                 stats |= await self._read_stats(vpds - stats.keys(), report, now)
             writer = MessageWriter(self._config, channel.vpd, acknowledged)
-            await store.queue_notifications(
-                connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now
-            )
+            texts = [
+                lost_access.add_reasons(notification, writer.write(notification, today, stats), failing)
+                for notification in due.notifications
+            ]
+            await store.queue_notifications(connection, channel, due, texts, now)
 
     async def _read_stats(self, vpds: set[str], report: AttentionReport, now: datetime) -> dict[str, NightStats]:
         stats = await read_night_stats(self._client, vpds, report.unread, now)

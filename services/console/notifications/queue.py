@@ -57,6 +57,12 @@ async def release_leases(connection: AsyncConnection, channels: Collection[Chann
     await connection.execute(update(NOTICES).where(is_ours).values(leased=False, next_at=now))
 
 
+async def retry_now(connection: AsyncConnection, channel: ChannelId, now: datetime) -> None:
+    """End the backoff of a channel's waiting messages."""
+    is_backing_off = ~NOTICES.c.leased & _IS_WAITING & _CHANNEL.in_([channel])
+    await connection.execute(update(NOTICES).where(is_backing_off).values(next_at=now))
+
+
 async def update_message(connection: AsyncConnection, message: Row[Any], expires: datetime, **values: Any) -> bool:  # noqa: ANN401 - columns
     """Record an attempt's outcome and release the message. Return False if another replica has taken it."""
     is_ours = (NOTICES.c.vpd == message.vpd) & (NOTICES.c.id == message.id) & _is_leased_until(expires)

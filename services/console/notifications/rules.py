@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final, Literal
 
+from services.console.notifications.failure_codes import ACCESS_CODES, LOGIN_REFUSED
+from services.console.notifications.recipients import HOSTING
 from shared.common.clock import LONDON
 from shared.config.notifications import DEFAULT_ALERTS, NotificationChannel
 from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
@@ -16,6 +18,9 @@ from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
 NotificationKind = Literal["alert", "over", "summary", "board_pack", "tasks"]
 
 NIGHT_BEGINS: Final = "20:00"
+
+SHARED_LOGIN: Final[IssueCause] = (HOSTING, IssueKind.NOTIFICATIONS_FAILING, LOGIN_REFUSED)
+"""All trusts share the mail account, so its refusal is one cause for the hosting team."""
 
 StoredMonth = tuple[str, date]
 """A trust, and the last day of a month whose compliance figures it has stored."""
@@ -70,6 +75,8 @@ def plan_notifications(
     new_months: Iterable[StoredMonth] = (),
     incidents_only: Collection[str] = (),
     not_in_summary: Collection[IssueCause] = (),
+    is_hosting: bool = False,
+    has_lost_access: bool = False,
 ) -> DueNotifications:
     """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
 
@@ -78,6 +85,7 @@ def plan_notifications(
     ``is_after_pause`` of some hours is the nightly one, and sends a summary whatever was sent by day.
     ``incidents_only`` has the trusts whose tasks and notes are not reported here. ``not_in_summary`` has the causes
     that the console does not show, because they may yet resolve themselves or their service did not respond.
+    A channel that ``has_lost_access`` is not alerted to that, because the alert would arrive only once it is over.
     """
     local = now.astimezone(LONDON)
     time = local.strftime("%H:%M")
@@ -91,10 +99,13 @@ def plan_notifications(
     if channel.quiet is not None and channel.quiet.contains(time):
         return DueNotifications(notifications)
     notifications += [Notification("board_pack", (), month=month) for month in new_months]
+    if is_hosting:
+        issues = _merge_refused_logins(issues)
     new = [
         issue
         for cause, issue in issues.items()
         if cause not in alerted
+        and not (has_lost_access and is_lack_of_access(issue.issue))
         and _raises_alert(channel, issue.issue, incidents_only)
         and (one_shot or _has_lasted(issue, now))
     ]
@@ -120,7 +131,31 @@ def _find_summary_day(
     return day if last_summary is None or last_summary < day else None
 
 
+def is_lack_of_access(issue: Issue) -> bool:
+    """Whether an issue is that a channel cannot send at all. Its own alerts wait, so the others must say so."""
+    return issue.what is IssueKind.NOTIFICATIONS_FAILING and issue.code in ACCESS_CODES
+
+
+def is_refused_login(cause: IssueCause) -> bool:
+    """Whether a cause is that the mail account was refused."""
+    _, what, code = cause
+    return (HOSTING, what, code) == SHARED_LOGIN
+
+
+def _merge_refused_logins(issues: dict[IssueCause, TrackedIssue]) -> dict[IssueCause, TrackedIssue]:
+    """Each trust meets the refusal with its next message, which would otherwise be another alert."""
+    refused = [entry for cause, entry in issues.items() if is_refused_login(cause)]
+    if not refused:
+        return issues
+    recipients = sum(entry.issue.number for entry in refused)
+    merged = Issue(HOSTING, IssueKind.NOTIFICATIONS_FAILING, recipients, LOGIN_REFUSED)
+    others = {cause: entry for cause, entry in issues.items() if not is_refused_login(cause)}
+    return others | {SHARED_LOGIN: TrackedIssue(merged, min(entry.found_at for entry in refused))}
+
+
 def _raises_alert(channel: NotificationChannel, issue: Issue, incidents_only: Collection[str]) -> bool:
+    if is_lack_of_access(issue) and channel.alerts:
+        return True
     if issue.vpd in incidents_only and channel.alerts == DEFAULT_ALERTS:
         return issue.is_incident
     if issue.what is IssueKind.WORK_STOPPED and IssueKind.FILE_STUCK in channel.alerts:

@@ -5,6 +5,7 @@ from functools import partial
 
 from services.console.notifications.channels.chat import post_to_chat
 from services.console.notifications.channels.failures import DeliveryFailure
+from services.console.notifications.channels.login_backoff import LoginBackoff
 from services.console.notifications.channels.mail import Mailer
 from services.console.notifications.channels.threads import run_in_own_thread
 from services.console.notifications.channels.webhook import post_webhook
@@ -22,8 +23,8 @@ Results = dict[str, DeliveryFailure | None]
 class ChannelSender:
     """Sends messages to channels of any type."""
 
-    def __init__(self, console: ConsoleSettings) -> None:
-        self._mailer = Mailer(console.mail) if console.mail else None
+    def __init__(self, console: ConsoleSettings, login_backoff: LoginBackoff) -> None:
+        self._mailer = Mailer(console.mail, login_backoff) if console.mail else None
         self._console_url = console.address or ""
 
     async def send(

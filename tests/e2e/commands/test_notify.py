@@ -57,6 +57,19 @@ def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
         assert "A file was rejected and has been quarantined" in alert.get_content()
 
 
+def test_once_reports_refused_mail_in_the_same_run_and_sends_it_in_the_next(tmp_path):
+    with run_mail_server() as mailbox, run_receiver() as receiver, reuse_database(tmp_path):
+        notify = [{"mail": [TEAM]}, {"webhook": f"http://{receiver.host}/", "secret_file": "hook", "summary": ""}]
+        configure(tmp_path, notify, {"mail": mailbox.settings}, hook=WHSEC)
+        mailbox.replies["MAIL"] = "530 5.7.0 Authentication required"
+        run_cli("once", tmp_path, "--now", "2026-03-02T08:00", code=None)
+        assert "console.mail: the mail server returned 530" in receiver.payloads[-1]["lines"][-1]
+
+        mailbox.replies.clear()
+        run_cli("once", tmp_path, "--now", "2026-03-02T09:00", code=None)
+        assert mailbox.subjects(TEAM)[0].startswith("ESR Bridge, Example, 2 Mar 2026: ")
+
+
 def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, monkeypatch):
     with run_receiver() as receiver, reuse_database(tmp_path):
         configure(tmp_path, [{"address_file": "chat"}], chat=f"json://{receiver.host}/")

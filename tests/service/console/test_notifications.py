@@ -120,7 +120,7 @@ async def test_a_message_is_retried_after_4xx_but_not_after_5xx(rig, mailbox, re
 
 
 @pytest.mark.parametrize("kind", ["webhook", "address_file"])
-@pytest.mark.parametrize(("status", "attempts"), [(503, 2), (429, 2), (408, 2), (404, 1), (401, 1)])
+@pytest.mark.parametrize(("status", "attempts"), [(503, 2), (429, 2), (408, 2), (404, 1), (401, 2)])
 async def test_http_5xx_is_retried_and_most_4xx_are_not(rig, receiver, webhook, tmp_path, kind, status, attempts):
     (tmp_path / "url").write_text(f"json://{receiver.host}/")
     rig.configure(webhook if kind == "webhook" else {"address_file": tmp_path / "url"})

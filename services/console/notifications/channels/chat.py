@@ -7,7 +7,8 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
-from services.console.notifications.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryFailure
+from services.console.notifications.channels.failures import TIMEOUT_SECONDS, DeliveryFailure
+from services.console.notifications.failure_codes import NOT_SENT
 from services.console.notifications.messages import NotificationText
 from shared.common.fencing import check_fences
 from shared.errors import ConfigurationError

@@ -7,7 +7,8 @@ from typing import Final
 import httpx2
 from pydantic import BaseModel, Field, ValidationError
 
-from services.console.notifications.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryError, DeliveryFailure
+from services.console.notifications.channels.failures import TIMEOUT_SECONDS, DeliveryError, DeliveryFailure, LoginError
+from services.console.notifications.failure_codes import LOGIN_REFUSED, NOT_SENT
 from shared.config.notifications import MailOAuth
 from shared.formats.parsing.secrets import read_secret
 from shared.network.http_client import create_external_client
@@ -15,6 +16,7 @@ from shared.network.http_client import create_external_client
 RENEWAL_MARGIN_SECONDS: Final = 120
 
 _SERVER: Final = "the OAuth2 token endpoint"
+_REFUSALS: Final = frozenset({400, 401, 403})
 
 
 class _TokenResponse(BaseModel):
@@ -64,8 +66,11 @@ class AccessTokenCache:
             raise DeliveryError(DeliveryFailure.from_error(error, _SERVER)) from None
         # Always temporary, since the message itself was not rejected and can be sent once an expired secret is
         # replaced.
+        reason = f"{_SERVER} returned {response.status_code}"
+        if response.status_code in _REFUSALS:
+            raise LoginError(DeliveryFailure(LOGIN_REFUSED, reason))
         if not response.is_success:
-            raise DeliveryError(DeliveryFailure(NOT_SENT, f"{_SERVER} returned {response.status_code}"))
+            raise DeliveryError(DeliveryFailure(NOT_SENT, reason))
         try:
             return _TokenResponse.model_validate_json(response.content)
         except ValidationError:

@@ -162,6 +162,10 @@ NOTIFICATIONS_FAILING: Final = Declaration(
     "notifications-failing",
     meaning="notifications are not reaching a recipient",
     advice="Correct the recipient or the channel's settings, then run `esrbridge admin notify test`.",
+    advice_by_code={
+        "LOGIN_REFUSED": "The hosting team must restore the mail account in `console.mail`. Messages wait until then.",
+        "ACCESS_REFUSED": "Replace the channel's secret or URL. Its messages wait until then.",
+    },
     page="settings",
     section="notifications",
     needs_decision=False,
@@ -172,5 +176,9 @@ NOTIFICATIONS_FAILING: Final = Declaration(
     runbook="""
     Notifications are not reaching a recipient. The trust's *Settings* page names the recipient and the reason.
     Correct or remove it, then run `esrbridge admin notify test TARGET`. A delivered message ends the issue.
+
+    * `LOGIN_REFUSED`: the mail server refuses the bridge's account. Save the new password or client secret in its file,
+      unlock the account, or let it send as `console.mail.sender`. The waiting messages are then sent.
+    * `ACCESS_REFUSED`: a webhook or chat service refuses the channel's secret or URL. Replace it in its file.
     """,
 )
