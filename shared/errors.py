@@ -102,7 +102,7 @@ class DatabaseRefusedError(DatabaseUnavailableError):
 
 
 class DatabasePoolingError(DatabaseUnavailableError):
-    """A connection pooler is mixing up prepared statements. Use session pooling (docs/reference/postgresql.md)."""
+    """A connection pooler shares sessions, so locks do not hold. Use session pooling (docs/reference/postgresql.md)."""
 
     code = "DATABASE_POOLING"
 

@@ -1,11 +1,12 @@
 """Tests the connections of a folder or of running services, and describes the results."""
 
 import asyncio
+import os
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from esrbridge.folder import CONFIG, archive_of, clock_at, select_trusts
+from esrbridge.folder import CONFIG, STATE, archive_of, clock_at, select_trusts
 from esrbridge.targets.session import Session
 from shared.common.counts import format_count
 from shared.config import load_config
@@ -17,7 +18,7 @@ from shared.errors import ConfigurationError
 Results = Mapping[str, Sequence[ConnectionCheck]]
 """The results by VPD."""
 
-_SHARED: Final = ("console.", "settings")
+_SHARED: Final = ("console.", "database.", "settings")
 _LABELS: Final = {"ok": "ok", "warning": "warning", "failed": "FAILED"}
 
 
@@ -34,6 +35,8 @@ async def check_folder(folder: Path, vpd: str) -> Results:
     config, folder = load_config(file), file.parent
     trusts, results = select_trusts(config, vpd), {}
     shared = await console.check_connections(config)
+    if not (folder / STATE).exists():
+        shared += await _check_hosts_database()
     if errors := validate_settings(file, secrets=True)[1]:
         detail = f"{format_count(len(errors), 'error')}, such as {errors[0].place}: {errors[0].text}"
         shared.append(
@@ -46,6 +49,23 @@ async def check_folder(folder: Path, vpd: str) -> Results:
         )
         results[trust.vpd] = [*files, *lms, *shared]
     return results
+
+
+async def _check_hosts_database() -> list[ConnectionCheck]:
+    """Test the administrator's URL, if there is one. This works while the services refuse to start."""
+    from esrbridge.settings.passwords import administrators_url  # noqa: PLC0415 - slow, and not needed for a URL
+    from shared.db.engine import make_engine  # noqa: PLC0415
+    from shared.platform.service.database_check import check_database  # noqa: PLC0415
+
+    try:
+        url = administrators_url(os.environ)
+    except ConfigurationError:
+        return []
+    engine = make_engine(url, name="esrbridge-doctor", pool=1)
+    try:
+        return [await check_database(engine, "admin")]
+    finally:
+        await engine.dispose()
 
 
 async def check_services(session: Session) -> Results:

@@ -27,8 +27,8 @@ exceeds an index page, or JSON nested too deeply).
 
 _ERROR_BY_SQLSTATE: Final[tuple[tuple[str, type[TransientError]], ...]] = (
     ("25006", errors.DatabaseReadOnlyError),
-    ("26", errors.DatabasePoolingError),  # no such prepared statement
-    ("42P05", errors.DatabasePoolingError),  # duplicate prepared statement
+    ("26", errors.DatabaseUnavailableError),  # no such prepared statement; the engine reconnects
+    ("42P05", errors.DatabaseUnavailableError),  # a duplicate one; likewise
     ("42501", errors.DatabaseRefusedError),
     ("28", errors.DatabaseRefusedError),
     ("3D", errors.DatabaseRefusedError),

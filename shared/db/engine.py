@@ -18,6 +18,7 @@ from shared.db.array_types import KnownTypesConnection
 from shared.db.dialect import DRIVER_NAME
 from shared.db.heartbeats import SessionKeeper
 from shared.db.locks import enforce_fences
+from shared.db.pooling import set_up_session
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.url import parse_database_url
 
@@ -44,6 +45,9 @@ durable too.
 
 READ_ONLY_SQLSTATE: Final = "25006"
 """The SQLSTATE of a write on a read-only server."""
+
+_MOVED_SESSION_SQLSTATES: Final = frozenset({"26000", "42P05"})
+"""A prepared statement is missing or exists already, so the session is not the one that was tested."""
 
 _RESTRICT_TO_TRUST: Final = text("""
 SELECT set_config('esrbridge.vpd', :vpd, true), set_config(
@@ -104,7 +108,7 @@ def make_engine(
             "async_creator_fn": partial(_connect, sessions, "; ".join(commands)),
         },
     )
-    listen(engine.sync_engine, "handle_error", _disconnect_if_read_only)
+    listen(engine.sync_engine, "handle_error", _disconnect_if_unusable)
     listen(engine.sync_engine, "engine_disposed", lambda _: _terminate_all(sessions))
     enforce_fences(engine)
     if takeover_seconds:
@@ -137,7 +141,7 @@ async def _connect(
     set_up: str,
     **arguments: Any,  # noqa: ANN401 - passed to asyncpg
 ) -> KnownTypesConnection:
-    """Open a session, and run the commands in ``set_up``."""
+    """Open a session, and run the commands in ``set_up``. Raises DatabasePoolingError if its locks would not hold."""
     connect = partial(asyncpg.connect, **arguments, connection_class=KnownTypesConnection)
     try:
         connection: KnownTypesConnection = await connect()
@@ -145,8 +149,8 @@ async def _connect(
         # One attempt can hang while the server is well, and a one-shot command has no retry loop around it.
         connection = await connect()
     try:
-        if set_up:
-            await connection.execute(set_up)
+        if set_up:  # a folder's own server needs none
+            await set_up_session(connection, set_up, connect)
     except BaseException:
         connection.terminate()  # type: ignore[no-untyped-call]
         raise
@@ -164,12 +168,13 @@ def _terminate_all(sessions: set[KnownTypesConnection]) -> None:
         sessions.pop().terminate()  # type: ignore[no-untyped-call]
 
 
-def _disconnect_if_read_only(failure: ExceptionContext) -> None:
-    """Discard all pooled connections once one reaches a read-only server.
+def _disconnect_if_unusable(failure: ExceptionContext) -> None:
+    """Discard all pooled connections once one reaches a read-only server or another client's session.
 
-    After a failover, existing connections still go to the old primary; only new ones reach the new one.
+    After a failover, existing connections still go to the old primary; only new ones reach the new one. After a change
+    of a pooler's mode, a new connection finds the cause.
     """
-    if get_sqlstate(failure.original_exception) == READ_ONLY_SQLSTATE:
+    if get_sqlstate(failure.original_exception) in {READ_ONLY_SQLSTATE, *_MOVED_SESSION_SQLSTATES}:
         failure.is_disconnect = True
 
 

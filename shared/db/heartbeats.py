@@ -17,6 +17,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.common.transient_errors import get_error_code
+from shared.db.pooling import get_pooled_backend, require_same_backend
 
 TICKS_PER_TIMEOUT: Final = 6
 """A session that is silent for one tick gets a heartbeat. Its locks count as lost one tick before the timeout."""
@@ -133,7 +134,11 @@ class SessionKeeper:
         if heartbeat is None or not heartbeat.is_due:
             return
         try:
-            await heartbeat.query("SELECT 1", self._timeout_seconds)
+            if get_pooled_backend(session) is None:
+                await heartbeat.query("SELECT 1", self._timeout_seconds)
+            else:  # a heartbeat that reaches another backend does not keep this session's locks
+                async with asyncio.timeout(self._timeout_seconds):
+                    await require_same_backend(session)
         except asyncpg.InFailedSQLTransactionError:
             pass  # its owner knows, and the server has still heard from us
         except Exception as error:  # noqa: BLE001 - the owner gets the error from its next statement

@@ -8,7 +8,7 @@ Work under a lock is fenced: once the lock's session is lost, it can neither com
 
 import asyncio
 import hashlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -22,6 +22,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.common.fencing import Fence, add_fence, check_fences, fenced_by, remove_fence
 from shared.db.heartbeats import get_heartbeat, is_session_alive
+from shared.db.pooling import get_pooled_backend, require_own_backend, require_same_backend
 from shared.errors import LockLostError
 
 
@@ -88,24 +89,37 @@ def make_outbound_key(purpose: str, vpd: str) -> LockKey:
 class _LockFunction:
     """A PostgreSQL advisory lock function that accepts both named and numeric keys."""
 
-    def __init__(self, name: str) -> None:
-        self._by_number = text(f"SELECT {name}(:number)")
-        self._by_name = text(f"SELECT {name}(hashtextextended(:name, :seed))")
+    def __init__(self, name: str, call: str = "{}") -> None:
+        self._by_number = text("SELECT " + call.format(f"{name}(:number)"))
+        self._by_name = text("SELECT " + call.format(f"{name}(hashtextextended(:name, :seed))"))
 
     async def call(self, connection: AsyncConnection, key: LockKey) -> bool:
         """Call the function and return its result."""
-        if isinstance(key, NamedKey):
-            return bool(await connection.scalar(self._by_name, {"name": key.name, "seed": key.seed}))
-        return bool(await connection.scalar(self._by_number, {"number": key}))
+        statement = self._by_name if isinstance(key, NamedKey) else self._by_number
+        return bool(await connection.scalar(statement, describe_lock(connection, key)))
 
 
-TRY_LOCK_SQL: Final = "pg_try_advisory_lock(hashtextextended(:name, :seed))"
+def describe_lock(connection: AsyncConnection, key: LockKey) -> dict[str, object]:
+    """Return the parameters of a statement that takes or releases a lock."""
+    backend = get_pooled_backend(_get_session(connection))
+    if isinstance(key, NamedKey):
+        return {"name": key.name, "seed": key.seed, "backend": backend}
+    return {"number": key, "backend": backend}
+
+
+_ON_OWN_BACKEND: Final = "CASE WHEN pg_backend_pid() <> :backend THEN false ELSE {} END"
+"""A pooler's mode can change at any moment, and another client's backend would grant that client's locks again."""
+
+TRY_LOCK_SQL: Final = _ON_OWN_BACKEND.format("pg_try_advisory_lock(hashtextextended(:name, :seed))")
 UNLOCK_SQL: Final = "pg_advisory_unlock(hashtextextended(:name, :seed))"
-"""These lock and unlock a ``NamedKey`` as part of another statement, which saves a round trip."""
+"""These lock and unlock a ``NamedKey`` as part of another statement, which saves a round trip.
+
+``describe_lock`` has their parameters.
+"""
 
 _LOCK_TRANSACTION: Final = _LockFunction("pg_advisory_xact_lock")
 _TRY_TRANSACTION: Final = _LockFunction("pg_try_advisory_xact_lock")
-_TRY_SESSION: Final = _LockFunction("pg_try_advisory_lock")
+_TRY_SESSION: Final = _LockFunction("pg_try_advisory_lock", _ON_OWN_BACKEND)
 _UNLOCK_SESSION: Final = _LockFunction("pg_advisory_unlock")
 
 
@@ -128,6 +142,7 @@ async def try_lock_for_session(connection: AsyncConnection, key: LockKey) -> boo
 
     The lock is held until it is released or the connection closes. Fence the work with ``make_session_fence``.
     """
+    await _test_session(connection, require_same_backend)
     await _count_session_locks(connection, 1)  # first, so that the lock is never held without a timeout
     acquired = await _TRY_SESSION.call(connection, key)
     if not acquired:
@@ -150,6 +165,7 @@ async def holding_session_locks(connection: AsyncConnection) -> AsyncIterator[No
     If the block fails, the session is closed, because it must not return to the pool with a lock.
     """
     try:
+        await _test_session(connection, require_same_backend)
         await _count_session_locks(connection, 1)
         with fenced_by(make_session_fence(connection)):
             yield
@@ -157,6 +173,12 @@ async def holding_session_locks(connection: AsyncConnection) -> AsyncIterator[No
     except BaseException:
         await connection.invalidate()
         raise
+
+
+async def check_session_locks(engine: AsyncEngine) -> None:
+    """Test now that a session's lock holds. Raises DatabasePoolingError."""
+    async with engine.connect() as connection:
+        await _test_session(connection, require_own_backend)
 
 
 def make_session_fence(connection: AsyncConnection) -> Fence:
@@ -168,6 +190,15 @@ def enforce_fences(engine: AsyncEngine) -> None:
     """Check the fences before each of an engine's commits, and end a transaction's fence with it."""
     listen(engine.sync_engine, "commit", _check_commit)
     listen(engine.sync_engine, "rollback", _end_fence)
+
+
+async def _test_session(connection: AsyncConnection, test: Callable[[asyncpg.Connection], Awaitable[None]]) -> None:
+    """Close a session that fails a test of its pooler. The test bypasses SQLAlchemy, which would not notice."""
+    try:
+        await test(_get_session(connection))
+    except BaseException:
+        await connection.invalidate()
+        raise
 
 
 async def _count_session_locks(connection: AsyncConnection, change: int) -> None:

@@ -44,4 +44,6 @@ async def test_sample_story_ends_in_the_expected_state_and_its_leaver_can_be_era
     ]
     stack.kill("ingest")
     checks = json.loads(run_cli_process("doctor", console, "--json", code=1, env=token).stdout)["trusts"][VPD]
-    assert {check["name"]: check["status"] for check in checks} == {"console.services.ingest": "failed", "lms": "ok"}
+    logins = {f"database.{name}": "ok" for name in ("people", "competency", "outbound", "confirmations", "console")}
+    without_ingest = {"console.services.ingest": "failed", "database.ingest": "warning"}
+    assert {check["name"]: check["status"] for check in checks} == {"lms": "ok"} | logins | without_ingest

@@ -30,6 +30,9 @@ async def assert_api_returns_503(running: RunningService, service: str) -> None:
             continue
         if path.endswith(("/notices/test", "/connections", "/caller")):  # uses only the settings
             continue
+        if path == "/v1/database":  # the outage is its result
+            assert (await send_request(running, method, path)).json()["code"] == "DATABASE_UNAVAILABLE"
+            continue
         if "/retention/2026" in path:  # these trusts have no such step
             continue
         query = "q=1&name=a.csv&first=2026-03-01&last=2026-03-31&day=2026-03-01&person_id=1&person_ids=1"

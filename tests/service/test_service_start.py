@@ -17,6 +17,7 @@ from esrbridge.embedded import as_role
 from esrbridge.local.processes import free_ports
 from shared.db.releases import SERVICES
 from shared.platform.service.runtime import serve
+from tests.integration.db.pgbouncer import pgbouncer
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 Start = Callable[..., str]
@@ -109,6 +110,19 @@ def test_refused_database_login_exits_without_printing_the_password(
     assert "InvalidPasswordError" in result.stderr
     assert SECRET not in result.stderr
     assert [line for line in result.stderr.splitlines() if not line.startswith("{")] == []
+
+
+def test_a_pooler_in_transaction_mode_is_refused_at_once_with_the_remedy(
+    tmp_path: Path, secrets: Path, database: str, passwords: Mapping[str, str]
+) -> None:
+    with pgbouncer(tmp_path / "pgbouncer", as_role(database, "people", passwords["people"]), mode="transaction") as url:
+        settings = {"ESRBRIDGE_DATABASE_URL": url, "ESRBRIDGE_PORT": str(free_ports(1)[0])}
+        result = run(VALID_SETTINGS | write_config(tmp_path) | settings, secrets)
+    assert result.returncode != 0
+    assert "DATABASE_POOLING" in result.stderr
+    assert "pool_mode to session" in result.stderr
+    assert "waiting for database" not in result.stderr
+    assert passwords["people"] not in result.stderr
 
 
 def test_service_runs_until_sigterm_and_shuts_down_cleanly(

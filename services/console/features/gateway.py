@@ -22,7 +22,8 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     client = context.share(create_peer_client)
     scheduler = context.share(build_scheduler)
     router.routes += make_starters_router(client, context.clock).routes
-    router.routes += make_all_connections_router(context.config, client).routes
+    engine = None if context.embedded else context.work.engine
+    router.routes += make_all_connections_router(context.config, client, engine).routes
     router.routes += make_all_services_router(client, scheduler, context.reader, context.clock).routes
     if not context.embedded:
         router.routes += make_gateway_router(client).routes

@@ -1,7 +1,7 @@
 """SQL on a service's two scheduler tables."""
 
 from collections.abc import Container, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any, Final
 
@@ -154,7 +154,7 @@ class SchedulerStore:
 
     async def lock(self, connection: AsyncConnection, key: StepKey) -> bool:
         """Try to lock a trust's step until its result is recorded; return whether it was free."""
-        return bool(await connection.scalar(_LOCK, self._describe_lock(key)))
+        return bool(await connection.scalar(_LOCK, self._describe_lock(connection, key)))
 
     async def list_unfinished(
         self, connection: AsyncConnection, keys: Container[StepKey], upto: datetime
@@ -189,7 +189,7 @@ class SchedulerStore:
         After ``next_at`` another replica may take the run over if it was abandoned.
         """
         row = run.row
-        lock = self._describe_lock((row.vpd, row.step))
+        lock = self._describe_lock(connection, (row.vpd, row.step))
         params = {
             "vpd": row.vpd,
             "step": row.step,
@@ -249,7 +249,7 @@ class SchedulerStore:
             "result": to_json(dict(result.result)),
             "late": late,
         }
-        await connection.execute(self._finish, params | self._describe_lock(key))
+        await connection.execute(self._finish, params | self._describe_lock(connection, key))
 
     async def mark_failed(
         self, connection: AsyncConnection, key: StepKey, day: date, code: str, next_at: datetime
@@ -258,7 +258,7 @@ class SchedulerStore:
         condition = self._match_run(*key, day) & self._nights.c.state.in_(PENDING)
         values = {"state": "failed", "code": code, "next_at": next_at}
         await connection.execute(update(self._nights).where(condition).values(values))
-        await connection.execute(_UNLOCK, self._describe_lock(key))
+        await connection.execute(_UNLOCK, self._describe_lock(connection, key))
 
     async def add_manual_run(
         self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, who: str, why: str
@@ -293,9 +293,9 @@ class SchedulerStore:
         query = select(self._runs).where(self._runs.c.vpd == vpd, self._runs.c.day == day)
         return (await connection.execute(query.order_by(self._runs.c.id))).all()
 
-    def _describe_lock(self, key: StepKey) -> dict[str, object]:
+    def _describe_lock(self, connection: AsyncConnection, key: StepKey) -> dict[str, object]:
         vpd, step = key
-        return asdict(locks.make_night_step_key(self._schema, step, vpd))
+        return locks.describe_lock(connection, locks.make_night_step_key(self._schema, step, vpd))
 
     def _match_run(self, vpd: str, step: str, day: date) -> Any:  # noqa: ANN401 - a SQL condition
         table = self._nights

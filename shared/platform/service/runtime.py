@@ -24,6 +24,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import (
     BrokerUnavailableError,
     ConfigurationError,
+    DatabasePoolingError,
     DatabaseRefusedError,
     StorageUnavailableError,
     TransientError,
@@ -142,7 +143,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
                 app.state.on_started()
                 log.info("started", port=settings.port)
                 yield
-        except (ConfigurationError, VirtualHostTakenError) as error:
+        except (ConfigurationError, DatabasePoolingError, VirtualHostTakenError) as error:
             log.error("startup failed", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the advice
             raise
         finally:
@@ -168,6 +169,8 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 
 async def _handle_backend_error(_: Request, error: Exception) -> Response:
     """Return 503 for an unavailable dependency or 422 for an unstorable value. Re-raise anything else."""
+    if isinstance(error, DatabasePoolingError):
+        return JSONResponse({"detail": error.sentence, "code": error.code}, 503)
     if is_transient(error):
         what = "disk is full or" if isinstance(error, StorageUnavailableError) else "database or broker is"
         return JSONResponse({"detail": f"the {what} unavailable. Try again later", "code": get_error_code(error)}, 503)
@@ -189,6 +192,8 @@ async def _wait_for_backends(context: Context, is_stopping: Callable[[], bool]) 
             async with context.work.reading() as connection:
                 await connection.execute(text("SELECT 1"))
             await context.broker.start()
+        except DatabasePoolingError:
+            raise
         except Exception as error:
             # Fail fast on bad credentials, while the person starting the service is still watching.
             is_permanent = classify_error(error) in {None, DatabaseRefusedError}

@@ -23,6 +23,7 @@ from shared.platform.service.attention import make_attention_router
 from shared.platform.service.auditing import create_audit_dependency
 from shared.platform.service.authentication import Guard, create_token_guard, get_operation
 from shared.platform.service.component import Component, Context
+from shared.platform.service.database_check import make_database_router
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.routing import Vpd, handle, join_routers
 from shared.platform.service.scheduler_api import make_scheduler_router
@@ -53,6 +54,9 @@ def create_http_app(
     app.include_router(health_routes(component.name, context, loops, follower))
     guard = component.guard or create_token_guard(token, follower.relay_key, follower.config, component.sender_routes)
     add_api_routes(app, component, context.reader, lambda: follower.config.trusts, guard, follower.config.upgrade)
+    if component.guard is None:  # the console tests its own login when it asks the others
+        database_router = make_database_router(context.work.engine, component.name)
+        app.include_router(database_router, dependencies=[Depends(guard)], responses=ERROR_RESPONSES)
     if component.pages is not None:
         app.mount("/", component.pages)
     return app

@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -10,6 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import asyncpg
 from cryptography import x509
 from sqlalchemy.engine import make_url
 
@@ -33,11 +33,15 @@ default_pool_size = {pool}
 client_tls_sslmode = {tls}
 client_tls_key_file = {folder}/server.pem
 client_tls_cert_file = {folder}/server.pem
+admin_users = {user}
+{settings}
 """
 
 
 @contextmanager
-def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, tls: str = "allow") -> Iterator[str]:
+def pgbouncer(
+    folder: Path, url: str, *, mode: str = "session", pool: int = 20, tls: str = "allow", settings: str = ""
+) -> Iterator[str]:
     """Proxy the database of ``url`` for its user and yield the new URL.
 
     ``folder``/authority.pem is the CA of the certificate for localhost.
@@ -59,6 +63,8 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
             mode=mode,
             pool=pool,
             tls=tls,
+            user=upstream.username,
+            settings=settings,
         )
     )
     account = server_account()
@@ -75,8 +81,17 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
         wait_for_port(listen, explain=(folder / "log").read_text)
         yield upstream.set(host="localhost", port=listen).render_as_string(hide_password=False)
     finally:
-        process.send_signal(signal.SIGTERM)
+        process.kill()  # from 1.23, SIGTERM waits for the clients
         process.wait(TIMEOUT_SECONDS)
+
+
+async def set_pool_mode(url: str, mode: str) -> None:
+    """Change the mode of a running PgBouncer, whose clients stay connected."""
+    console = await asyncpg.connect(url, database="pgbouncer")
+    try:
+        await console.execute(f"SET pool_mode = '{mode}'")
+    finally:
+        await console.close()
 
 
 def _as_account(account: str | None) -> dict[str, Any]:
