@@ -75,6 +75,7 @@ nav:
           - reference/console.md
           - reference/outcomes.md
           - reference/tasks.md
+          - reference/calendar.md
           - reference/approvals.md
           - reference/dead-letters.md
           - reference/notices.md

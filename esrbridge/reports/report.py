@@ -107,7 +107,7 @@ class _StatusReader:
 
         readers = [reader for service in self._services for reader in service.task_causes]
         causes = await find_causes(readers, self._connection, trust, self._now)
-        sources = rules.TaskSources(issues, causes, acknowledged)
+        sources = rules.TaskSources(issues, causes, acknowledged, trust.calendar.extra_holidays)
         tasks = await store.load_tasks(self._connection, trust.vpd, sources, self._now)
         if is_run:
             await store.record_tasks(self._connection, trust.vpd, tasks, self._now)

@@ -12,6 +12,7 @@ from services.ingest.domain import FEED_STREAM, POSTS_STREAM, FeedKind
 from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
+from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.contracts.attention.issues import Issue, IssueKind
@@ -61,13 +62,14 @@ async def _find_silent_parts(
         codes = [code for code, kind in kinds.items() if kind.carries(subject)]
         if 0 < len(codes) < len(kinds):
             params = {"vpd": trust.vpd, "kinds": codes, "days": trust.calendar.silent_after_days}
-            if since := await connection.scalar(_SILENT_SINCE, params):
-                issues.append(Issue(trust.vpd, IssueKind.FEED_SILENT, 1, label, since, since))
+            gap = (await connection.execute(_SILENT_SINCE, params)).first()
+            if gap and trust.file_calendar.is_silent(gap.since.astimezone(LONDON), gap.newest.astimezone(LONDON)):
+                issues.append(Issue(trust.vpd, IssueKind.FEED_SILENT, 1, label, gap.since, gap.since))
     return issues
 
 
 _SILENT_SINCE: Final = text(f"""
-SELECT since FROM (SELECT max(received_at) AS newest,
+SELECT since, newest FROM (SELECT max(received_at) AS newest,
     COALESCE(max(received_at) FILTER (WHERE kind = ANY(CAST(:kinds AS text[]))), min(received_at)) AS since
     FROM ingest.files WHERE vpd = :vpd AND stream = '{FEED_STREAM}') f
 WHERE newest >= since + make_interval(days => :days)

@@ -1,5 +1,6 @@
-"""Working days in England and Wales, where ESR is used. One-off bank holidays are not known."""
+"""Working days in England and Wales, where ESR is used. One-off bank holidays come from the settings."""
 
+from collections.abc import Collection
 from datetime import date, timedelta
 from functools import cache
 from typing import Final
@@ -8,17 +9,22 @@ _SATURDAY: Final = 5
 _DAY: Final = timedelta(days=1)
 
 
-def is_working_day(day: date) -> bool:
+def is_bank_holiday(day: date, extra_holidays: Collection[date] = ()) -> bool:
+    """Return whether a day is a regular bank holiday or one of the extra ones."""
+    return day in extra_holidays or day in list_bank_holidays(day.year)
+
+
+def is_working_day(day: date, extra_holidays: Collection[date] = ()) -> bool:
     """Return whether a day is neither in a weekend nor a bank holiday."""
-    return day.weekday() < _SATURDAY and day not in list_bank_holidays(day.year)
+    return day.weekday() < _SATURDAY and not is_bank_holiday(day, extra_holidays)
 
 
-def add_working_days(day: date, number: int) -> date:
+def add_working_days(day: date, number: int, extra_holidays: Collection[date] = ()) -> date:
     """Return the working day that is so many after a day or, for a negative number, before it."""
     step = _DAY if number > 0 else -_DAY
     for _ in range(abs(number)):
         day += step
-        while not is_working_day(day):
+        while not is_working_day(day, extra_holidays):
             day += step
     return day
 

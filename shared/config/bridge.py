@@ -6,7 +6,7 @@ guessed.
 
 from collections import Counter
 from collections.abc import Mapping
-from datetime import date
+from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Literal, Self
 
@@ -19,15 +19,25 @@ from pydantic import (
 )
 
 from shared.common.config_types.connections import Connection
+from shared.common.config_types.days import Day
 from shared.common.pause import Pause
 from shared.common.upgrade import NO_UPGRADE, Upgrade
-from shared.common.working_days import is_working_day
+from shared.common.working_days import is_bank_holiday
 from shared.config.accounts import AccountPolicy
 from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
-from shared.config.defaults import FIRST_VERSION, LISTED_LOCAL_COMPETENCES, WORKING_DAYS, ChangedDefault, VersionSetting
+from shared.config.defaults import (
+    BANK_HOLIDAYS,
+    FIRST_VERSION,
+    LISTED_LOCAL_COMPETENCES,
+    QUIET_WEEKENDS,
+    WEEKEND,
+    WORKING_DAYS,
+    ChangedDefault,
+    VersionSetting,
+)
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -94,7 +104,11 @@ class FileCalendar(_Section):
     """The expected schedule and number of files from ESR."""
 
     days: tuple[Weekday, ...] = WEEKDAYS
-    """The days on which a file is expected. By default all seven or, from defaults 0.5, working days."""
+    """The days of the week when a file is expected. By default all seven or, from defaults 0.5, Monday to Friday."""
+    on_bank_holidays: bool | None = None
+    """Whether a file is also expected on a bank holiday. With defaults 0.6, it is only if ``days`` lists all seven."""
+    extra_holidays: tuple[Day, ...] = ()
+    """Dates that count as bank holidays besides the regular ones of England and Wales, for files and for tasks."""
     earliest: TimeOfDay = "00:00"
     """A file that arrives before this local time on its day is early."""
     latest: TimeOfDay = "10:00"
@@ -106,18 +120,35 @@ class FileCalendar(_Section):
     absent_percent: float = Field(default=5.0, ge=0, le=100)
     """A full file that omits more than this percentage of known people is held for an operator."""
 
+    _weekend: frozenset[str] = frozenset()
+
+    @property
+    def unlisted_days(self) -> frozenset[str]:
+        """The days of the week that ``days`` leaves out."""
+        return frozenset(WEEKDAYS).difference(self.days)
+
+    def with_days_off(self, weekend: frozenset[str], *, on_bank_holidays: bool) -> Self:
+        """Return the calendar with what the defaults decide."""
+        calendar = self.model_copy(update={"on_bank_holidays": on_bank_holidays})
+        calendar._weekend = weekend  # noqa: SLF001 - a copy of this object
+        return calendar
+
+    def is_holiday(self, day: date) -> bool:
+        """Whether a day is a bank holiday on which no file is expected."""
+        return self.on_bank_holidays is False and is_bank_holiday(day, self.extra_holidays)
+
     def is_day_off(self, day: date) -> bool:
         """Whether a day without a file does not count as silence."""
-        return False
+        return WEEKDAYS[day.weekday()] in self._weekend or self.is_holiday(day)
+
+    def is_silent(self, since: datetime, until: datetime) -> bool:
+        """Whether the time between two local times is too long to be without a file."""
+        passed = [since.date() + timedelta(days=number + 1) for number in range((until - since).days)]
+        return sum(not self.is_day_off(day) for day in passed) >= self.silent_after_days
 
     def expects(self, day: date) -> bool:
         """Whether a file, or the answer to one, can be due on a day."""
         return WEEKDAYS[day.weekday()] in self.days and not self.is_day_off(day)
-
-
-class _WorkingCalendar(FileCalendar):
-    def is_day_off(self, day: date) -> bool:
-        return not is_working_day(day)
 
 
 class TrustConfig(MappingSet):
@@ -202,9 +233,18 @@ class TrustConfig(MappingSet):
     @property
     def file_calendar(self) -> FileCalendar:
         """``calendar``, with the trust's version of the defaults."""
+        weekend: frozenset[str] = frozenset()
+        on_bank_holidays = True
         if self.has_default(WORKING_DAYS) and WORKING_DAYS.concerns(self):
-            return _WorkingCalendar.model_construct(**dict(self.calendar))
-        return self.calendar
+            weekend = WEEKEND
+            on_bank_holidays = False
+        elif self.has_default(QUIET_WEEKENDS):
+            weekend = WEEKEND & self.calendar.unlisted_days
+        if self.has_default(BANK_HOLIDAYS) and BANK_HOLIDAYS.concerns(self):
+            on_bank_holidays = False
+        if self.calendar.on_bank_holidays is not None:
+            on_bank_holidays = self.calendar.on_bank_holidays
+        return self.calendar.with_days_off(weekend, on_bank_holidays=on_bank_holidays)
 
     def go_live(self) -> Self:
         """Return the settings of the trust after its go-live was approved."""

@@ -3,11 +3,11 @@
 A better default belongs to a version, so it needs no switch of its own, and an upgrade changes nothing unasked.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Set
 from dataclasses import dataclass
 from typing import Annotated, Final, Literal, Protocol, get_args
 
-from pydantic import BaseModel, BeforeValidator
+from pydantic import BeforeValidator
 
 from shared.config.accounts import AccountPolicy
 from shared.config.lms import LmsSettings
@@ -26,6 +26,22 @@ def _format_number(value: object) -> object:
 VersionSetting = Annotated[Version, BeforeValidator(_format_number)]
 
 
+class CalendarSettings(Protocol):
+    """What the defaults read of a ``FileCalendar``."""
+
+    @property
+    def model_fields_set(self) -> set[str]:
+        """The keys that were given."""
+
+    @property
+    def on_bank_holidays(self) -> bool | None:
+        """The setting, if it was given."""
+
+    @property
+    def unlisted_days(self) -> Set[str]:
+        """The days of the week that ``days`` leaves out."""
+
+
 class TrustSettings(Protocol):
     """What the defaults read of a ``TrustConfig``, whose module imports this one."""
 
@@ -42,8 +58,8 @@ class TrustSettings(Protocol):
         """The section ``accounts``."""
 
     @property
-    def calendar(self) -> BaseModel:
-        """The section ``calendar``. Only which of its keys are set matters here."""
+    def calendar(self) -> CalendarSettings:
+        """The section ``calendar``."""
 
     @property
     def sets_on_removal(self) -> bool:
@@ -154,7 +170,7 @@ NEW_INVITATIONS: Final = ChangedDefault(
 WORKING_DAYS: Final = ChangedDefault(
     "working-days",
     "0.5",
-    "no file or confirmation from ESR is due at a weekend or on a bank holiday (docs/reference/tasks.md)",
+    "no file or confirmation from ESR is due at a weekend or on a bank holiday (docs/reference/calendar.md)",
     concerns=lambda trust: "days" not in trust.calendar.model_fields_set,
 )
 
@@ -222,6 +238,23 @@ LINK_RENUMBERS: Final = ChangedDefault(
     concerns=lambda trust: trust.lms.stores_links and trust.accounts.owners.idnumber != "bridge",
 )
 
+BANK_HOLIDAYS: Final = ChangedDefault(
+    "bank-holidays",
+    "0.6",
+    "nothing is due from ESR on a bank holiday that falls on one of 'calendar.days'. Until then a file is due even on "
+    "Good Friday, unless you set 'calendar.on_bank_holidays: false' (docs/reference/calendar.md)",
+    concerns=lambda trust: trust.calendar.unlisted_days and trust.calendar.on_bank_holidays is None,
+)
+
+WEEKEND: Final = frozenset({"sat", "sun"})
+QUIET_WEEKENDS: Final = ChangedDefault(
+    "quiet-weekends",
+    "0.6",
+    "a Saturday or Sunday that 'calendar.days' leaves out does not count towards 'calendar.silent_after_days' "
+    "(docs/reference/calendar.md)",
+    concerns=lambda trust: trust.calendar.unlisted_days & WEEKEND,
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -244,6 +277,8 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     LINKED_CATALOGUE,
     EVERY_FATE,
     LISTED_LOCAL_COMPETENCES,
+    BANK_HOLIDAYS,
+    QUIET_WEEKENDS,
 )
 
 

@@ -36,7 +36,8 @@ async def collect_tasks(
     now = work.clock.now()
     async with work.engine.begin() as connection:
         causes += await find_causes(load_service("console").task_causes, connection, trust, now)
-        sources = TaskSources(report.of(trust.vpd), causes, report.acknowledged_in(trust.vpd))
+        acknowledged = report.acknowledged_in(trust.vpd)
+        sources = TaskSources(report.of(trust.vpd), causes, acknowledged, trust.calendar.extra_holidays)
         tasks = await load_tasks(connection, trust.vpd, sources, now)
     return TaskReport(tasks, [*report.unread, *unread])
 

@@ -2,7 +2,7 @@
 
 import hashlib
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Final
@@ -38,6 +38,7 @@ class TaskSources:
     issues: Sequence[Issue]
     causes: Sequence[TaskCause]
     acknowledged: Sequence[Acknowledgement] = ()
+    extra_holidays: Collection[date] = ()
 
 
 @dataclass(slots=True)
@@ -60,7 +61,9 @@ def build_tasks(
         mark = marks.get(key) or TaskMark(now)
         set_aside = _find_set_aside(entry.cause, mark, sources.acknowledged)
         items = [_date_item(item, key, marks, secret, now) for item in entry.cause.items] or _list_people(entry)
-        tasks.append(_build_task(entry, key, _find_since(entry.cause, mark, items), set_aside, items))
+        since = _find_since(entry.cause, mark, items)
+        due = _find_due_day(entry, since, sources.extra_holidays)
+        tasks.append(_build_task(entry, key, since, set_aside, items, due=due))
     return sorted(tasks, key=lambda task: (task.due, not task.consequence, task.person_id, task.key))
 
 
@@ -94,7 +97,7 @@ def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
             continue
         cause = TaskCause(what=issue.what, code=issue.code, number=issue.number, since=issue.since)
         if issue.what in _COMING_SUSPENSIONS:
-            cause.due = add_working_days(date.fromisoformat(issue.code), -1)
+            cause.due = add_working_days(date.fromisoformat(issue.code), -1, sources.extra_holidays)
             cause.page = f"guards/upcoming/{issue.code}"
         entries.append(_Entry(cause))
     return entries
@@ -164,7 +167,7 @@ def _find_set_aside(cause: TaskCause, mark: TaskMark, acknowledged: Iterable[Ack
 
 
 def _build_task(
-    entry: _Entry, key: str, since: datetime, set_aside: SetAside | None, items: list[TaskItem]
+    entry: _Entry, key: str, since: datetime, set_aside: SetAside | None, items: list[TaskItem], *, due: date
 ) -> OperatorTask:
     cause = entry.cause
     kind = IssueKind(cause.what)
@@ -185,7 +188,7 @@ def _build_task(
         people=len(people),
         number=cause.number,
         since=since,
-        due=_find_due_day(entry, kind, since),
+        due=due,
         consequence=_describe_consequence(entry.misses, len(people)),
         text=f"{meaning[:1].upper()}{meaning[1:]}.",
         advice=cause.advice or kind.get_advice(cause.code),
@@ -203,23 +206,24 @@ def _count_items(cause: TaskCause, items: Sequence[TaskItem]) -> int:
     return len(items)
 
 
-def _find_due_day(entry: _Entry, kind: IssueKind, since: datetime) -> date:
+def _find_due_day(entry: _Entry, since: datetime, extra_holidays: Collection[date]) -> date:
     """Return the day on which someone is first affected, or else the last of the working days allowed."""
     found_on = since.astimezone(LONDON).date()
-    deadlines = [_adjust_deadline(part, part.due, found_on) for part in (entry.cause, *entry.misses) if part.due]
-    if kind.is_urgent:
+    parts = (entry.cause, *entry.misses)
+    deadlines = [_adjust_deadline(part, part.due, found_on, extra_holidays) for part in parts if part.due]
+    if IssueKind(entry.cause.what).is_urgent:
         deadlines.append(found_on)
-    return min(deadlines, default=add_working_days(found_on, WORKING_DAYS_ALLOWED))
+    return min(deadlines, default=add_working_days(found_on, WORKING_DAYS_ALLOWED, extra_holidays))
 
 
-def _adjust_deadline(cause: TaskCause, due: date, found_on: date) -> date:
+def _adjust_deadline(cause: TaskCause, due: date, found_on: date, extra_holidays: Collection[date]) -> date:
     if cause.code == Outcome.STARTERS_READY:
         return due  # they have waited since their first day, however late the bridge heard of them
     due = max(due, found_on)
     is_fixed = bool(cause.consequence) or cause.what in _COMING_SUSPENSIONS
-    if is_fixed or is_working_day(due):
+    if is_fixed or is_working_day(due, extra_holidays):
         return due
-    return add_working_days(due, 1)
+    return add_working_days(due, 1, extra_holidays)
 
 
 def _describe_consequence(misses: Sequence[TaskCause], people: int) -> str:

@@ -51,6 +51,12 @@ def find_alarms(
     ]
 
 
+def list_recent_holidays(calendar: FileCalendar, today: date) -> list[date]:
+    """Return the holidays for which a file may have been reported late before the settings had them."""
+    recent = (today - timedelta(days=days_ago) for days_ago in range(LOOKBACK_DAYS + 1))
+    return [day for day in recent if calendar.is_holiday(day)]
+
+
 def _early_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival]) -> list[CalendarAlarm]:
     opens = time.fromisoformat(calendar.earliest)
     return [
@@ -80,10 +86,9 @@ def _silence_alarms(
     calendar: FileCalendar, last: FeedArrival | None, since: datetime, now: datetime
 ) -> list[CalendarAlarm]:
     last_activity = max(last.received, since) if last else since
-    days = (now - last_activity).days
-    days_off = sum(calendar.is_day_off(last_activity.date() + timedelta(days=passed + 1)) for passed in range(days))
-    if days - days_off < calendar.silent_after_days:
+    if not calendar.is_silent(last_activity, now):
         return []
+    days = (now - last_activity).days
     return [
         CalendarAlarm("silent", last_activity.isoformat(), last.name if last else "", last.number if last else 0, days)
     ]

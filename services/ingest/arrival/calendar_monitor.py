@@ -9,11 +9,17 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import structlog
-from sqlalchemy import select, text
+from sqlalchemy import delete, select, text, tuple_
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.arrival.calendar import LOOKBACK_DAYS, CalendarAlarm, FeedArrival, find_alarms
+from services.ingest.arrival.calendar import (
+    LOOKBACK_DAYS,
+    CalendarAlarm,
+    FeedArrival,
+    find_alarms,
+    list_recent_holidays,
+)
 from services.ingest.domain import FEED_STREAM, StreamFile
 from services.ingest.esr.feed import build_feed_calendar
 from services.ingest.schema import ALARMS, FEEDS, FILES
@@ -74,6 +80,7 @@ class CalendarMonitor:
 
     async def _raise_alarms(self, vpds: Sequence[str], now: datetime) -> tuple[int, bool]:
         """Return the number of alarms raised, and whether any were postponed."""
+        await self._withdraw_holiday_alarms(vpds, now.date())
         new = await self._find_new(vpds, now)
         if not new or self._should_wait is None:
             return await self._publish(new), False
@@ -81,6 +88,15 @@ class CalendarMonitor:
         ready = [vpd for vpd in concerned if not await self._should_wait(vpd)]
         # Look again, because a file may have been read in between.
         return await self._publish(await self._find_new(ready, now)), ready != concerned
+
+    async def _withdraw_holiday_alarms(self, vpds: Sequence[str], today: date) -> None:
+        """A one-off holiday is often added only once its file is reported late. That must end the issue."""
+        holidays = [(vpd, day.isoformat()) for vpd in vpds for day in list_recent_holidays(self._calendars[vpd], today)]
+        if not holidays:
+            return
+        is_on_holiday = tuple_(ALARMS.c.vpd, ALARMS.c.subject).in_(holidays)
+        async with self._work.engine.begin() as connection:
+            await connection.execute(delete(ALARMS).where(ALARMS.c.kind == "late", is_on_holiday))
 
     async def _find_new(self, vpds: Sequence[str], now: datetime) -> list[tuple[str, CalendarAlarm]]:
         async with self._work.reading() as connection:

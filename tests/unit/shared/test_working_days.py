@@ -1,4 +1,4 @@
-"""Under the new defaults, nothing is due from ESR on a day off."""
+"""What is due from ESR on weekends and bank holidays, for each form of the calendar."""
 
 from datetime import date, datetime, time
 
@@ -8,9 +8,12 @@ from services.confirmations.deadlines import due_at
 from services.ingest.arrival.calendar import FeedArrival, find_alarms
 from shared.common.working_days import list_bank_holidays
 from shared.config import WEEKDAYS
+from shared.config.defaults import list_missed_defaults
 from tests.support.trust_settings import build_trust_config
 
 MAUNDY_THURSDAY = date(2026, 4, 2)
+GOOD_FRIDAY, SATURDAY, ONE_OFF = date(2026, 4, 3), date(2026, 4, 11), date(2026, 6, 5)
+FIVE_DAYS = {"days": WEEKDAYS[:5]}
 
 
 @pytest.mark.parametrize(
@@ -34,6 +37,11 @@ def test_bank_holidays(year, days):
         ({}, 9, {"late", "silent"}, 7),
         ({"calendar": {"days": WEEKDAYS}}, 7, {"late", "silent"}, 3),
         ({"defaults": "0.4"}, 7, {"late", "silent"}, 3),
+        ({"calendar": FIVE_DAYS}, 7, set(), 7),
+        ({"calendar": FIVE_DAYS}, 9, {"late", "silent"}, 7),
+        ({"calendar": FIVE_DAYS, "defaults": "0.5"}, 7, {"late", "silent"}, 3),
+        ({"calendar": {"extra_holidays": ["2026-04-07"]}}, 8, set(), 8),
+        ({"calendar": {"days": ["thu"]}}, 9, {"silent"}, 9),
     ],
 )
 def test_easter_without_files(settings, morning, alarms, answer_day):
@@ -42,3 +50,39 @@ def test_easter_without_files(settings, morning, alarms, answer_day):
     arrivals = [FeedArrival("last", 1, MAUNDY_THURSDAY, received)]
     found = find_alarms(calendar, arrivals, received, received.replace(day=morning, hour=6))
     assert ({alarm.kind for alarm in found}, due_at(calendar, 1, MAUNDY_THURSDAY).day) == (alarms, answer_day)
+
+
+@pytest.mark.parametrize("explicit", [None, True, False])
+@pytest.mark.parametrize(
+    ("defaults", "days", "on_saturday", "on_holidays"),
+    [
+        ("0.4", {}, True, True),
+        ("0.5", {}, False, False),
+        ("0.6", {}, False, False),
+        ("0.4", FIVE_DAYS, False, True),
+        ("0.5", FIVE_DAYS, False, True),
+        ("0.6", FIVE_DAYS, False, False),
+        ("0.6", {"days": WEEKDAYS[1:6]}, True, False),
+        ("0.5", {"days": WEEKDAYS}, True, True),
+        ("0.6", {"days": WEEKDAYS}, True, True),
+    ],
+)
+def test_days_and_holidays_are_separate(defaults, days, on_saturday, on_holidays, explicit):
+    section = days | {"on_bank_holidays": explicit, "extra_holidays": ["05/06/2026"]}
+    calendar = build_trust_config(vpd="991", defaults=defaults, calendar=section).file_calendar
+    expected = on_holidays if explicit is None else explicit
+    assert [calendar.expects(day) for day in (GOOD_FRIDAY, ONE_OFF, SATURDAY)] == [expected, expected, on_saturday]
+
+
+@pytest.mark.parametrize(
+    ("calendar", "codes"),
+    [
+        (FIVE_DAYS, {"bank-holidays", "quiet-weekends"}),
+        (FIVE_DAYS | {"on_bank_holidays": True}, {"quiet-weekends"}),
+        ({"days": WEEKDAYS}, set()),
+        ({}, set()),
+    ],
+)
+def test_check_mentions_a_released_calendar_that_could_surprise(calendar, codes):
+    missed = list_missed_defaults(build_trust_config(vpd="991", defaults="0.5", calendar=calendar))
+    assert {change.code for change in missed if "calendar" in change.text} == codes

@@ -35,7 +35,8 @@ FILE_LATE: Final = Declaration(
     topic=Topic.FILES,
     runbook="""
     An expected file had not arrived by `calendar.latest`. Check `esrbridge files alarms TARGET` and the connection,
-    then ask ESR's service desk for the file.
+    then ask ESR's service desk for the file. If the day was a bank holiday, correct
+    [the calendar](reference/calendar.md), which ends the issue.
     """,
 )
 

@@ -133,6 +133,16 @@ def test_a_digest_waits_for_a_working_day_unless_a_person_is_affected_sooner(fou
     assert days == expected
 
 
+def test_an_extra_holiday_is_no_working_day():
+    holidays = [date(2026, 4, 14)]
+    suspensions = Issue("991", IssueKind.UPCOMING_SUSPENSIONS, 30, "2026-04-15")
+    causes = [cause("dead-letters", "1", due=holidays[0]), cause("dead-letters", "2")]
+    tasks = build_tasks(TaskSources([suspensions], causes, extra_holidays=holidays), {}, b"secret", in_april(13))
+    assert [task.due.day for task in tasks] == [13, 15, 21]
+    channel = NotificationChannel(**MAIL)
+    assert not plan_task_message(channel, tasks, DigestHistory(), in_april(14), extra_holidays=holidays)
+
+
 def test_a_message_on_a_holiday_leaves_out_what_can_wait():
     (overdue,) = build(cause("dead-letters", "2", due=date(2026, 4, 2)), now=in_april(1))
     (starter,) = build(cause("matches", "1"), starter_miss(3), now=in_april(3))
