@@ -120,6 +120,8 @@ class FindingCollector:
             self._add_as_planned(item.model_copy(update={"subject": "name", "before": before, "after": after}))
 
     def _add_training_item(self, item: PlanItem) -> None:
+        if item.kind == "certification" and self._lms.is_undated(item.person_id, item.subject):
+            return  # the LMS has it too, and its row is listed as left out
         if item.kind == "certification":
             self.transfers[item.person_id].append(intern(item.subject))
         if item.kind in _TRAINING_SHEETS:

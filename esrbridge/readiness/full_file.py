@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from esrbridge.readiness.dates import find_date_problem
 from esrbridge.readiness.full_names import KnownNames, Name
-from esrbridge.readiness.sheets import DUPLICATES, MATCH_NOBODY, PEOPLE, UNDATED, UNREADABLE
+from esrbridge.readiness.sheets import DUPLICATES, LEFT_OUT, MATCH_NOBODY, PEOPLE, UNDATED, UNREADABLE
 from esrbridge.readiness.spreadsheet import Spreadsheet
 from services.competency.training.translation.catalogue import Definition
 from shared.common.counts import format_count
@@ -214,12 +214,12 @@ class FullFile:
             elif person_id not in self.people:
                 self._report_stranger(row)
             else:
-                achievement = self._build_achievement(person_id, row.values)
+                achievement = self._build_achievement(person_id, row)
                 key = " ".join(achievement.values())
                 if key not in seen:  # a report repeats training for each of someone's assignments
                     seen.add(key)
-                    self._count(row.values)
-                    yield "CMA", achievement | {"competency_element_id": str(row.line), "competency_type": "PERSONAL"}
+                    self._count(row)
+                    yield "CMA", achievement | {"competency_element_id": str(len(seen)), "competency_type": "PERSONAL"}
         if not self.records:
             raise self._competences.refuse("no row has a readable date achieved and a number from the staff list")
 
@@ -228,6 +228,7 @@ class FullFile:
         expiry = row.values.get("expires", "")
         if expiry < self._today.isoformat():
             self._not_held += 1
+            self._sheets.add(LEFT_OUT, self._competences.path.name, row.line, _show_number(row), "No date achieved")
         elif person_id in self.people:
             self._sheets.add(UNDATED, *self.people[person_id], row.values.get("competence", ""), expiry, row.line)
         else:
@@ -267,10 +268,14 @@ class FullFile:
             return "The competence's name is missing, too long or not plain text"
         return find_date_problem(row.values["achieved"], row.values.get("expires", ""), self._today)
 
-    def _build_achievement(self, person_id: str, values: Mapping[str, str]) -> dict[str, str]:
+    def _has_expiry_column(self, row: ReportRow) -> bool:
+        return "expires" in self._competences.choice and "expires" not in row.unknown_facts
+
+    def _build_achievement(self, person_id: str, row: ReportRow) -> dict[str, str]:
+        values = row.values
         definition = self._by_name[values["competence"]]
         expiry = values.get("expires", "")
-        if not self._competences.choice.get("expires"):
+        if not self._has_expiry_column(row):
             expiry = str(definition.calculate_expiry(date.fromisoformat(values["achieved"])).day or "")
         return {
             "person_id": person_id,
@@ -279,10 +284,10 @@ class FullFile:
             "date_to": expiry,
         }
 
-    def _count(self, values: Mapping[str, str]) -> None:
-        definition = self._by_name[values["competence"]]
+    def _count(self, row: ReportRow) -> None:
+        definition = self._by_name[row.values["competence"]]
         self.records[definition.competence_id] += 1
-        if definition.renewal_period_units and self._competences.choice.get("expires") and "expires" not in values:
+        if definition.renewal_period_units and self._has_expiry_column(row) and "expires" not in row.values:
             self._unexpectedly_open += 1
 
 

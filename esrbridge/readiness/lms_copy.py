@@ -30,6 +30,8 @@ class LmsCopy:
     """The newest completions, by LMS ID and certification."""
     unread: set[str] = field(default_factory=set)
     """The LMS IDs of the accounts whose training is not known."""
+    undated: dict[str, set[str]] = field(default_factory=dict)
+    """By LMS ID, the certifications that are held since a day that the export does not give."""
     links: dict[str, str] = field(default_factory=dict)
     """LMS IDs by person ID."""
     notes: list[str] = field(default_factory=list)
@@ -71,6 +73,11 @@ class LmsCopy:
     def get_training(self, person_id: str) -> dict[str, Completion]:
         """Return the completions in a person's account, by certification."""
         return self.training.get(self.links.get(person_id, ""), {})
+
+    def is_undated(self, person_id: str, certification: str) -> bool:
+        """Return whether a person is certified, but the export does not say since when."""
+        is_held = certification in self.undated.get(self.links.get(person_id, ""), ())
+        return is_held and certification not in self.get_training(person_id)
 
     async def check(self) -> list[Finding]:
         """Find nothing wrong."""

@@ -2,14 +2,16 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from datetime import date
 from typing import Final
 
+from esrbridge.readiness.completion_status import StatusReader
 from esrbridge.readiness.dates import find_date_problem
 from esrbridge.readiness.lms_copy import LmsCopy
-from esrbridge.readiness.sheets import MATCH_NOBODY, UNREADABLE
+from esrbridge.readiness.sheets import LEFT_OUT, MATCH_NOBODY, UNREADABLE
 from esrbridge.readiness.spreadsheet import Spreadsheet
+from shared.common.counts import format_count
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.reports.columns import ReportFact, ReportRow, ReportType
 from shared.esr.reports.lms_vocabulary import yes_means_open
@@ -39,6 +41,7 @@ USERS: Final = ReportType(
     ),
     (_ACCOUNT_KEYS, ("last_name", "full_name")),
     _ACCOUNT_LABEL,
+    export_advice="Export a report with a row for each user",
 )
 
 COMPLETIONS: Final = ReportType(
@@ -49,16 +52,21 @@ COMPLETIONS: Final = ReportType(
         ReportFact("course", "Certification's or course's name"),
         ReportFact("achieved", "Completion date", "date"),
         ReportFact("expires", "Expiry date", "end_date"),
+        ReportFact("due", "Due date", "end_date"),
         ReportFact("outcome", "Status or outcome"),
     ),
     (_ACCOUNT_KEYS, ("course_idnumber", "course"), ("achieved",)),
     _ACCOUNT_LABEL,
+    export_advice=(
+        "Export a report with a row for each completion and its date, from Totara's source 'Record of Learning: "
+        "Certifications' or Moodle's 'Course participants'"
+    ),
+    subject="course",
 )
 
 _YES: Final = frozenset({"1", "1.0", "y", "yes", "true"})
 _NO: Final = frozenset({"0", "0.0", "n", "no", "false"})
 _CLOSED: Final = re.compile(r"(tenant )?suspended|inactive|not active|disabled|deactivated|locked|blocked|closed")
-_NOT_PASSED: Final = re.compile(r"fail|incomplete|not (yet )?(complete|pass|attend|start)|no.show|cancel|withdr")
 _MAX_COURSE_CHARACTERS: Final = 255
 
 
@@ -74,6 +82,9 @@ class ExportReader:
         self._keys = [key for key in _ACCOUNT_KEYS if users.choice.get(key) and completions.choice.get(key)]
         self._lms_ids: dict[tuple[str, str], list[str]] = defaultdict(list)
         self._has_unnumbered_courses = False
+        self._statuses = StatusReader(completions.choice)
+        self._expiries_from_due = 0
+        self._without_expiry = 0
         self._suspended_answers = _choose_closing_answers(users.choice.get("suspended", ""))
         self._deleted_answers = _choose_closing_answers(users.choice.get("deleted", ""))
 
@@ -83,10 +94,15 @@ class ExportReader:
         seen = set()
         for row in self._users.read_rows():
             values = _drop_hidden_address(row.values)
+            place = (self._users.path.name, row.line, _name_account(values))
             if faults := _list_faults(row):
-                self._sheets.add(UNREADABLE, self._users.path.name, row.line, _name_account(values), faults[0].text)
+                self._sheets.add(UNREADABLE, *place, faults[0].text)
             identity = tuple(values.get(key, "") for key in (*_ACCOUNT_KEYS, "first_name", "last_name", "full_name"))
-            if any(identity) and identity not in seen and not self._is_deleted(values):  # a row for each job
+            if self._is_deleted(values):
+                self._sheets.add(LEFT_OUT, *place, "The user is deleted")
+            elif not any(identity) and not faults:
+                self._sheets.add(LEFT_OUT, *place, "The row names no user")
+            elif any(identity) and identity not in seen:  # a row for each job
                 seen.add(identity)
                 self._add_account(str(row.line), values)
         if not self._copy.accounts:
@@ -105,8 +121,27 @@ class ExportReader:
         """Add the training to the copy. Raises ConfigurationError."""
         for row in self._completions.read_rows():
             self._add_completion(row)
+        self._copy.notes += self._list_training_notes()
+
+    def _list_training_notes(self) -> Iterator[str]:
         if self._has_unnumbered_courses:
-            self._copy.notes.append("Courses without an ID number go by their names. A real mapping needs the number.")
+            yield "Courses without an ID number go by their names. A real mapping needs the number."
+        if self._expiries_from_due:
+            rows = format_count(self._expiries_from_due, "row")
+            yield f"The LMS's due date was read as the expiry where someone is certified: {rows}."
+        if self._without_expiry:
+            rows = format_count(self._without_expiry, "completion")
+            yield f"The LMS gives no expiry for {rows}, so the period in the competence's name was used."
+        if self._without_expiry and "due" in self._completions.choice:
+            yield (
+                "A due date is only a deadline unless it follows a certification. If it is always the expiry, add "
+                f'--{self._completions.option}-column "expires={self._completions.choice["due"]}".'
+            )
+        if self._copy.undated:
+            yield (
+                "Some people are certified without a completion date, as in Totara's Certification Completion once "
+                "renewal opens. That training was not compared. Record of Learning: Certifications has the dates."
+            )
 
     def _require_shared_identifier(self, usable: Collection[str]) -> None:
         if usable:
@@ -140,12 +175,14 @@ class ExportReader:
 
     def _add_completion(self, row: ReportRow) -> None:
         values = _drop_hidden_address(row.values)
-        is_passed = "achieved" in values and not _NOT_PASSED.search(values.get("outcome", "").casefold())
-        if not (is_passed or _list_faults(row)):
-            return
         place = (self._completions.path.name, row.line, _name_account(values))
         course = values.get("course_idnumber") or values.get("course", "")
-        problem = self._find_problem(row, course)
+        faults = self._statuses.drop_unused_faults(values, _list_faults(row))
+        if not faults and not self._statuses.is_passed(values):
+            self._sheets.add(LEFT_OUT, *place, self._leave_out(values, course))
+            return
+        expiry = self._statuses.find_expiry(values)
+        problem = faults[0].text if faults else self._find_problem(course, values["achieved"], expiry)
         if problem:
             self._sheets.add(UNREADABLE, *place, problem)
             return
@@ -160,14 +197,24 @@ class ExportReader:
         if course not in self._copy.certifications:
             self._copy.certifications[course] = ListedCertification(course, values.get("course", ""), "", "", "")
             self._has_unnumbered_courses |= "course_idnumber" not in values
-        self._copy.add_completion(lms_ids[0], course, values["achieved"], values.get("expires", ""))
+        self._copy.add_completion(lms_ids[0], course, values["achieved"], expiry)
+        if not expiry:
+            self._without_expiry += 1
+        elif "expires" not in values:
+            self._expiries_from_due += 1
 
-    def _find_problem(self, row: ReportRow, course: str) -> str:
-        if faults := _list_faults(row):
-            return faults[0].text
+    def _leave_out(self, values: Mapping[str, str], course: str) -> str:
+        """Return why a row is no completion, and remember who holds the training all the same."""
+        if not self._statuses.is_certified(values):
+            return "Not passed" if "achieved" in values else "No completion date"
+        for lms_id in self._find_accounts(values):
+            self._copy.undated.setdefault(lms_id, set()).add(course)
+        return "Certified, but without a completion date, so not compared"
+
+    def _find_problem(self, course: str, achieved: str, expiry: str) -> str:
         if not course or len(course) > _MAX_COURSE_CHARACTERS or not course.isprintable():
             return "The certification or course is missing, too long or not plain text"
-        return find_date_problem(row.values["achieved"], row.values.get("expires", ""), self._today)
+        return find_date_problem(achieved, expiry, self._today)
 
     def _find_accounts(self, values: Mapping[str, str]) -> list[str]:
         """The row's strongest identifier decides. The others only choose among accounts that share it."""

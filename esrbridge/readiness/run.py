@@ -20,6 +20,7 @@ from esrbridge.readiness.lms_copy import LmsCopy
 from esrbridge.readiness.lms_exports import ExportReader
 from esrbridge.readiness.lms_site import copy_site
 from esrbridge.readiness.mappings import MappingAdviser
+from esrbridge.readiness.sheets import LEFT_OUT
 from esrbridge.readiness.spreadsheet import Spreadsheet
 from esrbridge.readiness.summary import FIGURES, Summary
 from esrbridge.report_columns import describe_preview
@@ -110,6 +111,9 @@ class ReportRun:
         lms.divide_names(KnownNames(self._esr.names))
         if exports:
             exports.read_completions()
+        for spreadsheet in inputs.spreadsheets:
+            for row in spreadsheet.skipped_rows:
+                self._sheets.add(LEFT_OUT, spreadsheet.path.name, row.line, "", row.reason)
         return lms
 
     async def _compare(self, scratch: Path, lms: LmsCopy, catalogue: Catalogue) -> float:

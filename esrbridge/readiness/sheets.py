@@ -26,4 +26,5 @@ HOURS: Final = SheetLayout("Hours saved", (*PERSON, "Requirement", "Minutes", "D
 NOT_COMPARED: Final = SheetLayout("Training not compared", (*PERSON, "Why"))
 UNDATED: Final = SheetLayout("Training without a date", (*PERSON, "Competence", "Expires", "Row"))
 UNREADABLE: Final = SheetLayout("Rows that could not be read", _ROW)
+LEFT_OUT: Final = SheetLayout("Rows left out", _ROW)
 MATCH_NOBODY: Final = SheetLayout("Rows that match nobody", _ROW)

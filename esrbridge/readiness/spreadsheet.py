@@ -7,7 +7,9 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from shared.errors import ConfigurationError
-from shared.esr.reports.columns import ColumnChoice, ReportRow, ReportType
+from shared.esr.reports.columns import EVERY_SUBJECT, ColumnChoice, ReportRow, ReportType, SkippedRow
+from shared.esr.reports.layouts import DATES_ACROSS_CHOICE, names_impossible_layout
+from shared.esr.reports.lms_vocabulary import rank_lms_facts
 from shared.esr.reports.preview import ReportPreview, preview_report
 from shared.esr.reports.reading import read_report
 from shared.formats.parsing.rows import UnreadableFileError
@@ -26,26 +28,32 @@ class Spreadsheet:
     changes: ColumnChoice = field(default_factory=dict)
     choice: ColumnChoice = field(default_factory=dict)
     row_count: int = 0
+    unread_columns: list[str] = field(default_factory=list)
+    skipped_rows: list[SkippedRow] = field(default_factory=list)
 
     def choose_columns(self, remembered: ColumnChoice) -> ReportPreview:
         """Settle which column is which, and return how the first rows are read.
 
         Only the user's corrections are ``remembered``, so that a column that they add later is found as in a first run.
         """
-        taken = set(self.changes.values()) - {""}
+        taken = set(self.changes.values()) - {"", EVERY_SUBJECT}
         kept = {fact: heading for fact, heading in remembered.items() if heading not in taken}
         self.changes = {**kept, **self.changes}
         with self._open() as file:
             preview = preview_report(file, self.report, {}, self.changes)
         self.choice = preview.choice
+        self.unread_columns = [heading for heading in preview.headings if heading not in self.choice.values()]
         return preview
 
     def read_rows(self) -> Iterator[ReportRow]:
         """Yield the chosen columns of every row."""
         with self._open() as file:
             self.row_count = 0
-            for row in read_report(file, self.report, self.choice):
-                self.row_count += 1
+            self.skipped_rows = []
+            last_line = 0
+            for row in read_report(file, self.report, self.choice, self.skipped_rows.append):
+                self.row_count += row.line != last_line
+                last_line = row.line
                 yield row
 
     def find_undivided_name(self, values: Mapping[str, str]) -> str:
@@ -53,14 +61,23 @@ class Spreadsheet:
         return "" if self.choice.keys() >= {"first_name", "last_name"} else values.get("full_name", "")
 
     def list_notes(self) -> Iterator[str]:
-        """Yield a warning if the rows that were read may not be all."""
+        """Yield the columns that were left out, and a warning if the rows that were read may not be all."""
+        if self.unread_columns:
+            yield f"Columns of {self.path.name} that were not read: {', '.join(self.unread_columns)}."
+        if self.report.subject and "expires" not in self.choice:
+            for heading in self.unread_columns:
+                if not rank_lms_facts(heading).keys().isdisjoint({"expires", "due"}):
+                    yield f'If {heading} is the expiry date, add --{self.option}-column "expires={heading}".'
         if self.row_count in _EXPORT_LIMITS or self.row_count + 1 in _EXPORT_LIMITS:
             yield f"{self.path.name} may be incomplete: it has {self.row_count:,} rows, a usual limit for an export."
 
     def refuse(self, problem: str) -> ConfigurationError:
         """Return the error for a file from which no report can be made."""
-        remedy = f"If a column was not recognised, name it with --{self.option}-column FACT=HEADING"
-        return ConfigurationError(f"{self.path}: {problem.rstrip('.')}. {remedy}")
+        option = f"--{self.option}-column"
+        message = f"{self.path}: {problem.rstrip('.')}"
+        if names_impossible_layout(problem):
+            return ConfigurationError(message.replace(DATES_ACROSS_CHOICE, f"{option} {DATES_ACROSS_CHOICE}"))
+        return ConfigurationError(f"{message}. If a column was not recognised, name it with {option} FACT=HEADING")
 
     @contextmanager
     def _open(self) -> Iterator[BinaryIO]:

@@ -47,6 +47,7 @@ SECTIONS: Final = {
         Figure("undated_training", "Unexpired training in ESR without a date achieved", sheets.UNDATED),
         Figure("unreadable_rows", "Rows that could not be read in full", sheets.UNREADABLE),
         Figure("rows_matching_nobody", "Rows of training that match nobody", sheets.MATCH_NOBODY),
+        Figure("rows_left_out", "Other rows left out, such as totals and unfinished training", sheets.LEFT_OUT),
     ),
 }
 FIGURES: Final = tuple(figure for figures in SECTIONS.values() for figure in figures)

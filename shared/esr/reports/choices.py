@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from difflib import get_close_matches
 
 from shared.codes import LmsCode
-from shared.esr.reports.columns import LEVELS, OWN_NUMBERS, ColumnChoice, ReportType
+from shared.esr.reports.columns import EVERY_SUBJECT, LEVELS, OWN_NUMBERS, ColumnChoice, ReportType
 from shared.esr.reports.suggestion import suggest_columns
 from shared.esr.reports.tables import ReportTable
 from shared.esr.reports.vocabulary import is_neutral_heading
@@ -15,8 +15,9 @@ def list_choice_problems(report: ReportType, choice: ColumnChoice) -> list[str]:
     """Return what is wrong with a choice, whatever the file."""
     facts = report.facts_by_name
     problems = []
+    is_across = bool(report.subject) and choice.get("achieved") == EVERY_SUBJECT
     for names in report.needs:
-        if not choice.keys() & names:
+        if not choice.keys() & names and not (is_across and names == report.subject_facts):
             wanted = " or ".join(f"{facts[name].label!r} ({name})" for name in names)
             problems.append(f"choose the column for {wanted}")
     may_share = (
@@ -26,15 +27,21 @@ def list_choice_problems(report: ReportType, choice: ColumnChoice) -> list[str]:
         {"start", "hire_date"},
         {"end", "leaving_date"},
     )
-    for heading in dict.fromkeys(choice.values()):
+    for heading in dict.fromkeys(drop_subject_facts(choice).values()):
         sharing = [name for name in choice if choice[name] == heading]
         if len(sharing) > 1 and not any(group.issuperset(sharing) for group in may_share):
             problems.append(f"the column {heading!r} is chosen for {' and '.join(sharing)}. Choose it for 1 of them")
     return problems
 
 
+def drop_subject_facts(choice: ColumnChoice) -> dict[str, str]:
+    """Return the part of a choice that names single columns."""
+    return {name: heading for name, heading in choice.items() if heading != EVERY_SUBJECT}
+
+
 def select_table(tables: Sequence[ReportTable], report: ReportType, choice: ColumnChoice) -> ReportTable:
     """Return the one table with the chosen headings. Raises UnreadableFileError if rows could be missed."""
+    choice = drop_subject_facts(choice)
     with_rows = [table for table in tables if table.sample] or tables
     best = max(with_rows, key=lambda table: table.count_headings(choice.values()))
     if message := describe_changed_headings(best, report, choice):

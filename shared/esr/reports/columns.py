@@ -8,6 +8,8 @@ from shared.esr.faults import Fault
 
 ColumnChoice = Mapping[str, str]
 """The heading of the column that has each fact. No other column is read."""
+EVERY_SUBJECT: Final = "*"
+"""In place of a heading: each competence or course across the top has its own column for the fact."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +30,14 @@ class ReportType:
     facts: tuple[ReportFact, ...]
     needs: tuple[tuple[str, ...], ...]
     identifier_label: str = "employee or assignment number"
+    export_advice: str = "Export a report with a row for each assignment"
+    subject: str = ""
+    """In a report of training, the fact that names it. Its name is also the word for it."""
+
+    @property
+    def subject_facts(self) -> tuple[str, ...]:
+        """The facts that say which training a row is about."""
+        return next((names for names in self.needs if self.subject in names), ())
 
     @property
     def identifiers(self) -> tuple[str, ...]:
@@ -50,6 +60,16 @@ class ReportRow:
     line: int
     values: dict[str, str]
     faults: tuple[Fault, ...] = ()
+    unknown_facts: frozenset[str] = frozenset()
+    """Chosen facts that have no column for this row's subject, in a report with subjects across the top."""
+
+
+@dataclass(frozen=True, slots=True)
+class SkippedRow:
+    """A row that is not data. The reason never quotes it."""
+
+    line: int
+    reason: str
 
 
 LEVELS: Final = tuple(f"level_{number}" for number in range(1, 11))
@@ -114,4 +134,6 @@ COMPETENCE_REPORT: Final = ReportType(
         ReportFact("expires", "Expiry date", "end_date"),
     ),
     (OWN_NUMBERS, ("competence",), ("achieved",)),
+    export_advice="Export a report with a row for each person and competence, and its date achieved and expiry date",
+    subject="competence",
 )

@@ -89,11 +89,3 @@ def refuse_cut_off_notice(row: Row, place: str = "") -> None:
 def has_only_figures(cells: list[str]) -> bool:
     """Return whether the cells are all figures or empty."""
     return all(map(_FIGURE.fullmatch, cells))
-
-
-def is_remark(row: Row) -> bool:
-    """Return whether a row could be a note below the table: words in its first cell only, or a label and a value."""
-    filled = list_filled(row.cells)
-    if len(filled) == 1:
-        return sum(map(str.isalpha, row.cells[0])) > 3 or filled[0].count(" ") > 4
-    return 1 < len(filled) <= MAX_FOOTNOTE_CELLS and filled[0].endswith(":")

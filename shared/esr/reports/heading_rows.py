@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from shared.esr.reports.cells import clean_text, is_placeholder, read_number_or_nothing
-from shared.esr.reports.columns import OWN_NUMBERS
-from shared.esr.reports.lms_vocabulary import are_lms_headings
+from shared.esr.reports.columns import OWN_NUMBERS, ReportType
+from shared.esr.reports.lms_vocabulary import are_lms_headings, rank_lms_facts
 from shared.esr.reports.vocabulary import VALUE_PATTERNS, is_known_heading, names_other_person, rank_facts
 from shared.formats.parsing.cell_errors import MERGED
 from shared.formats.parsing.dates import parse_datetime
@@ -45,6 +45,35 @@ def find_heading_rows(top: Sequence[Row]) -> HeadingRows | None:
             if any(map(is_known_heading, joined)):
                 candidates.append(HeadingRows((top[index - 1], row), joined))
     return max(candidates, key=_rate_headings, default=None)
+
+
+def find_subject_heading_row(top: Sequence[Row], report: ReportType) -> HeadingRows | None:
+    """Return the headings of a report with subjects across the top, where only the identifier's may be known."""
+    for row in top[:MAX_HEADING_SEARCH_ROWS] if report.subject else ():
+        texts = _read_texts(row)
+        others = [text for text in list_filled(texts) if not _names_identifier(text, report)]
+        has_values = any(_is_value(text) and not VALUE_PATTERNS["competence"].fullmatch(text) for text in others)
+        if 1 < len(others) < len(list_filled(texts)) and not has_values:
+            return HeadingRows((row,), texts)
+    return None
+
+
+def describe_people_across(top: Sequence[Row], report: ReportType) -> str:
+    """Name the layout if a report has a column for each person, and otherwise return nothing."""
+    for row in top[:MAX_HEADING_SEARCH_ROWS]:
+        label, *rest = _read_texts(row)
+        people = list_filled(rest)
+        is_corner = not rank_lms_facts(label).keys().isdisjoint({report.subject})
+        if len(people) > 1 and (_names_identifier(label, report) or is_corner):
+            are_numbers = all(map(read_number_or_nothing, people))
+            has_headings_below = any(rank_lms_facts(other.cells[0]) for other in top if other.line > row.line)
+            if are_numbers or (has_headings_below and not any(map(rank_lms_facts, people))):
+                return f"the report has people across the top, with a column for each. {report.export_advice}"
+    return ""
+
+
+def _names_identifier(text: str, report: ReportType) -> bool:
+    return not rank_lms_facts(text).keys().isdisjoint(report.identifiers)
 
 
 def name_columns(texts: Sequence[str], width: int) -> list[str]:

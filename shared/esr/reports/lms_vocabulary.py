@@ -41,8 +41,12 @@ _HEADINGS: Final = {
         f"{_COURSE}(completed|passed)(date|on|at)",
         f"{_COURSE}?finish(ed)?(date|time|on)|finished",
     ),
-    "expires": ("timeexpires|certificationexpirydate",),
-    "outcome": (f"{_COURSE}?(completion)?status|outcome|result",),
+    "expires": (
+        "(time|date|certification|certificate)?(expiry|expires)(date|time|on|at)?|(certificate|certification)validuntil",
+        "expiredon|dateexpired|certifieduntil|recertifyby|(recertification|refresher)(due|date|duedate)",
+    ),
+    "due": ("datedue|certificationduedate", "(program(me)?)?duedate|timedue|due(on|by)?"),
+    "outcome": (f"{_COURSE}?(completion)?status|outcome|result", "redambergreenstatus", "is(currently)?certified"),
 }
 _ROW_SUBJECTS: Final = frozenset({"user_id", "username", "idnumber", "email", "full_name", "course"})
 

@@ -5,10 +5,11 @@ from typing import BinaryIO, Final
 
 from pydantic import BaseModel
 
+from shared.esr.reports.across import SUBJECT_FACTS, choose_subject_columns
 from shared.esr.reports.choices import describe_changed_headings, list_choice_problems, select_table
-from shared.esr.reports.columns import ColumnChoice, ReportRow, ReportType
+from shared.esr.reports.columns import EVERY_SUBJECT, ColumnChoice, ReportRow, ReportType, SkippedRow
 from shared.esr.reports.fit import explain_misfit
-from shared.esr.reports.lms_vocabulary import rank_lms_facts
+from shared.esr.reports.layouts import explain_impossible_layout, explain_missing_columns
 from shared.esr.reports.reading import ReportReader
 from shared.esr.reports.suggestion import suggest_columns
 from shared.esr.reports.tables import ReportTable, SampledColumn, find_tables
@@ -22,7 +23,7 @@ _SHOWN_FAULTS: Final = 5
 class ReportPreview(BaseModel):
     """A choice of columns, and a few rows as it reads them, by fact. It is usable if there are no problems."""
 
-    headings: list[str]
+    headings: list[str]  # without those of subjects that are read across the top
     choice: dict[str, str]
     rows: list[dict[str, str]]
     problems: list[str]
@@ -72,18 +73,28 @@ def _propose_choice(
     for name in filter(wanted.get, facts):
         if column := table.find_column(wanted[name]):
             preview.choice[name] = column.heading
+        elif wanted[name] == EVERY_SUBJECT and name in SUBJECT_FACTS and choose_subject_columns(table, report, wanted):
+            preview.choice[name] = EVERY_SUBJECT
         else:
             listed = ", ".join(map(repr, headings))
             preview.problems.append(f"the file has no column {wanted[name]!r}. Its columns are {listed}")
-    preview.problems += list_choice_problems(report, preview.choice)
-    if preview.choice.keys().isdisjoint(report.identifiers) and any(map(_names_person, headings)):
-        advice = f"If the report has no {report.identifier_label}, add one and export it again"
-        preview.problems.append(f"a name does not identify anyone. {advice}")
+    preview.problems += _list_layout_problems(table, report, preview.choice)
+    for columns in choose_subject_columns(table, report, preview.choice).values():
+        read = {column.heading for column in columns.values()}
+        preview.headings = [heading for heading in preview.headings if heading not in read]
     return preview
 
 
-def _names_person(heading: str) -> bool:
-    return not rank_lms_facts(heading).keys().isdisjoint({"full_name", "last_name"})
+def _list_layout_problems(table: ReportTable, report: ReportType, choice: ColumnChoice) -> list[str]:
+    """Nobody is asked to choose a column that the layout cannot have."""
+    problems = list_choice_problems(report, choice)
+    if not problems and choice.get("achieved") != EVERY_SUBJECT:
+        return []
+    if layout := explain_impossible_layout(table, report, choice):
+        return [layout]
+    if problems and (kind := explain_missing_columns(table, report, choice)):
+        problems.append(kind)
+    return problems
 
 
 def _renew_choice(table: ReportTable, report: ReportType, remembered: ColumnChoice) -> ColumnChoice:
@@ -100,6 +111,7 @@ def _renew_choice(table: ReportTable, report: ReportType, remembered: ColumnChoi
 def _override(table: ReportTable, choice: ColumnChoice, changes: ColumnChoice) -> dict[str, str]:
     """Apply changes. A column that is given to a fact is taken from the one that had it."""
     taken = [table.find_column(heading) for name, heading in changes.items() if heading != choice.get(name)]
+    taken = list(filter(None, taken))
     kept = {name: heading for name, heading in choice.items() if table.find_column(heading) not in taken}
     return kept | {name: heading.strip() for name, heading in changes.items()}
 
@@ -120,6 +132,10 @@ def _add_rows(preview: ReportPreview, table: ReportTable, report: ReportType) ->
     rows = list(reader.read(table.top))
     preview.rows = [_show_values(row, fitting) for row in rows if row.values][:_SHOWN_ROWS]
     preview.notes += _summarise_faults(rows)
+    preview.notes += _describe_skipped([row for row in reader.skipped if row.line > table.line])
+    if reader.subjects:
+        names = ", ".join(map(repr, reader.subjects))
+        preview.notes.append(f"the {report.subject}s are across the top, and these are read: {names}")
     if grouped := [repr(column.heading) for column in reader.groups.columns if column.heading in fitting.values()]:
         preview.notes.append(f"the report is grouped, so blanks in {', '.join(grouped)} repeat the value above")
     if not table.has_more:
@@ -167,6 +183,15 @@ def _list_date_problems(rows: list[ReportRow]) -> list[str]:
     return []
 
 
+def _describe_skipped(rows: list[SkippedRow]) -> list[str]:
+    lines = sorted(row.line for row in rows)
+    if not lines:
+        return []
+    shown = ", ".join(map(str, lines[:_SHOWN_ROWS]))
+    more = f" and {len(lines) - _SHOWN_ROWS:,} more" if len(lines) > _SHOWN_ROWS else ""
+    return [f"rows that are left out as totals, filters or remarks: {shown}{more}"]
+
+
 def _summarise_faults(rows: list[ReportRow]) -> list[str]:
     faults = [fault for row in rows for fault in row.faults]
     first_lines = {fault.text: fault.line for fault in reversed(faults)}
@@ -183,7 +208,7 @@ def _list_doubts(preview: ReportPreview, report: ReportType) -> list[str]:
     lacks_manager = "manager_employee_number" in facts and not any(name.startswith("manager_") for name in choice)
     if lacks_manager and any(map(names_manager, preview.headings)):
         notes.append("managers are not read. A manager's employee or assignment number is needed, not only a name")
-    if "expires" in facts and "expires" not in choice:
+    if "expires" in facts and choice.keys().isdisjoint({"expires", "due"}):
         notes.append("no column is chosen for the expiry date")
     if "expires" in rank_facts(choice.get("achieved", "")):
         notes.append(f"check the date achieved: {choice['achieved']!r} seems to be the expiry date")

@@ -2,12 +2,14 @@
 
 from collections import Counter
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final
 
 from shared.codes import LmsCode
 from shared.esr.faults import Fault, RecordCode
+from shared.esr.reports.across import SUBJECT_FACTS, is_blank
 from shared.esr.reports.cells import CellError, read_cell, split_full_name
-from shared.esr.reports.columns import ReportFact, ReportRow, ReportType
+from shared.esr.reports.columns import ColumnChoice, ReportFact, ReportRow, ReportType
 from shared.esr.reports.tables import SampledColumn
 from shared.formats.parsing.dates import detect_date_order, is_serial
 from shared.formats.parsing.rows import UnreadableFileError
@@ -115,6 +117,35 @@ class RowConverter:
                 text = "Expiry date could be in 2012 or ESR's 4712 (no expiry). Save the dates with 4-digit years"
                 faults.append(Fault(RecordCode.R103, line, end, text))
         return faults
+
+
+class SubjectConverter(RowConverter):
+    """Converts the cells of one subject across the top, as if they were a row of their own."""
+
+    def __init__(
+        self,
+        report: ReportType,
+        choice: ColumnChoice,
+        name: str,
+        chosen: Mapping[str, SampledColumn],
+        *,
+        counts_from_1904: bool,
+    ) -> None:
+        super().__init__(report, chosen, counts_from_1904=counts_from_1904)
+        self._name = name
+        self._subject_fact = report.subject
+        self._indexes = [chosen[fact].index for fact in SUBJECT_FACTS if fact in chosen]
+        self._unknown_facts = frozenset(choice.keys() - chosen.keys())
+
+    def has_values(self, cells: list[str]) -> bool:
+        """Return whether a row says anything about the subject."""
+        return not all(is_blank(cells[index]) for index in self._indexes)
+
+    def convert(self, line: int, cells: list[str]) -> ReportRow:
+        """Return the subject's values and faults. A fault names the subject, since the line has several."""
+        row = super().convert(line, cells)
+        faults = tuple(replace(fault, text=f"{fault.text}, under {self._name!r}") for fault in row.faults)
+        return ReportRow(line, row.values | {self._subject_fact: self._name}, faults, self._unknown_facts)
 
 
 def _use_start_date(values: dict[str, str], faults: list[Fault]) -> list[Fault]:

@@ -4,7 +4,8 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from shared.esr.reports.columns import OWN_NUMBERS, PERSONAL_FACTS, ReportType
+from shared.esr.reports.across import SUBJECT_FACTS, find_subjects, has_dates_achieved
+from shared.esr.reports.columns import EVERY_SUBJECT, OWN_NUMBERS, PERSONAL_FACTS, ReportType
 from shared.esr.reports.fit import explain_misfit, measure_share
 from shared.esr.reports.groups import count_grouped_columns, fill_sample
 from shared.esr.reports.levels import is_nested, suggest_levels
@@ -39,7 +40,22 @@ def suggest_columns(table: ReportTable, report: ReportType) -> dict[str, str]:
         matcher.match_manager()
         matcher.chosen |= suggest_levels(matcher.list_free())
     matcher.drop_doubtful()
-    return {fact.name: matcher.chosen[fact.name].heading for fact in report.facts if fact.name in matcher.chosen}
+    choice = {fact.name: matcher.chosen[fact.name].heading for fact in report.facts if fact.name in matcher.chosen}
+    if choice.keys().isdisjoint(report.subject_facts):
+        return _suggest_across(table, report, choice)
+    return choice
+
+
+def _suggest_across(table: ReportTable, report: ReportType, choice: dict[str, str]) -> dict[str, str]:
+    """If subjects are across the top, no single column has everyone's dates."""
+    subjects = find_subjects(table, report)
+    if not subjects:
+        return choice
+    across = {name: heading for name, heading in choice.items() if name in report.identifiers}
+    if has_dates_achieved(subjects):
+        labelled = {fact for subject in subjects if "achieved" in subject.columns for fact in subject.columns}
+        across |= {name: EVERY_SUBJECT for name in SUBJECT_FACTS if name in labelled and name in report.facts_by_name}
+    return across
 
 
 class _ColumnMatcher:
@@ -105,6 +121,8 @@ class _ColumnMatcher:
             self.chosen.pop("full_name", None)
         if "achieved" not in self.chosen:
             self.chosen.pop("valid_from", None)
+        if "expires" in self.chosen and self.chosen["expires"].values:
+            self.chosen.pop("due", None)
         employee = self.chosen.get("employee_number")
         if employee and "assignment_number" not in self.chosen and measure_share(employee, _LATER_ASSIGNMENT):
             self.chosen["assignment_number"] = self.chosen.pop("employee_number")

@@ -10,8 +10,16 @@ from typing import BinaryIO, Final
 from shared.codes import LmsCode
 from shared.esr.reports.cells import clean_text, is_placeholder, read_number_or_nothing
 from shared.esr.reports.columns import ReportType
-from shared.esr.reports.furniture import PageFurniture, is_remark, refuse_cut_off_notice
-from shared.esr.reports.heading_rows import HeadingRows, find_heading_rows, name_columns
+from shared.esr.reports.furniture import PageFurniture, refuse_cut_off_notice
+from shared.esr.reports.heading_rows import (
+    HeadingRows,
+    describe_people_across,
+    find_heading_rows,
+    find_subject_heading_row,
+    name_columns,
+)
+from shared.esr.reports.remarks import is_remark
+from shared.formats.parsing.filter_lines import FilterLines
 from shared.formats.parsing.grids import Grid, list_filled, open_grids
 from shared.formats.parsing.headings import Heading, fold_heading
 from shared.formats.parsing.rows import Row, UnreadableFileError
@@ -50,11 +58,14 @@ class ReportTable:
         self.grid = grid
         self.line = headings.rows[0].line
         self.titles = [row for row in top if row.line < self.line]
+        self.heading_rows = headings.rows
         self.top = top[len(self.titles) + len(headings.rows) :]
         """The first rows below the headings."""
         self.has_more = len(top) == TOP_ROWS
         self.furniture = PageFurniture([*self.titles, *headings.rows])
-        data = [row for row in self.top if not self.furniture.includes(row, has_number=False)]
+        filters = FilterLines()
+        data = [row for row in self.top if not filters.includes(row.cells)]
+        data = [row for row in data if not self.furniture.includes(row, has_number=False)]
         while data and is_remark(data[-1]):
             data.pop()
         self.width = _measure_width(headings, data)
@@ -86,10 +97,13 @@ class ReportTable:
 
 def find_tables(file: BinaryIO, report: ReportType, *, top_only: bool = False) -> list[ReportTable]:
     """Return a file's tables: at least one. Raises UnreadableFileError."""
+    tops = {grid: _read_top(grid) for grid in open_grids(file, TOP_ROWS if top_only else 0)}
+    found = {grid: find_heading_rows(top) for grid, top in tops.items()}
+    if not any(found.values()):
+        found = {grid: find_subject_heading_row(top, report) for grid, top in tops.items()}
     tables, rows_without_headings, notes = [], [], []
-    for grid in open_grids(file, TOP_ROWS if top_only else 0):
-        top = _read_top(grid)
-        if headings := find_heading_rows(top):
+    for grid, top in tops.items():
+        if headings := found[grid]:
             tables.append(ReportTable(grid, top, headings))
         else:
             rows_without_headings += top[:1]
@@ -97,7 +111,7 @@ def find_tables(file: BinaryIO, report: ReportType, *, top_only: bool = False) -
     if not tables and not rows_without_headings:
         raise UnreadableFileError(LmsCode.L006, 1)
     if not tables:
-        message = (
+        message = describe_people_across(notes, report) or (
             f"the first {MAX_HEADING_SEARCH_ROWS} rows have no row of headings. The file needs at least 2 columns "
             f"with headings, and one must have each row's {report.identifier_label}"
         )

@@ -10,6 +10,7 @@ from shared.codes import LmsCode
 from shared.common.atomic_files import MOST_BYTES
 from shared.formats.parsing.code_pages import CODE_PAGE_NAMES, WINDOWS
 from shared.formats.parsing.dates import is_serial
+from shared.formats.parsing.filter_lines import FilterLines
 from shared.formats.parsing.headings import HeadingMatch, Headings, column_letters, fold_heading
 from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError, detect_code_page, read_rows
 from shared.formats.parsing.titles import MAX_FOOTNOTE_CELLS, find_data_among_titles, is_footnote
@@ -34,7 +35,7 @@ class CsvFormat:
 
 
 class Table:
-    """A table whose headings were found. Blank rows and footnotes are skipped."""
+    """A table whose headings were found. Blank rows, footnotes and lists of filters are skipped."""
 
     def __init__(self, row: Row, heading_match: HeadingMatch, headings: Headings) -> None:
         self._known = {heading_match.columns[h.name]: h for h in headings.wanted if h.name in heading_match.columns}
@@ -93,10 +94,10 @@ class Table:
         more = len(indexes) - len(names)
         return ", ".join(names) + (f" and {more} more" if more else "")
 
-    def _repair_row(self, cells: list[str]) -> list[str] | None:
+    def _repair_row(self, cells: list[str], filters: FilterLines) -> list[str] | None:
         """Restore a row's width after a spreadsheet changed it. Return None for a blank row or a footnote."""
         filled = [cell for cell in cells if cell and not cell.isspace()]
-        if not filled or (len(filled) <= MAX_FOOTNOTE_CELLS and is_footnote(filled)):
+        if not filled or filters.includes(filled) or (len(filled) <= MAX_FOOTNOTE_CELLS and is_footnote(filled)):
             return None
         if len(cells) > self.width and not "".join(cells[self.width :]).strip():
             return cells[: self.width]
@@ -122,11 +123,13 @@ class _TextTable(Table):
         self._file.seek(start)
         width = self.width
         middle, wide = width // 2, width > MAX_FOOTNOTE_CELLS
+        filters = FilterLines()
         for row in read_rows(self._file, self._form, start, before):
             cells = row.cells
-            if len(cells) == width and cells[0] and cells[middle] and cells[-1] and wide:  # too full for a footnote
+            is_full = len(cells) == width and cells[0] and cells[middle] and cells[-1] and wide
+            if is_full and not filters.is_open:  # too full for a footnote
                 yield row
-            elif (repaired := self._repair_row(cells)) is not None:
+            elif (repaired := self._repair_row(cells, filters)) is not None:
                 yield row if repaired is cells else Row(row.line, row.last_line, row.offset, repaired)
 
     def list_warnings(self) -> list[tuple[LmsCode, str]]:
@@ -146,8 +149,9 @@ class _SheetTable(Table):
         return _read_padded_rows(self._sheet)
 
     def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
+        filters = FilterLines()
         for row in self._sheet.rows(line if offset else self._head.last_line):
-            if (cells := self._repair_row(_pad(row.cells, self.width))) is not None:
+            if (cells := self._repair_row(_pad(row.cells, self.width), filters)) is not None:
                 for column, first_row, text in row.merged:
                     if first_row > self.line:  # do not treat a vertically merged heading as a value
                         cells[column] = text

@@ -15,8 +15,12 @@ _SUM: Final = re.compile(
     r"|[\d,]+ (?:rows?|records?|entries|people)",
     re.IGNORECASE,
 )
+_MADE: Final = "(?:generated|created|exported|downloaded|printed|produced|(?:last )?refreshed|run)"
 _FOOTER: Final = re.compile(
-    r"(?:(?:report )?(?:generated|created|exported|printed|produced|run)|as) (?:on|at|by)\b.*"
+    rf"(?:(?:report )?{_MADE}|(?:data )?as) (?:on|at|by)\b.*"
+    rf"|(?:report )?(?:(?:date|time) {_MADE}|{_MADE} (?:date|time))(?::.*| \d.*)?"
+    rf"|{_MADE}(?::.*| \d\d?[/ -]\w+[/ -]\d.*)"
+    r"|page \d+(?: ?(?:of|/) ?\d+)?"
     r"|end of (?:report|file|list|data)\W*|`{3,}",
     re.IGNORECASE,
 )
@@ -29,7 +33,12 @@ def is_footnote(filled: Sequence[str]) -> bool:
     first = filled[0].strip()
     if _SUM.fullmatch(first):
         return all(_FIGURE.fullmatch(cell) for cell in filled[1:])
-    return bool(_FOOTER.fullmatch(first))
+    return is_footer(first)
+
+
+def is_footer(text: str) -> bool:
+    """Return whether a text says when or by whom a report was made, or numbers its page."""
+    return bool(_FOOTER.fullmatch(text))
 
 
 def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns: Mapping[int, Heading]) -> int:

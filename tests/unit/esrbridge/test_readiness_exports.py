@@ -6,7 +6,7 @@ import pytest
 
 from esrbridge.readiness.full_names import KnownNames, Name, may_be_same_name
 from esrbridge.readiness.lms_exports import COMPLETIONS, USERS, ExportReader
-from esrbridge.readiness.sheets import MATCH_NOBODY, UNREADABLE
+from esrbridge.readiness.sheets import LEFT_OUT, MATCH_NOBODY, UNREADABLE
 from esrbridge.readiness.spreadsheet import Spreadsheet
 from shared.errors import ConfigurationError
 from shared.platform.plan_workbook import SpooledSheets
@@ -137,3 +137,59 @@ def test_suspension_is_read_the_way_round_that_the_heading_says(read, heading, i
 def test_other_words_for_the_completion_date_outrank_a_start(read, heading):
     copy = read("Login,Surname\na,Mock\n", f"Login,Course Name,Start Date,{heading}\na,Fire,1 Oct 2026,2 Oct 2026\n")
     assert copy.training == {"2": {"Fire": ("2026-10-02", "")}}
+
+
+USER = "Login,Surname\na,Mock\n"
+
+
+@pytest.mark.parametrize(
+    ("headings", "cells", "expiry"),
+    [
+        ("Certification Name,Date due", "12 Oct 2027 at 00:00", "2027-10-12"),
+        ("Program Name,Certification due date", "12 Oct 2027", "2027-10-12"),
+        (
+            "Program Name,Status,Due date",
+            "Certified (prior to unassigned from certification),12 Oct 2027",
+            "2027-10-12",
+        ),
+        ("Program Name,Red-amber-green status,Date due", "Window opens 12 Jul 2027,12 Oct 2027", "2027-10-12"),
+        ("Program Name,Is certified,Date due", "Yes,12 Oct 2027", "2027-10-12"),
+        ("Certification Name,Status,Date due", "Expired,12 Dec 2026", "2026-12-12"),
+        ("Certification Name,Date due,Expiration date", "31 Oct 2026,12 Oct 2027", "2027-10-12"),
+        ("Course Name,Expires on", "12 Oct 2027", "2027-10-12"),
+        ("Course Name,Certificate expiry date", "12 Oct 2027", "2027-10-12"),
+        ("Course Name,Valid until", "12 Oct 2027", "2027-10-12"),
+        ("Certification Name,Window opens", "12 Jul 2027", ""),
+        ("Certification Name,Date due", "1 Oct 2026", ""),
+        ("Program Name,Status,Date due", "Complete,31 Dec 2026", ""),
+        ("Course Name,Due date", "31 Dec 2026", ""),
+    ],
+)
+def test_a_due_date_is_the_expiry_only_of_a_certification(read, headings, cells, expiry):
+    copy = read(USER, f"Login,Date completed,{headings}\na,12 Oct 2026,Fire,{cells}\n")
+    assert copy.training == {"2": {"Fire": ("2026-10-12", expiry)}}
+    assert any("gives no expiry" in note for note in copy.notes) == (not expiry)
+
+
+@pytest.mark.parametrize(
+    ("text", "has_remedy"),
+    [("Login,Fire,Sepsis\na,1 Oct 2026,2 Oct 2026\n", False), ("Login,Course Name,When\na,Fire,\n", True)],
+)
+def test_a_refusal_offers_a_choice_of_column_only_if_the_layout_can_have_it(tmp_path, text, has_remedy):
+    path = tmp_path / "completions.csv"
+    path.write_text(text)
+    spreadsheet = Spreadsheet("lms-completions", path, COMPLETIONS)
+    message = str(spreadsheet.refuse(" ".join(spreadsheet.choose_columns({}).problems)))
+    assert ("FACT=HEADING" in message) == has_remedy
+    assert has_remedy or '--lms-completions-column "achieved=*"' in message
+
+
+def test_rows_without_training_are_listed_and_their_deadlines_ignored(read, sheets):
+    copy = read(
+        "Login,Surname,Deleted\na,Mock,No\nb,Test,Yes\n",
+        "Login,Certification Name,Status,Date completed,Date due\n"
+        "a,Fire,Not certified,,1 Feb 2027\na,Blood,Not certified,1 Oct 2026,1 Feb 2027\na,Falls,Assigned,,Overdue!\n"
+        "a,Sepsis,Certified,,1 Feb 2027\n",
+    )
+    assert (copy.training, copy.undated) == ({}, {"2": {"Sepsis"}})
+    assert [sheets.count_rows(sheet) for sheet in (LEFT_OUT, UNREADABLE)] == [5, 0]
