@@ -10,7 +10,7 @@ from esrbridge.setup.trust_copy import TrustDraft
 from esrbridge.setup.yaml_text import cut_section
 from shared.config import TrustConfig, load_config
 from shared.config.frameworks import FRAMEWORK
-from shared.config.loading import TrustSection, read_settings
+from shared.config.loading import EXTRA_HOLIDAYS, TrustSection, read_settings
 from shared.formats.parsing.text import read_text
 from shared.formats.parsing.yaml_reader import read_yaml
 
@@ -55,6 +55,9 @@ def _read_trust(section: TrustSection, folder: Path, added: dict[str, Any]) -> T
     data = read_yaml(text).data
     for name in section.place:
         data = data[name]
+    if section.trust and section.trust.calendar.extra_holidays:  # they include those of the pilot's top level
+        holidays = [day.isoformat() for day in section.trust.calendar.extra_holidays]
+        data["calendar"] = (data.get("calendar") or {}) | {EXTRA_HOLIDAYS: holidays}
     return TrustDraft(data | added, cut_section(text, section.place), folder)
 
 

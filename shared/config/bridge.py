@@ -246,6 +246,11 @@ class TrustConfig(MappingSet):
             on_bank_holidays = self.calendar.on_bank_holidays
         return self.calendar.with_days_off(weekend, on_bank_holidays=on_bank_holidays)
 
+    def add_holidays(self, days: tuple[date, ...]) -> Self:
+        """Return the settings with the host's one-off holidays."""
+        holidays = tuple(sorted({*self.calendar.extra_holidays, *days}))
+        return self.model_copy(update={"calendar": self.calendar.model_copy(update={"extra_holidays": holidays})})
+
     def go_live(self) -> Self:
         """Return the settings of the trust after its go-live was approved."""
         live = self.model_copy(update={"mode": "live"})
@@ -315,6 +320,8 @@ class BridgeConfig(_Section):
     """A folder next to ``bridge.yaml`` that holds additional trusts, one per file."""
     framework: str = ""
     """A ``.yaml`` file, relative to ``bridge.yaml``, that extends or replaces the CSTF for every trust."""
+    extra_holidays: tuple[Day, ...] = ()
+    """One-off bank holidays, which are added to every trust's ``calendar.extra_holidays``."""
     console: ConsoleSettings = ConsoleSettings()
     """Access to the console and its API. Without it, nobody can sign in."""
     _pauses: Mapping[str, Pause] = {}

@@ -19,6 +19,7 @@ from shared.formats.parsing.yaml_reader import DuplicateKey, InvalidYamlError, K
 
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
+EXTRA_HOLIDAYS: Final = "extra_holidays"
 
 READINESS_SETTINGS: Final = "readiness.yaml"
 """Marks the folder of a readiness report, which has no ``bridge.yaml``."""
@@ -124,6 +125,7 @@ def read_settings(path: Path) -> LoadedSettings:
             _parse_section(path, (TRUSTS, number), entry, lines, frameworks) for number, entry in enumerate(trust_list)
         ]
         sections = [_add_duplicate_errors(section, document.duplicates) for section in inline] + sections
+    sections = _add_holidays(sections, data.get(EXTRA_HOLIDAYS))
     # Validate the rest of the file. The list of trusts is included only if it is not a valid list.
     has_valid_list = isinstance(trust_list, list) or (trust_list is None and folder)
     rest = {**data, TRUSTS: []} if has_valid_list else data
@@ -153,6 +155,17 @@ def _validate_top_level(path: Path, data: Any, lines: LineMap) -> list[SettingsE
     except ValidationError as error:
         return list(convert_validation_error(error, BridgeConfig, path, lines))
     return []
+
+
+def _add_holidays(sections: list[TrustSection], setting: object) -> list[TrustSection]:
+    """Give each trust the host's holidays, because each trust's settings are stored on their own."""
+    if not setting:
+        return sections
+    try:
+        days = BridgeConfig.model_validate({EXTRA_HOLIDAYS: setting}).extra_holidays
+    except ValidationError:
+        return sections  # validating the whole file reports why
+    return [replace(entry, trust=entry.trust.add_holidays(days)) if entry.trust else entry for entry in sections]
 
 
 def _parse_console(data: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any YAML

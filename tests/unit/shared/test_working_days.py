@@ -7,9 +7,12 @@ import pytest
 from services.confirmations.deadlines import due_at
 from services.ingest.arrival.calendar import FeedArrival, find_alarms
 from shared.common.working_days import list_bank_holidays
-from shared.config import WEEKDAYS
+from shared.config import WEEKDAYS, load_config
 from shared.config.defaults import list_missed_defaults
-from tests.support.trust_settings import build_trust_config
+from shared.config.loading import read_settings
+from shared.errors import ConfigurationError
+from shared.settings.parts import split_config
+from tests.support.trust_settings import build_trust_config, format_settings
 
 MAUNDY_THURSDAY = date(2026, 4, 2)
 GOOD_FRIDAY, SATURDAY, ONE_OFF = date(2026, 4, 3), date(2026, 4, 11), date(2026, 6, 5)
@@ -86,3 +89,16 @@ def test_days_and_holidays_are_separate(defaults, days, on_saturday, on_holidays
 def test_check_mentions_a_released_calendar_that_could_surprise(calendar, codes):
     missed = list_missed_defaults(build_trust_config(vpd="991", defaults="0.5", calendar=calendar))
     assert {change.code for change in missed if "calendar" in change.text} == codes
+
+
+def test_a_hosts_holiday_reaches_every_trust_and_its_stored_settings(tmp_path):
+    file = tmp_path / "bridge.yaml"
+    trusts = [{"vpd": "991"}, {"vpd": "992", "calendar": {"extra_holidays": ["2026-06-08"]}}]
+    file.write_text(format_settings({"extra_holidays": ["05/06/2026"], "trusts": trusts}))
+    assert [trust.file_calendar.expects(ONE_OFF) for trust in load_config(file).trusts] == [False, False]
+    stored = [part.said["trust"]["calendar"] for part in split_config(read_settings(file)).parts[:2]]
+    assert stored == [{"extra_holidays": ["2026-06-05"]}, {"extra_holidays": ["2026-06-05", "2026-06-08"]}]
+
+    file.write_text(format_settings({"extra_holidays": ["31/06/2026"], "trusts": trusts}))
+    with pytest.raises(ConfigurationError, match=r"extra_holidays\.0"):
+        load_config(file)
