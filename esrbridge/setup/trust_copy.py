@@ -110,7 +110,7 @@ def _choose_name(copy: TrustCopy, file: NamedFile, content: bytes | None, folder
     if len(file.key) == 1:
         stem, suffix = copy.vpd, ".yaml"
     else:
-        stem, suffix = f"{copy.vpd}-{written.stem}", written.suffix
+        stem, suffix = f"{copy.vpd}-{written.stem}", written.suffix if file.kind is FileKind.SECRET else ".yaml"
     names = (f"{file.kind}/{stem}{f'-{number}' if number > 1 else ''}{suffix}" for number in count(1))
     unused = (name for name in names if name not in copy.files and name not in copy.missing)
     return next(name for name in unused if _can_hold(folder / name, content))

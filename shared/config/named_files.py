@@ -35,7 +35,7 @@ def list_named_files(section: object) -> Iterator[NamedFile]:
         if key == ("framework",):
             yield NamedFile(key, FileKind.FRAMEWORK, value)
         elif key[:2] in _PROFILE_KEYS:
-            if value.endswith((".yaml", ".yml")):
+            if "/" in value or value.endswith((".yaml", ".yml")):  # otherwise it is built in
                 yield NamedFile(key, FileKind.PROFILE, value)
         elif name.endswith("_file") and not name.endswith("_per_file"):
             yield NamedFile(key, FileKind.SECRET, value)

@@ -19,6 +19,7 @@ EXCEPTIONS = (
     "unit/shared/formats/test_framework.py",
     "unit/shared/lms/files/test_profile.py",
     "unit/shared/settings/test_revocation.py",
+    "unit/esrbridge/test_init_host.py",
     "unit/esrbridge/test_profile_check.py",
     "service/test_service_start.py",
     "e2e/commands/test_check.py",

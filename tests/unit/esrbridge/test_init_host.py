@@ -5,6 +5,7 @@ import re
 import shutil
 import stat
 import subprocess
+from datetime import date
 from pathlib import Path
 
 import pytest
@@ -53,7 +54,7 @@ def write(path, text):
 def test_the_folder_holds_everything_that_the_trust_names(host, tmp_path):
     given = tmp_path / "given"
     files = {
-        "--profile": write(given / "Our ESR.yaml", EXAMPLE.read_text()),
+        "--profile": write(given / "Our ESR.YAML", EXAMPLE.read_text()),
         "--framework": write(given / "subjects.yml", FRAMEWORK),
         "--lms-secret-file": write(given / "secret", "for the LMS"),
         "--esr-password-file": write(given / "sftp/secret", "for ESR"),
@@ -232,6 +233,12 @@ def test_a_pilots_trusts_keep_their_settings_comments_and_files(host, pilot):
         assert trust.lms.token_file.read_text() == "a-token"
         assert (host / f"frameworks/{vpd}.yaml").read_text() == FRAMEWORK
     assert not expected
+
+
+def test_a_pilots_holidays_become_its_trusts(host, pilot):
+    write(pilot / "bridge.yaml", (pilot / "bridge.yaml").read_text() + "extra_holidays: [04/06/2027]")
+    init(host, "--from", pilot)
+    assert {trust.calendar.extra_holidays for trust in load_trusts(host).values()} == {(date(2027, 6, 4),)}
 
 
 def test_a_pilots_framework_does_not_reach_the_hosts_other_trusts(host, pilot):
