@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from cryptography import x509
 from fastapi import FastAPI, Request
 from joserfc.jwk import ECKey
 
@@ -123,7 +124,7 @@ def test_sftp(folder, tmp_path):
 
 
 def test_directory(folder, tmp_path):
-    certificate = make_authority(tmp_path).certify(tmp_path / "server.pem")
+    certificate = make_authority(tmp_path).certify(tmp_path / "server.pem", x509.DNSName("localhost"))
     with directory_server(tmp_path / "slapd", certificate, {}) as server:
         directory = server.settings(url=f"ldap://127.0.0.1:{server.plain_port}", ca_file=None).model_dump()
         assert run_doctor(folder, 0, accounts={"directory": directory})["accounts.directory"]["status"] == "ok"
