@@ -27,6 +27,7 @@ TESTS = (
     "tests/integration/db",
     "tests/dialects/test_posts.py",
     "tests/dialects/test_rereading.py",
+    "tests/acceptance/test_catalogue.py",
     "tests/acceptance/test_outcomes.py",
     "tests/acceptance/test_recall.py",
 )
@@ -51,7 +52,7 @@ def record_folder(release: str, place: Path) -> None:
     """Run the story, and store the folder that it leaves."""
     with open_trust(place, simulated=True) as trust, keep_database_running(trust.folder) as server:
         tune_for_tests(server.url)
-        trusts = [trust, *map(trust.add_trust, ("902", "903", "904"))]
+        trusts = [trust, *map(trust.add_trust, ("902", "903", "904", "905"))]
         names = run_story(*trusts)
         database = dump_database(trust.folder, server.url)
         folder = json.dumps(dump_folder(trusts) | {"names": names})

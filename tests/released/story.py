@@ -1,4 +1,4 @@
-"""The story whose folder a release records: four trusts on one Totara, which use as many features as possible.
+"""The story whose folder a release records: five trusts on one Totara, which use as many features as possible.
 
 It ends with one of everything on hold and nothing else left to do, so the next night must write nothing.
 """
@@ -12,7 +12,7 @@ from shared.config.defaults import FIRST_VERSION
 from tests.acceptance.established import add_old_account
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, Trust
-from tests.released import listed_trust
+from tests.released import catalogue_trust, listed_trust
 
 WHY = ("--why", "agreed with the trust")
 FIRST_DAY = date(2026, 2, 26)
@@ -23,21 +23,28 @@ STAFF = (
 )  # fmt: skip
 
 
-def run_story(trust: Trust, planning: Trust, merging: Trust, listed: Trust) -> dict[str, str]:
+def run_story(trust: Trust, planning: Trust, merging: Trust, listed: Trust, changing: Trust) -> dict[str, str]:
     """Run the story, and return the IDs that ``list_read_commands`` needs.
 
     ``trust`` goes live. ``planning`` shares its site and stays in plan mode. ``merging`` merges into it.
-    ``listed`` has a staff list.
+    ``listed`` has a staff list, and ``changing`` sees changes of the catalogue.
     """
     trust.clock.set(trust.clock.now() - (trust.first_day - FIRST_DAY))
-    trust.first_day = planning.first_day = merging.first_day = listed.first_day = FIRST_DAY
+    for each in (trust, planning, merging, listed, changing):
+        each.first_day = FIRST_DAY
     trust.agree(listed, "shared-site")
+    trust.agree(changing, "shared-site")
     listed_people = listed_trust.set_up(listed)
+    learners = catalogue_trust.set_up(changing)
     people = _set_up(trust, planning, merging)
     listed_trust.send_staff_list(listed, listed_people)
+    catalogue_trust.add_course(changing, learners)
     _go_live(trust, planning, merging, people)
+    catalogue_trust.settle_course(changing)
     _change_people_and_training(trust, planning, merging, people)
+    catalogue_trust.edit_id_number(changing)
     _correct_and_erase(trust, people)
+    catalogue_trust.leave_change_open(changing, learners)
     _hold_changes(trust, planning, merging, people)
     names = _leave_work_open(trust, planning, people)
     listed_trust.leave_work_open(listed)
@@ -253,4 +260,5 @@ def list_read_commands(names: dict[str, str]) -> list[str]:
         "check FOLDER --json",
         *(f"{command.format(**names)} --trust 901" for command in of_live_trust),
         *(f"{command} --trust 904" for command in listed_trust.READ_COMMANDS),
+        *(f"{command} --trust 905" for command in catalogue_trust.READ_COMMANDS),
     ]
