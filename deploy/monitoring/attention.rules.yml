@@ -467,7 +467,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: notifications are not reaching a recipient ({{ $value }} in total; {{ $labels.code }})"
-          description: "Correct the recipient or the channel's settings, then run `esrbridge admin notify test`."
+          description: "{{ if eq $labels.code \"LOGIN_REFUSED\" }}The hosting team must restore the mail account in `console.mail`. Messages wait until then.{{ else if eq $labels.code \"ACCESS_REFUSED\" }}Replace the channel's secret or URL. Its messages wait until then.{{ else }}Correct the recipient or the channel's settings, then run `esrbridge admin notify test`.{{ end }}"
           runbook_url: docs/runbook.md#notificationsfailing
       - alert: FullFileNeeded
         expr: >-

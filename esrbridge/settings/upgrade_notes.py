@@ -27,6 +27,8 @@ ASSIGNING_REVISION: Final = "outbound_0044"
 """The revision since which recording training need not assign anyone, in 0.4.0."""
 OUTCOMES_REVISION: Final = "outbound_0048"
 """The revision since which outcomes are judged, in 0.5.0."""
+COVERAGE_REVISION: Final = "outbound_0052"
+"""The revision since which unmapped training can be counted, in 0.6.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,9 +267,9 @@ TRUST_NOTES: Final = (
     ),
     UpgradeNote(
         "prior-learning",
-        "with Totara's plugin 6.0 or Moodle's 5.0, a completion by RPL or with an unexplained date will wait for "
-        "approval, and not count until ESR has it. What ESR has already stays, but renewals without evidence will "
-        "need attention",
+        "with plugin 6.0 for Totara or plugin 5.0 for Moodle, a completion by RPL or with an unexplained date will "
+        "wait for approval, and not count until ESR has it. What ESR has already stays, but renewals without evidence "
+        "will need attention",
         "Choose with 'basis' in the mappings, and list what was sent for a recall (docs/reference/prior-learning.md).",
         concerns=lambda trust: Capability.REPORTS_BASIS in trust.lms.learning_capabilities,
         revision=SURGES_REVISION,
@@ -316,6 +318,31 @@ TRUST_NOTES: Final = (
         concerns=lambda trust: trust.profile not in list_profiles(),
         revision=OUTCOMES_REVISION,
     ),
+    UpgradeNote(
+        "version-periods",
+        "another version of a competence meets a requirement only for the period of what is required, so compliance "
+        "can fall",
+        "Tell whoever reports the figures. Closed months keep theirs (docs/reference/requirements.md).",
+        rows="competency.facts WHERE vpd = :vpd AND entity = 'competency_element'",
+        revision=COVERAGE_REVISION,
+    ),
+    UpgradeNote(
+        "earlier-rejections",
+        "a completion, certification or suspension that was rejected earlier will be a task, if the system that it "
+        "came from still has it",
+        "Correct it there, or set the task aside.",
+        rows="""outbound.decisions WHERE (vpd, decision) = (:vpd, 'reject')
+            AND subject IN ('suspensions', 'esr-completions', 'lms-completions')""",
+        revision=COVERAGE_REVISION,
+    ),
+    UpgradeNote(
+        "new-plugins",
+        "the LMS's plugin has a new release, which explains more to learners and administrators",
+        "Install it. In Moodle, also run its set-up again, because Moodle 5.3 refuses the service account that earlier "
+        "releases made (docs/hosting/upgrade-notes.md).",
+        concerns=lambda trust: Capability.REPORTS_BASIS in trust.lms.learning_capabilities,
+        revision=COVERAGE_REVISION,
+    ),
 )
 
 CONSOLE_TOKENS: Final = UpgradeNote(
@@ -345,6 +372,14 @@ SERVICE_NOTES: Final = (
         "the service ingest calls people and competency, and the console has pages under /manual",
         "If you write your own network or proxy rules, allow both as the Helm chart does. Load the new alert rules.",
         revision=OUTCOMES_REVISION,
+    ),
+    UpgradeNote(
+        "servers",
+        "Compose names RabbitMQ 4.2, which starts empty in place of 4.3, and is refilled. No service starts behind a "
+        "connection pooler in transaction mode",
+        "To keep 4.3, set RABBITMQ_IMAGE first. Put a pooler in session mode. Load the new alert rules "
+        "(docs/hosting/upgrade-notes.md).",
+        revision=COVERAGE_REVISION,
     ),
 )
 """For the hosting team of running services."""

@@ -19,12 +19,14 @@ HELD = {
 }  # fmt: skip
 """The kinds of issue that every recorded folder has waiting for a decision."""
 
-REJECTED = {"0.3.0": {"repairs"}, "0.4.0": {"repairs"}, "0.5.0": {"repairs"}}
+REJECTED = {release: {"repairs"} for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0")}
 """By release, the holds whose rejection it recorded. They need no more attention."""
 STILL_ASSIGNING = {(vpd, "training-assigns"): None for vpd in ("901", "903")}
 """902 has recorded no training."""
 PRIOR_LEARNING = {(vpd, "prior-learning"): None for vpd in ("901", "902", "903")}
+AFTER_0_5 = ("version-periods", "new-plugins")
 NEW_CHECKS = {
+    **{(vpd, code): None for vpd in ("901", "902", "903") for code in AFTER_0_5},
     **{(vpd, "outcomes"): None for vpd in ("901", "902")},
     **{(vpd, "framework-names"): None for vpd in ("901", "902", "903")},
 }
@@ -52,6 +54,7 @@ EXPECTED_CHANGES = {
         **NEW_CHECKS,
     },
     "0.4.0": NEW_CHECKS,
+    "0.5.0": {(vpd, code): None for vpd in ("901", "902", "903", "904") for code in AFTER_0_5},
 }
 """By release, what ``check`` lists for each trust, with its count."""
 

@@ -170,7 +170,13 @@ def test_upgrade_notes_from_the_settings_go_only_to_the_trusts_that_they_concern
     certain = [(change["vpd"], change["code"]) for change in changes if change["is_certain"] and change["vpd"]]
     assert (result.exit_code, certain) == (
         0,
-        [("991", "moodle-plugin"), ("991", "retention"), ("991", "prior-learning"), ("992", "subjects-differ")],
+        [
+            ("991", "moodle-plugin"),
+            ("991", "retention"),
+            ("991", "prior-learning"),
+            ("991", "new-plugins"),
+            ("992", "subjects-differ"),
+        ],
     )
     assert changes[0]["code"] == "database-unread"
     text = check(tmp_path, "--no-secrets", "--upgrade").stdout

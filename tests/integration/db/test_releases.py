@@ -107,7 +107,9 @@ async def test_check_reads_a_released_database_and_leaves_it_unmigrated(release:
     result = await asyncio.to_thread(run_cli, "check", tmp_path, "--json", "--no-secrets", "--upgrade", env=environment)
     codes = {change["code"] for change in json.loads(result.stdout).get("upgrade", ())}
     assert ("network-rules" in codes, "skips-a-release" in codes) == (is_earlier(release, "0.3.0"), release == "0.1.0")
-    assert bool(codes - {"surges", "emptied-jobs", "framework-names", "new-routes"}) == is_earlier(release, "0.3.0")
+    later_codes = {"surges", "emptied-jobs", "framework-names", "new-routes", "version-periods", "servers"}
+    assert bool(codes - later_codes) == is_earlier(release, "0.3.0")
+    assert ("servers" in codes) == is_earlier(release, "0.6.0")
     assert ("new-routes" in codes) == is_earlier(release, "0.5.0")
     assert "database-unread" not in codes
     assert await rows_of(empty_database, _TABLES) == tables
@@ -118,9 +120,9 @@ async def test_notes_after_0_3_are_only_for_the_trusts_concerned(empty_database,
     await load(empty_database, "0.3.0")
     (tmp_path / "ours.yaml").write_text("extends: esr-cstf")
     write_config(tmp_path, [trust_section("901", "Example") | {"profile": "ours.yaml"}, trust_section("999", "Other")])
-    codes = ("own-profile", "surges", "emptied-jobs", "framework-names", "profile-corrections")
+    codes = ("own-profile", "surges", "emptied-jobs", "framework-names", "profile-corrections", "version-periods")
     for url, expected in (
-        (empty_database, [("", "new-routes"), *(("901", code) for code in codes)]),
+        (empty_database, [("", "new-routes"), ("", "servers"), *(("901", code) for code in codes)]),
         (database, []),
     ):
         environment = {"ESRBRIDGE_ADMIN_DATABASE_URL": url}
