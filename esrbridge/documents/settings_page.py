@@ -27,6 +27,7 @@ _OTHER_VARIABLES: Final = {
     (PREFIX_VARIABLE,): "The prefix of the database roles, for a second installation on one server.",
     ("ESRBRIDGE_SECRETS_DIR",): "The folder of secret files. The default is `/run/secrets`. Environment only.",
     (CA_FILE_VARIABLE,): "A PEM file of certificate authorities to trust besides the system's. Environment only.",
+    ("ESRBRIDGE_IMAGE",): "The image that `esrbridge init --host` names in Compose's `.env`. Environment only.",
     ("ESRBRIDGE_RABBITMQ_SERVER",): "For development: the `rabbitmq-server` program to start. Environment only.",
     ("HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY"): "The proxy for calls to other systems. Environment only.",
     ("OTEL_EXPORTER_OTLP_ENDPOINT",): "Where traces are sent. OpenTelemetry's other `OTEL_EXPORTER_OTLP_` variables "

@@ -63,10 +63,10 @@ def make_data_folders(data: Path) -> None:
         make_data_folder(data / name)
 
 
-def find_files_folder(folder: Path) -> Path | None:
-    """Return the host's folder for the trusts' files, if ``.env`` names one."""
+def find_data_folder(folder: Path, name: str) -> Path | None:
+    """Return the host's folder for ``files``, ``archive`` or ``exports``, if ``.env`` names one."""
     text = (folder / ENV).read_text("utf-8") if (folder / ENV).exists() else ""
-    paths = re.findall(r"^ESRBRIDGE_FILES=(/\S+)\s*$", text, re.MULTILINE)
+    paths = re.findall(rf"^ESRBRIDGE_{name.upper()}=(/\S+)\s*$", text, re.MULTILINE)
     return Path(paths[-1]) if paths else None
 
 

@@ -95,7 +95,7 @@ def open_host_folder(path: Path, data: Path | None) -> HostFolder:
             f"{path / CONFIG} has no 'trusts_from', so it is not a host's. To take it over, give a new folder and "
             f"--from {path}"
         )
-    files = compose_files.find_files_folder(path)
+    files = compose_files.find_data_folder(path, "files")
     if data and (files is None or files.resolve() != (data / "files").resolve()):
         raise ConfigurationError(f"--data applies only to a new folder. To move the data, edit {path / ENV}")
     framework = read_yaml(read_text(path / CONFIG)).data.get(FRAMEWORK)
@@ -129,7 +129,7 @@ def add_trusts(
     for path in (folder.trusts_folder, folder.path / FileKind.PROFILE, folder.path / FileKind.FRAMEWORK):
         host_files.make_folder(path)
     missing = _write_host(folder, host, pilot.framework if pilot else None) if host else []
-    files = compose_files.find_files_folder(folder.path)
+    files = compose_files.find_data_folder(folder.path, "files")
     is_waiting = bool(pilot and pilot.has_data)
     for trust in trusts:
         for name, content in trust.files.items():

@@ -6,6 +6,7 @@ from typing import Final
 
 from esrbridge.folder import CONFIG
 from esrbridge.settings.validation import validate_settings
+from esrbridge.setup.compose_files import find_data_folder
 from esrbridge.setup.host_files import CONTAINER_USER, can_give_to_containers
 from esrbridge.setup.host_folder import AddedTrusts
 from esrbridge.setup.pilot import Pilot
@@ -61,6 +62,7 @@ def _list_start_steps(added: AddedTrusts) -> Iterator[str]:
 def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
     """Yield the steps of docs/hosting/moving.md. A trust that started empty would repeat the pilot's work."""
     folder, vpds = added.folder, [trust.vpd for trust in added.trusts]
+    exports = find_data_folder(folder.path, "exports") or "EXPORTS"
     source = shlex.quote(str(pilot.folder))
     yield "The pilot has data, so the services do not read these settings yet. See docs/hosting/moving.md"
     if folder.is_new:
@@ -74,7 +76,7 @@ def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
         export = f'esrbridge admin export {vpd} {vpd}.zip --folder {source} --hand-over --why "moving to the host"'
         yield f"Where the pilot runs: {export}"
     for vpd in vpds:
-        yield f"Copy {vpd}.zip to the folder ESRBRIDGE_EXPORTS of .env, and give it to user {CONTAINER_USER}"
+        yield f"install -o {CONTAINER_USER} -m 600 {vpd}.zip {exports}/"
         yield f'{_IN_ADMIN} import {vpd} /exports/{vpd}.zip --files files --archive archive --why "moving here" --yes'
     for vpd in vpds:
         yield f'{_IN_ADMIN} resume {vpd} --why "imported"'

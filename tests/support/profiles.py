@@ -8,6 +8,15 @@ from shared.esr import load_profile
 from shared.formats.file_snapshot import FileSnapshot
 
 EXAMPLE = Path(__file__).parents[2] / "docs" / "examples" / "example-esr.yaml"
+SPLIT = """
+records: {HDR: [record_type F(3) M, created T M]}
+kinds:
+  GOF: {records: [PRA]}
+  GOC: {records: [PRA, PRD]}
+  LF: {role: full, counter: learning, name: "LF{date}{seq}.csv", header: HDR, trailer: TRL, records: [CDA, CMA]}
+  LC: {role: changes, counter: learning, name: "LC{date}{seq}.csv", header: HDR, trailer: TRL, records: [CMA, CMD, CDD]}
+"""
+"""Changes to the example with which people and training come in separate files."""
 
 
 def vary_example(changes=""):

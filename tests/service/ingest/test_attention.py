@@ -2,7 +2,6 @@
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import pytest
 from sqlalchemy import text
@@ -16,9 +15,9 @@ from shared.db.engine import make_engine
 from shared.platform.features.declaration import load_service
 from shared.platform.progress.store import WorkReader
 from tests.support.features import find_issues
+from tests.support.ingest.file_rows import NOW, add_file
 from tests.support.trust_settings import build_trust_config
 
-NOW = datetime.now(UTC)
 TODAY, YESTERDAY = NOW.strftime("%Y%m%d"), (NOW - timedelta(days=1)).strftime("%Y%m%d")
 TRUSTS_SERVED = (build_trust_config(vpd="991", name="Fern Valley"), build_trust_config(vpd="992"))
 
@@ -29,20 +28,6 @@ async def connection(database: str, passwords: Mapping[str, str]) -> AsyncIterat
     async with engine.connect() as connection:
         yield connection
     await engine.dispose()
-
-
-async def add_file(
-    connection: AsyncConnection, status: str, code: str = "", hours: float = 0, **overrides: Any
-) -> None:
-    """Insert a file that arrived ``hours`` hours ago."""
-    at = NOW - timedelta(hours=hours)
-    row = {
-        "vpd": "991", "name": f"F{TODAY}{hours}{status}", "sha256": f"{status}{code}", "origin": "esr", "size": 1,
-        "mtime_ns": 1, "received_at": at, "status": status, "code": code, "stream": "feed",
-        "number": int(f"{at:%Y%m%d}00000001"),
-    } | overrides  # fmt: skip
-    names = ", ".join(row)
-    await connection.execute(text(f"INSERT INTO ingest.files ({names}) VALUES (:{', :'.join(row)})"), row)
 
 
 async def add_alarm(connection: AsyncConnection, kind: str, subject: str) -> None:

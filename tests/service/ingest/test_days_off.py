@@ -11,10 +11,9 @@ from shared.common.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
-from tests.service.ingest.test_attention import add_file
-from tests.support.profiles import vary_example
+from tests.support.ingest.file_rows import add_file
+from tests.support.profiles import SPLIT, vary_example
 from tests.support.trust_settings import build_trust_config
-from tests.unit.services.ingest.test_feed_kinds import SPLIT
 
 
 def in_april(day, hour=3):

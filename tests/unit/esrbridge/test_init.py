@@ -14,12 +14,7 @@ from esrbridge.setup import new_folder
 from shared.config import load_config
 from shared.config.defaults import FIRST_VERSION, VERSIONS
 from tests.support.cli import run_cli
-
-HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB"
-TOTARA = ("--lms", "totara", "--lms-url", "https://learn.trust.example/", "--client-id", "bridge")
-MOODLE = ("--lms", "moodle", "--lms-url", "https://learn.trust.example")
-FTPS = ("--esr", "ftps", "--esr-host", "esr.example", "--esr-user", "trust", "--esr-port", "990")
-SFTP = ("--esr", "sftp", "--esr-host", "esr.example", "--esr-user", "trust", "--esr-host-key", HOST_KEY)
+from tests.support.init_options import FTPS, MOODLE, SFTP, TOTARA
 
 
 def load_trust(folder):

@@ -16,9 +16,9 @@ from esrbridge.cli import app
 from esrbridge.commands import setup
 from shared.config import load_config
 from tests.support.cli import run_cli
+from tests.support.init_options import MOODLE, SFTP
 from tests.support.profiles import EXAMPLE
 from tests.unit.deploy.chart import ROOT
-from tests.unit.esrbridge.test_init import MOODLE, SFTP
 
 FRAMEWORK = "subjects: [{key: fire_safety, names: [Fire Safety Awareness]}]\n"
 

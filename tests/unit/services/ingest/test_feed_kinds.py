@@ -9,17 +9,9 @@ from services.ingest.checking.admission import build_policy
 from services.ingest.domain import FEED_STREAM, StreamFile, decide_admissions, number_undated_file
 from services.ingest.esr.feed import build_feed_calendar, list_name_patterns
 from shared.config import FileCalendar
-from tests.support.profiles import load_example, vary_example
+from tests.support.profiles import SPLIT, load_example, vary_example
 from tests.support.trust_settings import build_trust_config
 
-SPLIT = """
-records: {HDR: [record_type F(3) M, created T M]}
-kinds:
-  GOF: {records: [PRA]}
-  GOC: {records: [PRA, PRD]}
-  LF: {role: full, counter: learning, name: "LF{date}{seq}.csv", header: HDR, trailer: TRL, records: [CDA, CMA]}
-  LC: {role: changes, counter: learning, name: "LC{date}{seq}.csv", header: HDR, trailer: TRL, records: [CMA, CMD, CDD]}
-"""
 APPLICANTS_APART = """
 kinds:
   AF: {role: full, counter: applicants, name: "AF{date}{seq}", header: HDR, trailer: TRL, records: [PRA]}
