@@ -113,6 +113,8 @@ def check_five_steps(host: Host, start: str, doctor: str, deliver: list[str]) ->
     host.run(put.replace("FULL_FILE", str(full_file)))
     wait_until_complete(host.stack, full_file.name)
     require("complete" in host.run(show), "the guide's command says so")
+    mistyped = put.replace("FULL_FILE", str(full_file)).replace(f" {VPD} ", " 799 ")
+    require("does not serve trust 799" in host.stack.run("sh", "-c", f"{mistyped} 2>&1"), "a mistyped VPD is named")
 
 
 def check_first_account(host: Host) -> None:
@@ -136,7 +138,8 @@ def check_mounts(host: Host) -> None:
 def check_changes(host: Host, init: str) -> None:
     """Check that a second trust and a replaced bridge.yaml need no new container."""
     before = {name: container["State"]["StartedAt"] for name, container in host.stack.containers().items()}
-    host.answer(init, {"VPD": SECOND_VPD, "The LMS": "files", "profile": PROFILE})
+    sent = shutil.copy(ROOT / PROFILE, host.settings.parent)  # outside the clone
+    host.answer(init, {"VPD": SECOND_VPD, "The LMS": "files", "profile": str(sent)})
     request = (REQUEST_SCRIPT, "GET", f"http://127.0.0.1:8000/v1/trusts/{SECOND_VPD}/files", API_TOKEN)
     wait_for("the second trust is served", lambda: json.loads(host.stack.python("ingest", *request)) == [200, []])
 

@@ -93,8 +93,8 @@ class _Importer:
             # Running services would work on its rows with default settings, in which no training is mapped.
             if not (self._request.is_folder or await is_in_settings(connection, vpd)):
                 raise ConfigurationError(
-                    f"the services have no settings for trust {vpd}. Run `esrbridge admin pause {vpd}`, add the trust "
-                    "to bridge.yaml, and wait until the services have loaded it"
+                    f"the services have no settings for trust {vpd}. If you have just added them, try again in a "
+                    f"minute. Otherwise run `esrbridge admin pause {vpd}` first, and then add them"
                 )
             return ImportReport(
                 vpd=vpd,

@@ -199,7 +199,10 @@ def _parse_vpd(text: str) -> str:
 
 def _parse_file(text: str) -> Path | None:
     if text and not Path(text).is_file():
-        raise ValueError(f"there is no such file. Enter its full path, or its path from {Path.cwd()}")
+        raise ValueError(
+            f"this command sees no such file. Check the path. In a container, copy the file to {Path.cwd()} and "
+            "enter its name, or start again with --profile"
+        )
     return Path(text) if text else None
 
 

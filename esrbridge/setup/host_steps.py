@@ -63,6 +63,7 @@ def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
     """Yield the steps of docs/hosting/moving.md. A trust that started empty would repeat the pilot's work."""
     folder, vpds = added.folder, [trust.vpd for trust in added.trusts]
     exports = find_data_folder(folder.path, "exports") or "EXPORTS"
+    files = find_data_folder(folder.path, "files") or "FILES"
     source = shlex.quote(str(pilot.folder))
     yield "The pilot has data, so the services do not read these settings yet. See docs/hosting/moving.md"
     if folder.is_new:
@@ -79,4 +80,8 @@ def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
         yield f"install -o {CONTAINER_USER} -m 600 {vpd}.zip {exports}/"
         yield f'{_IN_ADMIN} import {vpd} /exports/{vpd}.zip --files files --archive archive --why "moving here" --yes'
     for vpd in vpds:
+        yield f"Move any files that wait in the pilot's {vpd}/to-esr and {vpd}/to-lms to those in {files}"
+        yield f"Point trust {vpd}'s transfers and senders at this host, and bring any file that came after the export"
+    for vpd in vpds:
         yield f'{_IN_ADMIN} resume {vpd} --why "imported"'
+    yield "Delete the exports, which are not encrypted, and then the pilot's data, which later erasures do not reach"

@@ -39,7 +39,7 @@ def read_pilot(folder: Path, vpd: str) -> Pilot:
     sections = [section for section in read_settings(folder / CONFIG).sections if vpd in ("", section.vpd)]
     added = {FRAMEWORK: shared_framework} if shared_framework and not is_extended else {}
     left_out = [step for trust in trusts for step in _list_shared_folders(trust)]
-    if keys := sorted(config.console.model_fields_set - {"shared_token_may_decide"}):
+    if keys := sorted(set(top_level.get("console") or ()) - {"shared_token_may_decide"}):
         left_out.append(f"The pilot's console settings were not copied: {', '.join(keys)}. Add any to {CONFIG}")
     return Pilot(
         folder=folder,

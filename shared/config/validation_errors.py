@@ -54,10 +54,11 @@ def convert_validation_error(
     error: ValidationError, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath = ()
 ) -> tuple[SettingsError, ...]:
     """Convert pydantic's errors. ``prefix`` is the key path of the validated section within the file."""
-    return tuple(
-        _convert_detail(detail, model, file, lines, prefix)
-        for detail in error.errors(include_input=False, include_url=False, include_context=False)
-    )
+    details = error.errors(include_input=False, include_url=False, include_context=False)
+    # pydantic does not count a list's invalid items, and so also calls the list too short.
+    parents = {detail["loc"][:depth] for detail in details for depth in range(len(detail["loc"]))}
+    causes = [detail for detail in details if detail["type"] != "too_short" or detail["loc"] not in parents]
+    return tuple(_convert_detail(detail, model, file, lines, prefix) for detail in causes)
 
 
 def describe_error(detail: ErrorDetails) -> str:

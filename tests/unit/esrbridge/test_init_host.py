@@ -204,6 +204,7 @@ def pilot(tmp_path):
     write(folder / "ours.yaml", FRAMEWORK)
     settings = """
 framework: ours.yaml
+console: {shared_token_may_decide: false}
 trusts:
   - vpd: 012
     # Agreed with HR.
@@ -221,11 +222,12 @@ trusts:
 
 def test_a_pilots_trusts_keep_their_settings_comments_and_files(host, pilot):
     before, expected = read_all(pilot), load_trusts(pilot)
-    init(host, "--from", pilot)
+    printed = init(host, "--from", pilot).stdout
     assert read_all(pilot) == before
     shutil.rmtree(pilot)
 
     assert "trusts: 2, errors: 0" in run_cli("check", host).stdout
+    assert "not copied" not in printed
     assert "# Agreed with HR." in (host / "trusts.d/012.yaml").read_text()
     paths = {"profile": True, "framework": True, "lms": {"token_file"}}
     for vpd, trust in load_trusts(host).items():
@@ -254,8 +256,8 @@ def test_a_pilot_that_has_run_is_not_served_before_its_data_has_moved(host, pilo
     (pilot / "state").mkdir()
     printed = init(host, "--from", pilot, "--vpd", "012").stdout
     assert load_trusts(host).keys() == {"999"}
-    steps = re.findall(r" (pause|mv|export|import|resume) \S*012", printed)
-    assert steps == ["pause", "mv", "export", "import", "resume"]
+    steps = re.findall(r" (pause|mv|export|import|pilot's|resume) \S*012", printed)
+    assert steps == ["pause", "mv", "export", "import", "pilot's", "resume"]
 
 
 def test_a_pilot_is_taken_whole_or_not_at_all(host, pilot):

@@ -178,3 +178,9 @@ def test_a_profile_or_framework_among_the_trusts_is_not_read_as_one(tmp_path: Pa
     (tmp_path / "more/991.yaml").write_text("vpd: 991")
     (error,) = read(tmp_path, "trusts_from: more").all_errors
     assert error.text == "looks like a profile or a framework, but no trust names it"
+
+
+def test_an_invalid_item_is_one_error_and_does_not_make_its_list_too_short(tmp_path: Path) -> None:
+    tokens = "[{name: sam, token_file: sam, grants: [{trust: '*', roles: [operater]}]}]"
+    (error,) = read(tmp_path, f"console: {{tokens: {tokens}}}\ntrusts: [{{vpd: 991}}]").all_errors
+    assert "roles" in error.place
