@@ -300,5 +300,7 @@ def test_partners_move_together_from_a_released_version(release, tmp_path):
         run_admin(folder.clock, "pause", "901", "--folder", new)  # its partners must not split the shared accounts
         folder.run_night()
 
-        assert folder.read_lms() == lms
+        # The simulator has the newest plugin, which asks for the mappings so that it can display them.
+        changed = {table for table, rows in folder.read_lms().items() if rows != lms[table]}
+        assert changed == {"plugin_mappings"}
         assert {name.split("_")[3] for name in folder.read_files_for_esr()} == {"CTC"}

@@ -17,6 +17,7 @@ from esrbridge.embedded import as_role
 from shared.accounting import Fate, LineFate
 from shared.contracts.feeds import outcomes
 from shared.errors import TransientError
+from shared.messaging.event_bundles import unpack_batch
 from shared.messaging.message import Message, derived_id
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import OUTCOMES, RECORDS
@@ -113,7 +114,7 @@ class FakeConsumer:
             try:
                 async with self.broker.subscribe(QUEUE, prefetch=4 * BATCH) as subscription:
                     while True:
-                        batch = await subscription.next(BATCH, 0.02)
+                        batch = unpack_batch(await subscription.next(BATCH, 0.02)).messages
                         await self.broker.publish(self._build_outcomes(batch))
                         await subscription.ack()
                         async with self.progress:
