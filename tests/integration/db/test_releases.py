@@ -50,7 +50,7 @@ async def load(url: str, release: str) -> None:
 
 
 def test_no_recording_is_missing() -> None:
-    assert RELEASES[:5] == ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"]
+    assert RELEASES[:6] == ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"]
     assert list_releases("statements.jsonl") == RELEASES
     for name in ("folder.json", "outputs.json", "interface.json"):
         assert list_releases(name) == RELEASES[1:]
