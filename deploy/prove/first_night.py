@@ -138,10 +138,16 @@ def check_mounts(host: Host) -> None:
 def check_changes(host: Host, init: str) -> None:
     """Check that a second trust and a replaced bridge.yaml need no new container."""
     before = {name: container["State"]["StartedAt"] for name, container in host.stack.containers().items()}
+    request = (REQUEST_SCRIPT, "GET", f"http://127.0.0.1:8000/v1/trusts/{SECOND_VPD}/attention", API_TOKEN)
+
+    def is_served() -> bool:
+        status, _ = json.loads(host.stack.python("ingest", *request))
+        return bool(status == 200)
+
+    require(not is_served(), "the second trust is unknown")
     sent = shutil.copy(ROOT / PROFILE, host.settings.parent)  # outside the clone
     host.answer(init, {"VPD": SECOND_VPD, "The LMS": "files", "profile": str(sent)})
-    request = (REQUEST_SCRIPT, "GET", f"http://127.0.0.1:8000/v1/trusts/{SECOND_VPD}/files", API_TOKEN)
-    wait_for("the second trust is served", lambda: json.loads(host.stack.python("ingest", *request)) == [200, []])
+    wait_for("the second trust is served", is_served)
 
     require("_GOF_" in host.run_as_operator("files", "list"), "the token lists the first trust's files")
     settings, edited = host.settings / "bridge.yaml", host.settings / "edited"
