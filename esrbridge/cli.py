@@ -11,7 +11,7 @@ from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command
 
 from esrbridge.startup import speed_up_imports
-from shared.common.upgrade import RELEASE
+from shared.common.release import RELEASE
 
 if TYPE_CHECKING:
     from shared.contracts.command import Command

@@ -38,7 +38,6 @@ from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.people import main as people
 from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
-from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import require_usable_profile
 from shared.db.conditions import NEVER, any_of
@@ -306,7 +305,7 @@ async def _create_engines(database: AsyncEngine, stack: AsyncExitStack) -> dict[
     engines: dict[str, AsyncEngine] = {}
     for service in SERVICES:
         login_url = as_role(url, service, passwords[service])
-        engine = make_engine(login_url, name=f"esrbridge-{service} {RELEASE}", pool=6, is_direct=True)
+        engine = make_engine(login_url, name=f"esrbridge-{service}", pool=6, is_direct=True)
         stack.push_async_callback(engine.dispose)
         engines[service] = engine
     return engines

@@ -14,7 +14,6 @@ from esrbridge.folder import CONFIG, log_file
 from esrbridge.folder_database import apply_go_lives, get_url, open_database
 from esrbridge.folder_lock import lock_folder
 from shared.common.clock import Clock
-from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig, load_config
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
@@ -56,7 +55,7 @@ async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awai
 
                 engine = make_engine(
                     get_url(database),
-                    name=f"esrbridge-{service} {RELEASE}",
+                    name=f"esrbridge-{service}",
                     role=f"esrbridge_{service}",
                     is_direct=True,
                 )

@@ -30,7 +30,7 @@ from esrbridge.moving.export_file import (
 from esrbridge.moving.home import audit
 from shared.common.atomic_files import create_private_file
 from shared.common.inboxes import display_name
-from shared.common.upgrade import RELEASE
+from shared.common.release import RELEASE
 from shared.db.engine import make_engine
 from shared.db.export_trust import TrustTable, copy_rows, list_trust_tables, read_revisions
 from shared.errors import ConfigurationError

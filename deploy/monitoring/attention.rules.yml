@@ -447,17 +447,6 @@ groups:
           summary: "Trust {{ $labels.vpd }}: files from ESR have a record type that the profile does not know, so its lines are not loaded ({{ $value }} in total; {{ $labels.code }})"
           description: "Add the record type to the profile, or list it under `kinds_records.ignore_silently`."
           runbook_url: docs/runbook.md#recordtypeunknown
-      - alert: UpgradeUnfinished
-        expr: >-
-          max by (vpd, code) (esrbridge_attention{what="upgrade-unfinished"}
-          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Trust {{ $labels.vpd }}: a service has run an earlier release than the others for half an hour, so new features are waiting ({{ $value }} in total; {{ $labels.code }})"
-          description: "Replace or stop the named service's remaining processes, or go back with all the services."
-          runbook_url: docs/runbook.md#upgradeunfinished
       - alert: NotificationsFailing
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="notifications-failing"}

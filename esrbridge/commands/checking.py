@@ -1,7 +1,6 @@
 """CLI command for validating settings."""
 
 from dataclasses import replace
-from itertools import groupby
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -9,7 +8,6 @@ import typer
 
 from esrbridge.commands.options import JsonOption, exit_on_error, print_json, returns
 from esrbridge.exit_codes import ATTENTION, SUCCESS
-from shared.common.upgrade import RELEASE
 
 
 @returns(
@@ -50,10 +48,8 @@ def check(
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
     from esrbridge.settings.local_competences import find_local_warnings
-    from esrbridge.settings.newer_defaults import find_newer_defaults
     from esrbridge.settings.profiles import check_profiles, write_samples
     from esrbridge.settings.requirements import find_rule_warnings, find_target_warnings
-    from esrbridge.settings.upgrade_preview import preview_upgrade
     from esrbridge.settings.validation import find_token_warnings, validate_settings
     from shared.config.loading import read_settings
 
@@ -63,8 +59,6 @@ def check(
         reading = read_settings(file)
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
         warnings += [*find_target_warnings(reading), *find_local_warnings(reading)]
-        changes = preview_upgrade(reading, is_requested=upgrade)
-        defaults = find_newer_defaults(reading)
         profiles = list(check_profiles(reading, with_built_in=samples is not None))
         sample_count = write_samples(profiles, samples) if samples else 0
     for profile in profiles:
@@ -73,14 +67,8 @@ def check(
     if json_:
         report = {"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]}
         report |= {"profiles": [profile.to_json() for profile in profiles]} if profiles else {}
-        report |= {"defaults": [item.to_json() for item in defaults]} if defaults else {}
-        print_json(report | ({"upgrade": [change.to_json() for change in changes]} if changes or upgrade else {}))
+        print_json(report)
     else:
-        for vpd, group in groupby(changes, key=lambda change: change.vpd):
-            typer.echo(f"What the upgrade to {RELEASE} changes for {f'trust {vpd}' if vpd else 'the installation'}:")
-            typer.echo("".join(f"  - {change}\n" for change in group))
-        for default in defaults:
-            typer.echo(str(default), err=True)  # advice, which a script that reads the findings must not trip over
         for profile in profiles:
             typer.echo(str(profile))
         if samples:

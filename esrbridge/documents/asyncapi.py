@@ -5,7 +5,7 @@ from typing import Any, Final
 import msgspec
 
 from shared import events
-from shared.common.upgrade import RELEASE
+from shared.common.release import RELEASE
 from shared.contracts.feeds.outcomes import Outcomes
 from shared.messaging.audit import AuditEntry
 from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology

@@ -22,8 +22,6 @@ from shared.db.engine import make_engine
 from shared.db.releases import MIGRATION_PACKAGES, is_schema_current
 from shared.errors import ConfigurationError
 from shared.messaging.audit import AuditEntry
-from shared.settings import store
-from shared.settings.running_releases import UpgradeTracker
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,11 +78,6 @@ async def _require_this_release(connection: AsyncConnection) -> None:
     for schema in MIGRATION_PACKAGES:
         if not await is_schema_current(connection, schema):
             raise ConfigurationError("the database is not up to date. Run `esrbridge admin migrate` first")
-    snapshot = await store.load_snapshot(connection)
-    tracker = UpgradeTracker(grace_seconds=0)
-    tracker.observe(snapshot.session_names, has_stored_settings=bool(snapshot.revision))
-    if tracker.upgrade.is_unfinished:
-        raise ConfigurationError("an earlier release is still running, and would not stop. Finish the upgrade first")
 
 
 async def audit(connection: AsyncConnection, vpd: str, action: str, why: str, now: datetime) -> None:

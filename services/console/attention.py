@@ -39,15 +39,13 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
 def list_unserved_issues(context: Context) -> list[Issue]:
     """Return issues that do not belong to a served trust.
 
-    These are removed and paused trusts, new trusts with invalid settings, other settings errors and a stalled upgrade.
+    These are removed and paused trusts, new trusts with invalid settings, and other settings errors.
     """
     errors = context.faults()
     by_trust = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
     attributed = {error for texts in by_trust.values() for error in texts}
     unattributed = {error for texts in errors.values() for error in texts} - attributed
-    upgrade = context.config.upgrade
     issues = [
-        *(Issue("", IssueKind.UPGRADE_UNFINISHED, 1, name) for name in sorted(upgrade.older) if upgrade.is_overdue),
         *list_paused_issues(context.config),
         *(Issue(vpd, IssueKind.TRUST_REMOVED, 1, since=at, latest=at) for vpd, at in context.removals().items()),
         *(Issue(vpd, IssueKind.SETTINGS, len(texts)) for vpd, texts in by_trust.items()),

@@ -21,7 +21,6 @@ from pydantic import (
 from shared.common.config_types.connections import Connection
 from shared.common.config_types.days import Day
 from shared.common.pause import Pause
-from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.common.working_days import is_bank_holiday
 from shared.config.accounts import AccountPolicy
 from shared.config.agreements import Agreement, Purpose, Role
@@ -223,7 +222,7 @@ class TrustConfig(MappingSet):
 
     def has_default(self, change: ChangedDefault) -> bool:
         """Whether the trust's version of the defaults has this behaviour. An explicit setting must win over it."""
-        return change.is_in(self.defaults)
+        return change is not LISTED_LOCAL_COMPETENCES or change.is_in(self.defaults)
 
     @property
     def sends_all_mapped(self) -> bool:
@@ -376,11 +375,6 @@ class BridgeConfig(_Section):
                 and agreement.build_counterpart(vpd) in other.agreements
             }
         )
-
-    @property
-    def upgrade(self) -> Upgrade:
-        """Which services still run an earlier release. Settings that come straight from the files know of none."""
-        return NO_UPGRADE
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:

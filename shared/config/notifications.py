@@ -14,8 +14,7 @@ TimeOfDay = Annotated[str, StringConstraints(pattern=r"^([01][0-9]|2[0-3]):[0-5]
 
 EmailAddress = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
 
-DEFAULT_ALERTS: Final = tuple(kind for kind in URGENT_KINDS if not kind.declaration.since)
-"""The released default. Later kinds reach a channel as incidents."""
+DEFAULT_ALERTS: Final = tuple(URGENT_KINDS)
 
 
 class _Section(BaseModel):

@@ -9,7 +9,6 @@ from urllib.parse import quote
 
 from pydantic import TypeAdapter
 
-from shared.common.upgrade import Upgrade
 from shared.contracts.base import RequestModel
 from shared.contracts.rights import Right
 
@@ -66,10 +65,6 @@ class Operation(Generic[Fields, Result_co]):
     """What they need as well if the request sets ``reveal``."""
     is_routine: bool = False
     """Whether a POST only reads, or starts work that is safe to repeat. Any other POST is a decision."""
-    since: str = ""
-    """The release that added it, or a field that an earlier one must not ignore. It waits for its service's upgrade."""
-    involves_all: bool = False
-    """Whether it waits until all the services have reached ``since``."""
     path_values: tuple[str, ...] = ()
 
     @property
@@ -97,10 +92,6 @@ class Operation(Generic[Fields, Result_co]):
         """The path with its parameters filled in."""
         values = self.path_parameters
         return _PATH_PARAMETER.sub(lambda match: _quote_segment(values[match[1]]), self.path)
-
-    def require_release(self, upgrade: Upgrade) -> None:
-        """Raise DecisionError if a process that it involves is too old for it."""
-        upgrade.require(self.since, "" if self.involves_all else self.service)
 
     def at(self, *values: object) -> Self:
         """Return a copy with additional path parameters filled in, in path order."""

@@ -16,7 +16,6 @@ import structlog
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, OWN_EVENTS, Topology, format_queue_key
 
-BUNDLES_SINCE: Final = "0.4.0"
 BUNDLE_TYPE: Final = "bridge.bundle"
 RECEIPT_TYPE: Final = "bridge.receipt"
 

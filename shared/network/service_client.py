@@ -11,9 +11,8 @@ from pydantic import ValidationError
 from pydantic_core import to_jsonable_python
 
 from shared.common.credentials import WHO_HEADER, get_relay_headers, list_shared_tokens
-from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
-from shared.errors import BridgeError, DecisionError
+from shared.errors import BridgeError
 from shared.network.http_client import create_internal_client
 from shared.network.tls import describe_failure
 
@@ -64,9 +63,6 @@ class ServiceClient:
     Requests are checked by mypy and validated by the service, so a user's invalid input raises RefusedError.
     """
 
-    upgrade: Upgrade = NO_UPGRADE
-    """Set by a service, so that it sends nothing to a process that would misunderstand it."""
-
     def __init__(self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0, relay_key: str = "") -> None:
         """Create a client. ``who`` is the name audited for requests that have no body, such as a reveal."""
         self._connect = cache(connect)
@@ -111,12 +107,6 @@ class ServiceClient:
     ) -> httpx2.Response:
         """Send a request and return its successful response. Raises ServiceError."""
         values, service = to_jsonable_python(fields), operation.service
-        try:
-            operation.require_release(self.upgrade)
-        except DecisionError as error:
-            if operation.is_decision:
-                raise RefusedError(_describe_refusal(error.sentence), service, 409, error.sentence) from None
-            raise ServiceUnavailableError(f"{service} is being upgraded", service) from None
         has_json_body = operation.method != "GET" and content is None
         try:
             response = await self._connect(service).request(

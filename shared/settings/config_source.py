@@ -3,9 +3,6 @@
 The first process to see a file change stores it in the database, to become active a few seconds later. All processes
 poll more often than that, so they switch together even if their files lag. Consumers also check before each batch, so a
 message sent under a newer configuration is never handled under an older one.
-
-The same check shows whether processes of an earlier release are running. That is part of the configuration, as
-``BridgeConfig.upgrade``.
 """
 
 import asyncio
@@ -28,7 +25,6 @@ from shared.settings import live_trusts, pauses, store
 from shared.settings.merging import list_values
 from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.revocation import ListedRights
-from shared.settings.running_releases import UpgradeTracker
 from shared.settings.service_faults import group_by_part
 from shared.settings.syncing import LEAD_POLLS, ConfigSynchroniser
 from shared.settings.watching import FileSignatures, read_signatures, secret_files
@@ -110,7 +106,6 @@ class FileConfigSource:
         self._autocommit_engine = engine.execution_options(isolation_level="AUTOCOMMIT")  # one round trip
         self._poll_seconds = poll_seconds
         self._synchroniser = ConfigSynchroniser(engine, poll_seconds)
-        self._tracker = UpgradeTracker(2 * poll_seconds)
         self._parts_in_files: Parts | None = None
         self._revision = 0
         self._stored_parts: Mapping[str, Json] = {}
@@ -130,7 +125,7 @@ class FileConfigSource:
         await self._load_snapshot()
         await self._store_files()
         snapshot = await self._load_snapshot()
-        if not snapshot.revision and not self._tracker.upgrade.is_unfinished:
+        if not snapshot.revision:
             raise ConfigurationError("; ".join(fault for faults in snapshot.faults.values() for fault in faults))
         await self._activate(snapshot.revision)
 
@@ -155,7 +150,7 @@ class FileConfigSource:
                         await self._activate(snapshot.revision)
                         return
                     # Once within the lead time is enough to learn when another process's change starts.
-                    wait = self._poll_seconds * (1 if self.config.upgrade.is_unfinished else LEAD_POLLS - 1)
+                    wait = self._poll_seconds * (LEAD_POLLS - 1)
                     query_at = time.monotonic() + min(wait, snapshot.next_due_seconds or wait)
                 if await self._have_secrets_changed():
                     return
@@ -172,7 +167,7 @@ class FileConfigSource:
         self._synchroniser.report_faults(faults)
 
     async def _is_outdated(self, revision: int) -> bool:
-        if revision != self._revision or self._tracker.upgrade != self.config.upgrade:
+        if revision != self._revision:
             return True
         return await self._revoke_rights(self._stored_parts) != self._active_parts
 
@@ -182,8 +177,6 @@ class FileConfigSource:
             return stored
         valid = list_values(self._parts_in_files, stored)
         self._restricted |= stored.keys() - valid.keys()
-        if self.faults and self._tracker.upgrade.is_unfinished:  # the earlier release may reject what this one accepts
-            self._restricted |= stored.keys()
         # A corrected part stays restricted until its new value is active, or a revoked right would return meanwhile.
         self._restricted = {name for name in self._restricted if valid.get(name) != stored.get(name)}
         if not self._restricted:
@@ -227,17 +220,13 @@ class FileConfigSource:
         async with self._autocommit_engine.connect() as connection:
             snapshot = await store.load_snapshot(connection)
         self.faults, self.removals = group_by_part(snapshot.faults), snapshot.removals
-        self._tracker.observe(snapshot.session_names, has_stored_settings=bool(snapshot.revision))
-        self._synchroniser.pause(is_paused=self._tracker.upgrade.is_unfinished)
         return snapshot
 
     async def _activate(self, revision: int) -> None:
         async with self._engine.begin() as connection:
             present, removed = await store.load_parts(connection, revision)
-            if not revision and self._parts_in_files:  # 0.1 stores nothing, and reads the same files
-                present = {part.name: part.said for part in self._parts_in_files.parts if part.said is not None}
             active = await self._revoke_rights(present)
-            config = build_config(active, removed, self._path.parent).during(self._tracker.upgrade)
+            config = build_config(active, removed, self._path.parent)
             config = await live_trusts.apply_to(connection, config)
             config = config.apply_pauses(await pauses.load_all(connection))
             self.relay_key = await store.get_relay_key(connection)
@@ -247,8 +236,6 @@ class FileConfigSource:
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.
         self.config, self._revision = config, revision
         log.info("configuration loaded", version=revision, count=len(self.config.trusts))
-        for service in sorted(config.upgrade.older):
-            log.info("upgrade unfinished, an earlier release is running", kind=service)
 
     async def _have_secrets_changed(self) -> bool:
         signatures = await asyncio.to_thread(read_signatures, self._secret_files)

@@ -4,10 +4,9 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final, Self
+from typing import Final
 
 from shared.common.json_types import Json
-from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.loading import LoadedSettings, TrustSection
@@ -52,18 +51,6 @@ class ActiveConfig(BridgeConfig):
     """The active configuration, plus the last one of each removed trust, whose records may still be in flight."""
 
     former: tuple[TrustConfig, ...] = ()
-    _upgrade: Upgrade | None = None
-
-    @property
-    def upgrade(self) -> Upgrade:
-        """The state of the upgrade when this configuration was loaded. A change loads it again."""
-        return self._upgrade or NO_UPGRADE
-
-    def during(self, upgrade: Upgrade) -> Self:
-        """Return the same settings with the state of an upgrade."""
-        config = self.model_copy()
-        config._upgrade = upgrade  # noqa: SLF001 - a copy of this object
-        return config
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:
@@ -83,10 +70,7 @@ def split_config(reading: LoadedSettings) -> Parts:
 
 
 def build_config(stored: Mapping[str, Json], removed: Mapping[str, Json], folder: Path) -> ActiveConfig:
-    """Build the configuration from stored parts. ``folder`` contains ``bridge.yaml``.
-
-    During an upgrade a newer release may have stored them, with keys that this one does not know.
-    """
+    """Build the configuration from stored parts. ``folder`` contains ``bridge.yaml``."""
     console = ConsoleSettings.model_validate(stored.get(CONSOLE, {}), extra="ignore").resolve_paths(folder)
     trusts = [_restore_trust(value, folder) for name, value in sorted(stored.items()) if name != CONSOLE]
     return ActiveConfig(

@@ -12,7 +12,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.db import locks
 from shared.db.bulk import build_bulk_insert
 from shared.settings.merging import StoredPart, Value
-from shared.settings.running_releases import SELECT_SESSION_NAMES
 from shared.settings.schema import FAULTS, RELAY_KEY, REMOVALS
 
 Lease = tuple[str, int]
@@ -34,15 +33,13 @@ class ConfigSnapshot:
     """The validation errors in the configuration files, by part."""
     removals: Mapping[str, datetime]
     """The removal time of each removed trust."""
-    session_names: Sequence[str]
-    """The names of the running processes' sessions; see ``running_releases``."""
 
 
 async def load_snapshot(connection: AsyncConnection) -> ConfigSnapshot:
     """Return the current state of the stored configuration."""
     row = (await connection.execute(_SELECT_SNAPSHOT)).one()
     removals = {vpd: datetime.fromtimestamp(seconds, UTC) for vpd, seconds in row.removals.items()}
-    return ConfigSnapshot(row.revision, row.due, row.faults, removals, row.session_names)
+    return ConfigSnapshot(row.revision, row.due, row.faults, removals)
 
 
 async def get_active_revision(connection: AsyncConnection) -> int:
@@ -119,7 +116,6 @@ _SELECT_SNAPSHOT: Final = text(
     f"SELECT COALESCE(({_ACTIVE_REVISION_SQL}), 0) AS revision, "
     "CAST((SELECT extract(epoch FROM min(starts_at) - now()) FROM settings.revisions WHERE starts_at > now()) "
     "AS float8) AS due, "
-    f"ARRAY({SELECT_SESSION_NAMES}) AS session_names, "
     "COALESCE((SELECT jsonb_object_agg(part, faults) FROM settings.faults), '{}') AS faults, "
     "COALESCE((SELECT jsonb_object_agg(part, extract(epoch FROM removed_at)) FROM settings.removals), '{}') AS removals"
 )

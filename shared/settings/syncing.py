@@ -40,15 +40,8 @@ class ConfigSynchroniser:
         """The newest revision at the last comparison, or None if the files did not fully match it."""
         self._renewed_at: float | None = None
         self._trust_leases_at = 0.0
-        self._is_paused = False
         self._must_merge = False
         self._service_faults: Mapping[str, list[str]] = {}
-
-    def pause(self, *, is_paused: bool) -> None:
-        """Stop or resume storing changes. Processes of an earlier release then store those that they can read."""
-        if self._is_paused and not is_paused:
-            self._must_merge = True
-        self._is_paused = is_paused
 
     def report_faults(self, faults: Mapping[str, list[str]]) -> None:
         """Replace this process's own faults, which the next renewal stores. See ``service_faults``."""
@@ -81,7 +74,7 @@ class ConfigSynchroniser:
             stored = await store.lock_parts(connection)
             values = merging.list_values(parts, stored)
             differences = merging.find_differences(values, stored)
-            changes = {} if self._is_paused else await self._choose_changes(connection, differences, stored)
+            changes = await self._choose_changes(connection, differences, stored)
             if changes:
                 await store.add_revisions(connection, changes, LEAD_POLLS * self._poll_seconds if stored else 0.0)
                 stored = await store.lock_parts(connection)
@@ -96,10 +89,7 @@ class ConfigSynchroniser:
         if changes:
             log.info("configuration stored", count=len(changes))
         if overruled and parts is not self._parts:
-            if self._is_paused:
-                log.info("configuration changes wait for the earlier release", count=len(overruled))
-            else:
-                log.warning("configuration files are older than those of running services", count=len(overruled))
+            log.warning("configuration files are older than those of running services", count=len(overruled))
         newest = max((part.revision for part in stored.values()), default=0)
         self._parts, self._faults, self._leases = parts, faults, leases
         self._agreed_revision, self._must_merge = None if overruled else newest, False

@@ -17,7 +17,7 @@ from sandbox.esr.inspector import EsrInspector
 from sandbox.established import run_own_import
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import SystemClock
-from shared.common.upgrade import RELEASE
+from shared.common.release import RELEASE
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 from tests.support.manual import read_commands

@@ -129,7 +129,6 @@ STOP_STATES = {
     "post: unreadable, missing, or without its holder or manager": "posts-unmatched",
     "trust: paused or handed over": "trust-paused",
     "trust: removed from the settings": "trust-removed",
-    "service: an earlier release has run beside this one for long": "upgrade-unfinished",
     "trust: a notification is refused": "notifications-failing",
 }
 """Each state is retried automatically, is a deliberate policy, or raises the named kind of issue."""

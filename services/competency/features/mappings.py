@@ -29,7 +29,7 @@ def _build_parts(context: Context) -> Parts:
     from services.competency.training.mappings import publisher
     from services.competency.training.mappings.store import HAS_NEWLY_MAPPED
 
-    publish = partial(publisher.publish_changes, context.work, context.config.upgrade, context.config.get_framework)
+    publish = partial(publisher.publish_changes, context.work, context.config.get_framework)
     return Parts(jobs=(BackgroundTask("mapped", publish, seldom=True, when=HAS_NEWLY_MAPPED),))
 
 

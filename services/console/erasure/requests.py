@@ -39,8 +39,6 @@ SERVER_REMAINS: Final = (
     "Deleted rows in PostgreSQL's free space, statistics and log, until it overwrites them.",
     "Messages on the broker until they are received, and in its files until later traffic has replaced them.",
 )
-ERASING_RELEASE: Final = "0.3.0"
-"""The last release that added to what an erasure covers. A process of an earlier one would leave that part undone."""
 DECIDING_SERVICES: Final = ("people", "outbound")
 """Only these can object to an erasure, so it is not registered while one of them is down. The others catch up."""
 
@@ -114,7 +112,6 @@ class ErasureRequests:
 
     async def readmit(self, vpd: str, person_id: str) -> ErasureProgress:
         """Accept records under an erased person's ID again. Raises DecisionError if it is not erased."""
-        self._client.upgrade.require(ERASING_RELEASE)
         today = self._work.clock.today()
         async with self._work.engine.begin() as connection:
             tombstone = (await register.find(connection, [(vpd, person_id)])).get((vpd, person_id))
@@ -163,7 +160,6 @@ class ErasureRequests:
 
         Dead letters are deleted here already, because the staff numbers that find some of them are not stored.
         """
-        self._client.upgrade.require(ERASING_RELEASE)
         subject = _to_subject(vpd, people)
         numbers: set[str] = set()
         tombstones = []

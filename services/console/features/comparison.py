@@ -28,8 +28,6 @@ def _build_parts(context: Context) -> Parts:
     from services.console.comparison import comparer
 
     vpds = [trust.vpd for trust in context.config.trusts]
-    if context.config.upgrade.is_unfinished:  # two releases may not share the same things
-        vpds = []
     settle_time = timedelta(seconds=2 * context.claim_seconds)
     services = comparer.ServiceComparer(
         context.work, vpds, partial(_get_peer, context), settle_time=settle_time, is_embedded=context.embedded

@@ -41,15 +41,14 @@ def build_pollers(context: Context) -> list[FeedPoller]:
 
     trusts = context.config.trusts
     archive = context.share(build_archive)
-    is_upgraded = not context.config.upgrade.find_lacking("0.4.0")
-    stores = {}
-    if is_upgraded:  # an earlier competency service would drop the events
-        for trust in trusts:
-            stores[trust.vpd] = DatabaseAssignmentStore(context.work, trust.vpd, list_neighbours(context.config, trust))
+    stores = {
+        trust.vpd: DatabaseAssignmentStore(context.work, trust.vpd, list_neighbours(context.config, trust))
+        for trust in trusts
+    }
     console = context.config.console.address or ""
     return [
         FeedPoller(
-            context.work, trusts, archive.path, feed, reads_basis=is_upgraded, assignment_stores=stores, console=console
+            context.work, trusts, archive.path, feed, reads_basis=True, assignment_stores=stores, console=console
         )
         for feed in list_feeds()
     ]

@@ -10,7 +10,6 @@ from services.ingest.features.to_esr import build_requester
 from services.ingest.rereading import issues, store
 from services.ingest.rereading.task import RereadingTask
 from shared.contracts.attention.issues import IssueKind
-from shared.db.conditions import NEVER
 from shared.platform.features.declaration import Feature, IssueQuery
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 
@@ -50,8 +49,7 @@ async def _read_progress(context: Context) -> list[tuple[str, str, int, int]]:
 def _build_parts(context: Context) -> Parts:
     profiles = context.share(list_profile_digests)
     task = RereadingTask(context.work, profiles, partial(_reread, context))
-    # An earlier release would store a correction's marks as if they were ESR's facts.
-    is_due = NEVER if context.config.upgrade.is_unfinished else store.build_due_condition(profiles)
+    is_due = store.build_due_condition(profiles)
     return Parts(
         jobs=(
             BackgroundTask("reread", task.run, lambda: task.waiting, phase=Phase.REREAD, when=is_due),

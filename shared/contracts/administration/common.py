@@ -145,7 +145,7 @@ RUN_STEP: Final = Operation(
 )
 
 GET_RESYNC: Final = Operation("", "GET", f"{TRUST}/retelling", NoParameters, list[PendingResync], right=Right.SEE)
-GET_DIGESTS: Final = Operation("", "GET", f"{TRUST}/digests", NoParameters, SharedDigests, slow=True, since="0.4.0")
+GET_DIGESTS: Final = Operation("", "GET", f"{TRUST}/digests", NoParameters, SharedDigests, slow=True)
 START_RESYNC: Final = Operation(
     "",
     "POST",

@@ -21,7 +21,7 @@ class ConnectionCheck(ResponseModel):
 
 
 CHECK_CONNECTIONS: Final = Operation("", "GET", f"{TRUST}/connections", NoParameters, list[ConnectionCheck], slow=True)
-CHECK_DATABASE: Final = Operation("", "GET", "/v1/database", NoParameters, ConnectionCheck, slow=True, since="0.6.0")
+CHECK_DATABASE: Final = Operation("", "GET", "/v1/database", NoParameters, ConnectionCheck, slow=True)
 CHECK_ALL_CONNECTIONS: Final = Operation(
     "console", "GET", f"{TRUST}/connections", NoParameters, list[ConnectionCheck], slow=True, right=Right.RESOLVE
 )

@@ -182,7 +182,6 @@ ACKNOWLEDGE_ISSUE: Final = Operation(
     Acknowledged,
     Audit("acknowledge", "{what}", stored_by_handler=True),
     right=Right.RESOLVE,
-    since="0.3.0",
 )
 UNACKNOWLEDGE_ISSUE: Final = Operation(
     "console",
@@ -237,9 +236,7 @@ START_FULL_RESYNC: Final = Operation(
     right=Right.RESOLVE,
     is_routine=True,
 )
-GET_WHOLE_NIGHT: Final = Operation(
-    "console", "GET", f"{TRUST}/steps", NightQuery, Night, slow=True, right=Right.SEE, since="0.3.0"
-)
+GET_WHOLE_NIGHT: Final = Operation("console", "GET", f"{TRUST}/steps", NightQuery, Night, slow=True, right=Right.SEE)
 RUN_STEP_EVERYWHERE: Final = Operation(
     "console",
     "POST",
@@ -249,11 +246,8 @@ RUN_STEP_EVERYWHERE: Final = Operation(
     Audit("nights: run", "{step} {day}"),
     right=Right.RESOLVE,
     is_routine=True,
-    since="0.3.0",
 )
-GET_CALLER: Final = Operation(
-    "console", "GET", f"{TRUST}/caller", NoParameters, TokenHolder, right=Right.SEE, since="0.3.0"
-)
+GET_CALLER: Final = Operation("console", "GET", f"{TRUST}/caller", NoParameters, TokenHolder, right=Right.SEE)
 
 
 def _describe_entry(entry: Mapping[str, Any]) -> list[str]:

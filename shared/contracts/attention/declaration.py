@@ -137,5 +137,3 @@ class Declaration:
     """None if the status report itself shows the details."""
     escalation: Alert | None = None
     """A second alert, for an issue that has lasted too long."""
-    since: str = ""
-    """The release that added it. A console of an earlier one is not told of it."""

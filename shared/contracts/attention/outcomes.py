@@ -227,7 +227,7 @@ class MissQuery(RevealQuery):
 
 
 GET_OUTCOMES: Final = Operation(
-    "outbound", "GET", f"{TRUST}/outcomes", NoParameters, list[OutcomeFigures], right=Right.SEE, since="0.5.0"
+    "outbound", "GET", f"{TRUST}/outcomes", NoParameters, list[OutcomeFigures], right=Right.SEE
 )
 LIST_MISSES: Final = Operation(
     "outbound",
@@ -238,7 +238,6 @@ LIST_MISSES: Final = Operation(
     Audit("outcomes: reveal", "outcomes", only_if="reveal"),
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since="0.5.0",
 )
 
 COMMANDS: Final = (

@@ -134,9 +134,7 @@ class LabelRequest(RevealQuery):
 
 
 LIST_TASK_CAUSES: Final = Operation("", "GET", f"{TRUST}/attention/causes", NoParameters, list[TaskCause])
-GET_STAFF_LABELS: Final = Operation(
-    "outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel], since="0.5.0"
-)
+GET_STAFF_LABELS: Final = Operation("outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel])
 
 LIST_TASKS: Final = Operation(
     "console",
@@ -148,7 +146,6 @@ LIST_TASKS: Final = Operation(
     slow=True,
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since="0.5.0",
 )
 SET_TASK_ASIDE: Final = Operation(
     "console",
@@ -158,7 +155,6 @@ SET_TASK_ASIDE: Final = Operation(
     OperatorTask,
     Audit("tasks: set aside", "{key}", stored_by_handler=True),
     right=Right.MATCH,
-    since="0.5.0",
 )
 
 COMMANDS: Final = (

@@ -358,7 +358,6 @@ GET_TEXT: Final = Operation(
     replace(_REVEAL, subject="{file}:{line}"),
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since="0.4.0",
 )
 
 _SHOW_TEXTS: Final = Option("reveal", "Show ESR's texts, which may name people. This is audited.")

@@ -197,7 +197,6 @@ LIST_WORKLIST: Final = Operation(
     WorklistQuery,
     list[WorklistEntry],
     right=Right.RESOLVE,
-    since="0.4.0",
 )
 CLOSE_WORKLIST_ENTRY: Final = Operation(
     "outbound",
@@ -207,7 +206,6 @@ CLOSE_WORKLIST_ENTRY: Final = Operation(
     CompletionResult,
     Audit("completions: done", "{reference}"),
     right=Right.RESOLVE,
-    since="0.4.0",
 )
 
 _REFERENCE: Final = Option("reference", "Any of the completion's references, as returned by ESR.")

@@ -25,5 +25,5 @@ class FeedDoubts(ResponseModel):
 
 
 GET_FEED_DOUBTS: Final = Operation(
-    "ingest", "GET", f"{TRUST}/feed-doubts", NoParameters, FeedDoubts, slow=True, right=Right.SEE, since="0.5.0"
+    "ingest", "GET", f"{TRUST}/feed-doubts", NoParameters, FeedDoubts, slow=True, right=Right.SEE
 )

@@ -38,4 +38,4 @@ class FailedLines(RequestModel):
     lines: list[FailedLine]
 
 
-CLOSE_SUPERSEDED: Final = Operation("", "POST", f"{TRUST}/failed-lines/check", FailedLines, Counts, since="0.5.0")
+CLOSE_SUPERSEDED: Final = Operation("", "POST", f"{TRUST}/failed-lines/check", FailedLines, Counts)

@@ -358,12 +358,8 @@ REREAD_FILES: Final = Operation(
     202,
     right=Right.RELEASE,
     is_routine=True,
-    since="0.5.0",
-    involves_all=True,
 )
-GET_REREADING: Final = Operation(
-    "ingest", "GET", f"{TRUST}/rereading", NoParameters, Rereading, right=Right.SEE, since="0.5.0"
-)
+GET_REREADING: Final = Operation("ingest", "GET", f"{TRUST}/rereading", NoParameters, Rereading, right=Right.SEE)
 
 # A batch is a data feed rather than an operator action, so its sender is stored with the file instead of in the audit
 # trail. The handlers validate the body themselves in order to report every error with its code.

@@ -64,7 +64,7 @@ class ColumnPreview(ResponseModel):
 
 _PATH: Final = f"{TRUST}/staff-list"
 
-GET_STATUS: Final = Operation("ingest", "GET", _PATH, NoParameters, StaffListStatus, right=Right.SEE, since="0.4.0")
+GET_STATUS: Final = Operation("ingest", "GET", _PATH, NoParameters, StaffListStatus, right=Right.SEE)
 PREVIEW_COLUMNS: Final = Operation(
     "ingest",
     "POST",
@@ -74,7 +74,6 @@ PREVIEW_COLUMNS: Final = Operation(
     Audit("revealed rows of the staff list"),
     right=Right.PERSON,
     is_routine=True,
-    since="0.4.0",
 )
 SAVE_COLUMNS: Final = Operation(
     "ingest",
@@ -84,5 +83,4 @@ SAVE_COLUMNS: Final = Operation(
     StaffListStatus,
     Audit("staff list: choose columns"),
     right=Right.RELEASE,
-    since="0.4.0",
 )

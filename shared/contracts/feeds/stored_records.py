@@ -34,6 +34,4 @@ class StoredRecords(ResponseModel):
     next: str | None
 
 
-LIST_STORED_RECORDS: Final = Operation(
-    "", "POST", f"{TRUST}/stored-records", StoredRecordQuery, StoredRecords, since="0.5.0"
-)
+LIST_STORED_RECORDS: Final = Operation("", "POST", f"{TRUST}/stored-records", StoredRecordQuery, StoredRecords)

@@ -315,7 +315,6 @@ DECIDE_MATCH: Final = Operation(
     MatchResult,
     Audit("matches: {decision}", people=("person_id",)),
     right=Right.MATCH,
-    since="0.6.0",
 )
 DECIDE_MATCHES: Final = Operation(
     "outbound",
@@ -325,7 +324,6 @@ DECIDE_MATCHES: Final = Operation(
     list[MatchResult],
     Audit("matches: decide", "matches"),
     right=Right.MATCH,
-    since="0.3.0",
 )
 LIST_UNMATCHED_ACCOUNTS: Final = Operation(
     "outbound",

@@ -111,7 +111,7 @@ class AdmittedErasures(ResponseModel):
 
 _HOLDS: Final = f"{TRUST}/approvals"
 
-LIST_HOLDS: Final = Operation("outbound", "GET", _HOLDS, NoParameters, Holds, slow=True, right=Right.SEE, since="0.3.0")
+LIST_HOLDS: Final = Operation("outbound", "GET", _HOLDS, NoParameters, Holds, slow=True, right=Right.SEE)
 GET_HOLD: Final = Operation(
     "outbound",
     "GET",
@@ -122,7 +122,6 @@ GET_HOLD: Final = Operation(
     slow=True,
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since="0.3.0",
 )
 APPROVE_HOLD: Final = Operation(
     "outbound",
@@ -132,7 +131,6 @@ APPROVE_HOLD: Final = Operation(
     DecidedHold,
     Audit("approvals: approve", "{hold}"),
     right=Right.RELEASE,
-    since="0.3.0",
 )
 REJECT_HOLD: Final = Operation(
     "outbound",
@@ -142,8 +140,5 @@ REJECT_HOLD: Final = Operation(
     DecidedHold,
     Audit("approvals: reject", "{hold}"),
     right=Right.RELEASE,
-    since="0.3.0",
 )
-ADMIT_ERASURES: Final = Operation(
-    "outbound", "POST", f"{TRUST}/retention/admission", DueErasures, AdmittedErasures, since="0.3.0"
-)
+ADMIT_ERASURES: Final = Operation("outbound", "POST", f"{TRUST}/retention/admission", DueErasures, AdmittedErasures)

@@ -84,7 +84,6 @@ IMPORT_NUMBERS: Final = Operation(
     ImportedNumbers,
     Audit("merger: import", "matches"),
     right=Right.MATCH,
-    since="0.3.0",
 )
 
 COMMANDS: Final = (

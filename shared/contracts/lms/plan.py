@@ -232,7 +232,6 @@ REFRESH_PLAN: Final = Operation(
     status=202,
     right=Right.MATCH,
     is_routine=True,
-    since="0.5.0",
 )
 GET_PLAN: Final = Operation("outbound", "GET", f"{_PLANS}/{{number}}", PlanQuery, Plan, right=Right.SEE)
 LIST_PLAN_ITEMS: Final = Operation(
@@ -266,7 +265,7 @@ ROLL_BACK_STAGE: Final = Operation(
     right=Right.RELEASE,
 )
 LIST_ORGANISATIONS: Final = Operation(
-    "outbound", "GET", f"{TRUST}/plan/organisations", NoParameters, list[Organisation], right=Right.SEE, since="0.3.0"
+    "outbound", "GET", f"{TRUST}/plan/organisations", NoParameters, list[Organisation], right=Right.SEE
 )
 GO_LIVE: Final = Operation(
     "outbound",
@@ -276,8 +275,6 @@ GO_LIVE: Final = Operation(
     PlanStatus,
     Audit("plan: go live", "mode"),
     right=Right.RELEASE,
-    since="0.3.0",
-    involves_all=True,
 )
 RETURN_TO_PLAN: Final = Operation(
     "outbound",
@@ -287,8 +284,6 @@ RETURN_TO_PLAN: Final = Operation(
     PlanStatus,
     Audit("plan: return to plan mode", "mode"),
     right=Right.RELEASE,
-    since="0.3.0",
-    involves_all=True,
 )
 
 _PROGRESS: Final = (

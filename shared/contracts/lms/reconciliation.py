@@ -255,7 +255,6 @@ LIST_OVERWRITTEN: Final = Operation(
     Audit("reconciliation: reveal", people=("only",), default="repairs", only_if="reveal"),
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since="0.3.0",
 )
 UNDO_REPAIRS: Final = Operation(
     "outbound",
@@ -265,7 +264,6 @@ UNDO_REPAIRS: Final = Operation(
     UndoneRepairs,
     Audit("reconciliation: undo", people=("only",), default="repairs"),
     right=Right.RESOLVE,
-    since="0.3.0",
 )
 
 _EXPECTED: Final = Option("expected", "Number of repairs you saw on hold.")

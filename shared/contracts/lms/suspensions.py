@@ -84,7 +84,6 @@ APPROVE_UPCOMING: Final = Operation(
     ApprovedSuspensions,
     Audit("guards: approve in advance", "suspensions on {day}"),
     right=Right.RELEASE,
-    since="0.3.0",  # approvals moved to the holds
 )
 REVOKE_UPCOMING: Final = Operation(
     "outbound",
@@ -94,7 +93,6 @@ REVOKE_UPCOMING: Final = Operation(
     RevokedSuspensions,
     Audit("guards: revoke approval", "suspensions on {day}"),
     right=Right.RELEASE,
-    since="0.3.0",
 )
 
 _DAY: Final = Option("day", "The day of the suspensions, as shown by 'upcoming'.")

@@ -251,16 +251,13 @@ GET_HISTORY: Final = Operation(
     ComplianceHistory,
     slow=True,
     right=Right.REPORTS,
-    since="0.3.0",
 )
 LIST_MONTH_ENDS: Final = Operation(
-    "competency", "GET", f"{_PATH}/month-ends", NoParameters, list[date], right=Right.REPORTS, since="0.3.0"
+    "competency", "GET", f"{_PATH}/month-ends", NoParameters, list[date], right=Right.REPORTS
 )
-GET_PACK: Final = Operation(
-    "competency", "GET", f"{_PATH}/pack", PackQuery, BoardPack, slow=True, right=Right.REPORTS, since="0.3.0"
-)
+GET_PACK: Final = Operation("competency", "GET", f"{_PATH}/pack", PackQuery, BoardPack, slow=True, right=Right.REPORTS)
 LIST_IMPORTS: Final = Operation(
-    "competency", "GET", f"{_PATH}/imports", NoParameters, FigureImports, right=Right.SETTINGS, since="0.3.0"
+    "competency", "GET", f"{_PATH}/imports", NoParameters, FigureImports, right=Right.SETTINGS
 )
 IMPORT_FIGURES: Final = Operation(
     "competency",
@@ -270,5 +267,4 @@ IMPORT_FIGURES: Final = Operation(
     ImportResult,
     Audit("compliance: import figures", "earlier months"),
     right=Right.DRAFT,
-    since="0.4.0",
 )

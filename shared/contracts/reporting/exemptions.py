@@ -74,7 +74,6 @@ class Exemption(ResponseModel):
 
 
 _PATH: Final = f"{TRUST}/exemptions"
-_RELEASE: Final = "0.4.0"
 
 LIST_EXEMPTIONS: Final = Operation(
     "competency",
@@ -85,10 +84,9 @@ LIST_EXEMPTIONS: Final = Operation(
     Audit("exemptions: reveal", people=("person_id",), default="all", only_if="reveal"),
     right=Right.EXEMPT,
     reveal_right=Right.EXEMPT,
-    since=_RELEASE,
 )
 LIST_SUBJECTS: Final = Operation(
-    "competency", "GET", f"{_PATH}/subjects", NoParameters, list[Heading], right=Right.EXEMPT, since=_RELEASE
+    "competency", "GET", f"{_PATH}/subjects", NoParameters, list[Heading], right=Right.EXEMPT
 )
 ADD_EXEMPTION: Final = Operation(
     "competency",
@@ -98,7 +96,6 @@ ADD_EXEMPTION: Final = Operation(
     Exemption,
     Audit("exemptions: add", people=("person_id",)),
     right=Right.EXEMPT,
-    since=_RELEASE,
 )
 END_EXEMPTION: Final = Operation(
     "competency",
@@ -108,7 +105,6 @@ END_EXEMPTION: Final = Operation(
     Exemption,
     Audit("exemptions: end", "exemption {number}"),
     right=Right.EXEMPT,
-    since=_RELEASE,
 )
 
 COMMANDS: Final = (

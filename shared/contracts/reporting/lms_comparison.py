@@ -125,7 +125,6 @@ COMPARE_WITH_LMS: Final = Operation(
     slow=True,
     right=Right.REPORTS,
     reveal_right=Right.NAMED_LISTS,
-    since="0.4.0",
 )
 
 _ROW_HEADINGS: Final = {

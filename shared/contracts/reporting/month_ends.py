@@ -58,10 +58,6 @@ class Verification(ResponseModel):
     last_agreement: LmsCheck | None
 
 
-GET_FEED_PROGRESS: Final = Operation(
-    "ingest", "GET", f"{TRUST}/feed-progress", NoParameters, FeedProgress, since="0.3.0"
-)
-LIST_STAFF: Final = Operation("people", "GET", f"{TRUST}/staff", StaffQuery, DayStaff, slow=True, since="0.3.0")
-GET_VERIFICATION: Final = Operation(
-    "outbound", "GET", f"{TRUST}/reconciliation/verification", DayQuery, Verification, since="0.3.0"
-)
+GET_FEED_PROGRESS: Final = Operation("ingest", "GET", f"{TRUST}/feed-progress", NoParameters, FeedProgress)
+LIST_STAFF: Final = Operation("people", "GET", f"{TRUST}/staff", StaffQuery, DayStaff, slow=True)
+GET_VERIFICATION: Final = Operation("outbound", "GET", f"{TRUST}/reconciliation/verification", DayQuery, Verification)

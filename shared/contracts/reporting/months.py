@@ -116,7 +116,7 @@ def _format_percent(item: Json) -> str:
 _PATH: Final = f"{TRUST}/compliance/months"
 
 LIST_MONTHS: Final = Operation(
-    "competency", "GET", _PATH, NoParameters, list[MonthStatus], slow=True, right=Right.SETTINGS, since="0.4.0"
+    "competency", "GET", _PATH, NoParameters, list[MonthStatus], slow=True, right=Right.SETTINGS
 )
 RESTATE_MONTH: Final = Operation(
     "competency",
@@ -126,8 +126,6 @@ RESTATE_MONTH: Final = Operation(
     MonthStatus,
     Audit("compliance: restate month", "{month}"),
     right=Right.APPLY,
-    since="0.4.0",
-    involves_all=True,
 )
 LEAVE_OUT_MONTH: Final = Operation(
     "competency",
@@ -137,7 +135,6 @@ LEAVE_OUT_MONTH: Final = Operation(
     MonthStatus,
     Audit("compliance: leave out month", "{month}"),
     right=Right.APPLY,
-    since="0.4.0",
 )
 KEEP_MONTH: Final = Operation(
     "competency",
@@ -147,7 +144,6 @@ KEEP_MONTH: Final = Operation(
     MonthStatus,
     Audit("compliance: keep month", "{month}"),
     right=Right.APPLY,
-    since="0.4.0",
 )
 
 _MONTH: Final = (Argument("month", "Such as 2026-09.", kind=str, convert=parse_month),)

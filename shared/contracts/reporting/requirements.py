@@ -200,9 +200,7 @@ LIST_CHOICES: Final = Operation(
 PREVIEW_DRAFT: Final = Operation(
     "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
 )
-ACCEPT_CHANGES: Final = Operation(
-    "competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges, since="0.4.0"
-)
+ACCEPT_CHANGES: Final = Operation("competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges)
 SAVE_DRAFT: Final = Operation(
     "competency",
     "POST",
@@ -211,7 +209,6 @@ SAVE_DRAFT: Final = Operation(
     SavedRequirements,
     Audit("requirements: draft", "draft"),
     right=Right.DRAFT,
-    since="0.3.0",
 )
 DISCARD_DRAFT: Final = Operation(
     "competency",
@@ -221,7 +218,6 @@ DISCARD_DRAFT: Final = Operation(
     DiscardedDraft,
     Audit("requirements: discard", "draft"),
     right=Right.DRAFT,
-    since="0.3.0",
 )
 APPLY_DRAFT: Final = Operation(
     "competency",
@@ -231,7 +227,6 @@ APPLY_DRAFT: Final = Operation(
     AppliedVersion,
     Audit("requirements: apply", "draft"),
     right=Right.APPLY,
-    since="0.3.0",
 )
 UNDO_VERSION: Final = Operation(
     "competency",
@@ -241,7 +236,6 @@ UNDO_VERSION: Final = Operation(
     UndoneVersion,
     Audit("requirements: undo", "requirements"),
     right=Right.APPLY,
-    since="0.3.0",
 )
 
 

@@ -166,9 +166,7 @@ class RetentionReport(ResponseModel):
 CHECK_ERASURE: Final = Operation("", "GET", f"{TRUST}/erasure/check", PeopleQuery, ServiceCheck, slow=True)
 GET_RECORDS: Final = Operation("people", "GET", f"{TRUST}/erasure/records", PersonQuery, PersonRecords)
 LIST_EXPIRED: Final = Operation("people", "GET", f"{TRUST}/erasure/expired", ExpiredQuery, ExpiredPeople, slow=True)
-LIST_RESTORED: Final = Operation(
-    "people", "GET", f"{TRUST}/erasure/restored", RestoredQuery, RestoredPeople, slow=True, since="0.3.0"
-)
+LIST_RESTORED: Final = Operation("people", "GET", f"{TRUST}/erasure/restored", RestoredQuery, RestoredPeople, slow=True)
 PREVIEW_ERASURE: Final = Operation(
     "console",
     "POST",
@@ -187,7 +185,6 @@ ERASE_PERSON: Final = Operation(
     ErasureReport,
     Audit(ERASE_ACTION, people=("person_id",), stored_by_handler=True),
     right=Right.ERASE,
-    since="0.3.0",
 )
 READMIT_PERSON: Final = Operation(
     "console",
@@ -197,7 +194,6 @@ READMIT_PERSON: Final = Operation(
     ErasureProgress,
     Audit("people: readmit", people=("person_id",)),
     right=Right.ERASE,
-    since="0.3.0",
 )
 GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress, right=Right.PERSON)
 PREVIEW_RETENTION: Final = Operation(

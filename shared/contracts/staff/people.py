@@ -413,7 +413,6 @@ DECIDE_DUPLICATE: Final = Operation(
     PairState,
     Audit("duplicates: {decision}", people=("one", "other")),
     right=Right.RESOLVE,
-    since="0.3.0",
 )
 LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink], right=Right.SEE)
 GET_RESTRICTION: Final = Operation(

@@ -47,5 +47,5 @@ class PostCoverage(ResponseModel):
 
 
 GET_POST_COVERAGE: Final = Operation(
-    "people", "GET", f"{TRUST}/post-coverage", LimitQuery, PostCoverage, right=Right.PERSON, since="0.4.0"
+    "people", "GET", f"{TRUST}/post-coverage", LimitQuery, PostCoverage, right=Right.PERSON
 )

@@ -390,7 +390,6 @@ SAVE_DRAFT: Final = Operation(
     SavedDraft,
     Audit("mappings: draft", "draft"),
     right=Right.DRAFT,
-    since="0.3.0",
 )
 DISCARD_DRAFT: Final = Operation(
     "competency",
@@ -400,7 +399,6 @@ DISCARD_DRAFT: Final = Operation(
     DiscardedDraft,
     Audit("mappings: discard", "draft"),
     right=Right.DRAFT,
-    since="0.3.0",
 )
 APPLY_DRAFT: Final = Operation(
     "competency",
@@ -411,7 +409,6 @@ APPLY_DRAFT: Final = Operation(
     Audit("mappings: apply", "draft"),
     202,
     right=Right.APPLY,
-    since="0.3.0",
 )
 UNDO_VERSION: Final = Operation(
     "competency",
@@ -422,7 +419,6 @@ UNDO_VERSION: Final = Operation(
     Audit("mappings: undo", "mappings"),
     202,
     right=Right.APPLY,
-    since="0.3.0",
 )
 ANSWER_QUESTION: Final = Operation(
     "competency",
@@ -432,7 +428,6 @@ ANSWER_QUESTION: Final = Operation(
     AnsweredQuestion,
     Audit("mappings: answer", "question {number}: {answer}"),
     right=Right.APPLY,
-    since="0.4.0",
 )
 SETTLE_ENTRY: Final = Operation(
     "competency",
@@ -442,7 +437,6 @@ SETTLE_ENTRY: Final = Operation(
     SavedDraft,
     Audit("mappings: settle", "{entry}: {answer}"),
     right=Right.DRAFT,
-    since="0.6.0",
 )
 
 HISTORY_TEXT: Final = Table(

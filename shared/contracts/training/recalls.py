@@ -205,11 +205,8 @@ class Copies(ResponseModel):
 
 _RECALLS: Final = f"{TRUST}/recalls"
 _HOLDS: Final = f"{TRUST}/recall-approvals"
-_RELEASE: Final = "0.4.0"
 
-LIST_RECALLS: Final = Operation(
-    "competency", "GET", _RECALLS, NoParameters, list[Recall], right=Right.SEE, since=_RELEASE
-)
+LIST_RECALLS: Final = Operation("competency", "GET", _RECALLS, NoParameters, list[Recall], right=Right.SEE)
 OPEN_RECALL: Final = Operation(
     "competency",
     "POST",
@@ -218,8 +215,6 @@ OPEN_RECALL: Final = Operation(
     Recall,
     Audit("recall: open", default="training"),
     right=Right.RESOLVE,
-    since=_RELEASE,
-    involves_all=True,
 )
 GET_RECALL: Final = Operation(
     "competency",
@@ -231,8 +226,6 @@ GET_RECALL: Final = Operation(
     slow=True,
     right=Right.SEE,
     reveal_right=Right.REVEAL,
-    since=_RELEASE,
-    involves_all=True,
 )
 UNDO_RECALL: Final = Operation(
     "competency",
@@ -242,30 +235,22 @@ UNDO_RECALL: Final = Operation(
     Recall,
     Audit("recall: undo", "recall-{number}"),
     right=Right.APPLY,
-    since=_RELEASE,
-    involves_all=True,
 )
 
 # A waiting recall is a hold like those of ``outbound``, but this service keeps it and an approver decides it.
-LIST_HOLDS: Final = replace(approvals.LIST_HOLDS, service="competency", path=_HOLDS, since=_RELEASE)
-GET_HOLD: Final = replace(approvals.GET_HOLD, service="competency", path=f"{_HOLDS}/{{hold}}", since=_RELEASE)
+LIST_HOLDS: Final = replace(approvals.LIST_HOLDS, service="competency", path=_HOLDS)
+GET_HOLD: Final = replace(approvals.GET_HOLD, service="competency", path=f"{_HOLDS}/{{hold}}")
 APPROVE_HOLD: Final = replace(
     approvals.APPROVE_HOLD,
     service="competency",
     path=f"{_HOLDS}/{{hold}}/approve",
     right=Right.APPLY,
-    since=_RELEASE,
-    involves_all=True,
 )
 REJECT_HOLD: Final = replace(APPROVE_HOLD, path=f"{_HOLDS}/{{hold}}/reject", audit=approvals.REJECT_HOLD.audit)
 
-LIST_FILE_NUMBERS: Final = Operation(
-    "ingest", "POST", f"{TRUST}/file-numbers", ArrivalQuery, dict[str, list[int]], since=_RELEASE
-)
-LIST_SENT: Final = Operation(
-    "outbound", "POST", f"{TRUST}/sent-completions", SentFileQuery, list[CompletionRef], since=_RELEASE
-)
-LIST_COPIES: Final = Operation("outbound", "POST", f"{TRUST}/training-copies", PeopleQuery, Copies, since=_RELEASE)
+LIST_FILE_NUMBERS: Final = Operation("ingest", "POST", f"{TRUST}/file-numbers", ArrivalQuery, dict[str, list[int]])
+LIST_SENT: Final = Operation("outbound", "POST", f"{TRUST}/sent-completions", SentFileQuery, list[CompletionRef])
+LIST_COPIES: Final = Operation("outbound", "POST", f"{TRUST}/training-copies", PeopleQuery, Copies)
 
 COMMANDS: Final = (
     Command(

@@ -5,7 +5,6 @@ from datetime import datetime
 
 from fastapi import APIRouter, HTTPException
 
-from shared.common.upgrade import Upgrade
 from shared.config import TrustConfig
 from shared.contracts.administration import common
 from shared.contracts.attention.issues import Issue, IssueKind
@@ -27,7 +26,7 @@ async def collect_service_issues(component: Component, trusts: Sequence[TrustCon
 
 
 def make_attention_router(
-    component: Component, reader: TrustReader, trusts: Callable[[], Sequence[TrustConfig]], upgrade: Upgrade
+    component: Component, reader: TrustReader, trusts: Callable[[], Sequence[TrustConfig]]
 ) -> APIRouter:
     """Return the issue routes. ``trusts`` returns the trusts currently served."""
     router = APIRouter(tags=["attention"])
@@ -40,10 +39,6 @@ def make_attention_router(
 
     async def collect_issues(selected: Sequence[TrustConfig]) -> list[common.Issue]:
         issues = await collect_service_issues(component, selected, component.work.clock.now())
-        # A console takes a service for unavailable if it reports a kind that the console does not know.
-        issues = [issue for issue in issues if not upgrade.find_lacking(issue.what.declaration.since, "console")]
-        if upgrade.is_overdue and upgrade.find_lacking(IssueKind.UPGRADE_UNFINISHED.declaration.since, "console"):
-            issues += [Issue(trust.vpd, IssueKind.STEP_LATE, 1, "upgrade") for trust in selected]
         return [
             common.Issue(
                 vpd=issue.vpd,

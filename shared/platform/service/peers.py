@@ -9,6 +9,4 @@ def create_peer_client(context: Context) -> ServiceClient:
     if context.peers is not None:
         return ServiceClient(context.peers, relay_key=context.relay_key)
     urls = context.config.console.services.model_dump()
-    client = ServiceClient.over_http(urls, context.api_token, relay_key=context.relay_key)
-    client.upgrade = context.config.upgrade
-    return client
+    return ServiceClient.over_http(urls, context.api_token, relay_key=context.relay_key)

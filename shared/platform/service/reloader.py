@@ -14,7 +14,6 @@ from shared.config import BridgeConfig
 from shared.config.console import EVERY_TRUST
 from shared.errors import ConfigurationError
 from shared.messaging.audit import AUDIT_QUEUE
-from shared.messaging.event_bundles import BUNDLES_SINCE
 from shared.messaging.message import Message
 from shared.platform.service import marks
 from shared.platform.service.authentication import find_sender_faults
@@ -22,7 +21,6 @@ from shared.platform.service.component import BackgroundTask, Build, Component, 
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.metrics_collector import create_metrics_task
 from shared.settings.config_source import ConfigSource
-from shared.settings.running_releases import record_release
 from shared.settings.service_faults import ServiceFault, group_for_storing
 
 RETRY_DELAY_SECONDS: Final = 0.2
@@ -52,7 +50,6 @@ class ServiceReloader:
         self._install_routes = install_routes
         self._loops: ServiceLoops | None = None
         self._built_with = follower.config
-        record_release(context.work.engine)
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -98,15 +95,11 @@ class ServiceReloader:
         """Rebuild the component. The previous one keeps running until the caller stops it."""
         component = self._build(replace(self._context, config=config, relay_key=self._follower.relay_key))
         metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
-        if config.upgrade.must_stand_by(component.name):
-            component = _stand_by(component, config)
-        else:
-            writer = marks.MarkWriter(component, config.trusts, self._interval_seconds)
-            task = BackgroundTask(marks.JOB, lambda: writer.run(loops.progress), when=writer.get_condition)
-            component = replace(component, jobs=(*component.jobs, task))
-        component = replace(component, jobs=(*component.jobs, metrics_task))
+        writer = marks.MarkWriter(component, config.trusts, self._interval_seconds)
+        mark_task = BackgroundTask(marks.JOB, lambda: writer.run(loops.progress), when=writer.get_condition)
+        component = replace(component, jobs=(*component.jobs, mark_task, metrics_task))
         _drop_obsolete_messages(component, config)
-        component.work.outbox.bundles_events = not config.upgrade.find_lacking(BUNDLES_SINCE)
+        component.work.outbox.bundles_events = True
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         if self._loops is not None:
             self._loops.successor = component
@@ -155,19 +148,3 @@ def _drop_obsolete_messages(component: Component, config: BridgeConfig) -> None:
     for consumer in component.consumers:
         if config.pauses and consumer.queue != AUDIT_QUEUE:
             consumer.is_obsolete = is_obsolete
-
-
-def _stand_by(component: Component, config: BridgeConfig) -> Component:
-    """Return the service with only its routes, and a task that says in the readiness check what it waits for."""
-    upgrade = config.upgrade
-    # 0.1 consumes what the migration republishes for its successor, so that is repeated when the service starts work.
-    unsynced = [trust.vpd for trust in config.trusts if upgrade.stops_everything]
-
-    async def request_resync() -> int:
-        while unsynced and component.retelling:
-            await component.retelling.request(unsynced[-1], "ESR Bridge", "the upgrade from 0.1")
-            unsynced.pop()
-        return 0
-
-    task = BackgroundTask("upgrade", request_resync, lambda: dict.fromkeys(upgrade.older, "EARLIER_RELEASE"))
-    return replace(component, consumers=(), jobs=(task,), reloadables={})

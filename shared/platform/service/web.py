@@ -3,25 +3,24 @@
 import asyncio
 from base64 import b64encode
 from collections import Counter
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
-from fastapi import APIRouter, Depends, FastAPI, HTTPException, Request, Response
+from fastapi import APIRouter, Depends, FastAPI, Response
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 from sqlalchemy import Row, text
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from shared.common.transient_errors import get_error_code
-from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import TrustConfig
 from shared.contracts.administration import common
 from shared.contracts.base import ERROR_RESPONSES, Reason
 from shared.db.engine import TrustReader
-from shared.errors import ConfigurationError, DecisionError
+from shared.errors import ConfigurationError
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.service.attention import make_attention_router
 from shared.platform.service.auditing import create_audit_dependency
-from shared.platform.service.authentication import Guard, create_token_guard, get_operation
+from shared.platform.service.authentication import Guard, create_token_guard
 from shared.platform.service.component import Component, Context
 from shared.platform.service.database_check import make_database_router
 from shared.platform.service.loops import ServiceLoops
@@ -53,7 +52,7 @@ def create_http_app(
     app = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
     app.include_router(health_routes(component.name, context, loops, follower))
     guard = component.guard or create_token_guard(token, follower.relay_key, follower.config, component.sender_routes)
-    add_api_routes(app, component, context.reader, lambda: follower.config.trusts, guard, follower.config.upgrade)
+    add_api_routes(app, component, context.reader, lambda: follower.config.trusts, guard)
     if component.guard is None:  # the console tests its own login when it asks the others
         database_router = make_database_router(context.work.engine, component.name)
         app.include_router(database_router, dependencies=[Depends(guard)], responses=ERROR_RESPONSES)
@@ -68,34 +67,18 @@ def add_api_routes(
     reader: TrustReader,
     trusts: Callable[[], Sequence[TrustConfig]],
     guard: Guard | None,
-    upgrade: Upgrade = NO_UPGRADE,
 ) -> None:
     """Add a service's own routes and the common ones, with auditing. Only in-process callers may have no ``guard``."""
     routers = [component.router]
     if component.guard is None:
-        routers.append(make_attention_router(component, reader, trusts, upgrade))
+        routers.append(make_attention_router(component, reader, trusts))
     if component.nights is not None:
         routers.append(make_scheduler_router(component.nights, reader, component.work.clock))
     if component.retelling is not None:
         routers.append(_make_resync_router(component.retelling, reader))
     dependencies = [Depends(guard)] if guard else []
-    if upgrade.is_unfinished:
-        dependencies.append(Depends(_create_upgrade_guard(upgrade)))
     dependencies.append(Depends(create_audit_dependency(component)))
     app.include_router(join_routers(*routers), dependencies=dependencies, responses=ERROR_RESPONSES if guard else None)
-
-
-def _create_upgrade_guard(upgrade: Upgrade) -> Callable[[Request], Awaitable[None]]:
-    """Return a dependency that refuses the decisions which a process of an earlier release could not carry out."""
-
-    async def guard(request: Request) -> None:
-        if (operation := get_operation(request)) and operation.is_decision:
-            try:
-                operation.require_release(upgrade)
-            except DecisionError as error:
-                raise HTTPException(409, str(error)) from None
-
-    return guard
 
 
 def health_routes(name: str, context: Context, loops: ServiceLoops, follower: ConfigSource) -> APIRouter:

@@ -4,7 +4,6 @@ import asyncio
 from datetime import timedelta
 from unittest.mock import patch
 
-from shared.common import upgrade
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.store import AttemptResult
@@ -12,7 +11,7 @@ from tests.acceptance.trust import FIRE
 from tests.advice.case import WHY
 from tests.advice.steps import get_number, pass_training, put_export
 from tests.advice.table import row
-from tests.service.replicas import NORTH, SOUTH, earlier_process, save
+from tests.service.replicas import NORTH, SOUTH, save
 from tests.support.cli import run_cli
 from tests.support.notifications import run_mail_server
 
@@ -133,12 +132,3 @@ async def setting_is_mistyped(case):
         save(case.folder / "only", "north", "{vpd: 991, name: Renamed}")
         await case.wait_until_ended()
         await case.console.wait_for_json("/v1/needs", lambda trusts: trusts["991"]["name"] == "Renamed")
-
-
-@row(IssueKind.UPGRADE_UNFINISHED)
-async def one_service_was_not_replaced(case):
-    with patch.object(upgrade, "OVERDUE_SECONDS", 0):
-        async with case.replica("console", "only", north=NORTH) as case.console:
-            async with earlier_process(case.database, "competency"):
-                await case.expect("Replace or stop the named service's remaining processes")
-            await case.wait_until_ended()

@@ -11,7 +11,6 @@ from shared.contracts.rights import Right
 NO_EMPLOYEES: Final = declare_kind(
     Declaration(
         "no-employees",
-        since="0.6.0",
         meaning="the last headcount found no employees",
         advice="Request a full file from ESR.",
         needs_decision=False,
@@ -25,7 +24,6 @@ NO_EMPLOYEES: Final = declare_kind(
 NO_APPLICANTS: Final = declare_kind(
     Declaration(
         "no-applicants",
-        since="0.6.0",
         meaning="the last headcount found no applicants",
         advice="Ask ESR to send applicants, or acknowledge that the trust does without them.",
         needs_decision=True,
@@ -37,6 +35,4 @@ NO_APPLICANTS: Final = declare_kind(
     )
 )
 
-GET_HEADCOUNT: Final = Operation(
-    "people", "GET", f"{TRUST}/headcount", NoParameters, Counts, right=Right.SEE, since="0.6.0"
-)
+GET_HEADCOUNT: Final = Operation("people", "GET", f"{TRUST}/headcount", NoParameters, Counts, right=Right.SEE)

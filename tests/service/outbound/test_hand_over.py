@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import text
 
-from shared.common.upgrade import RELEASE
+from shared.common.release import RELEASE
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, OutboundBench
 

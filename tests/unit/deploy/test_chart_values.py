@@ -11,7 +11,7 @@ import yaml
 
 from esrbridge.settings.passwords import service_passwords
 from services.console.limits import DeadLetterLimits
-from shared.common.upgrade import RELEASE
+from shared.common.release import RELEASE
 from shared.config import load_config
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES

@@ -54,8 +54,6 @@ class MonthCloser:
         async with autocommit(self._work.engine) as connection:
             vpds = [trust.vpd for trust in self._config.trusts]
             ended = await open_months.copy_mappings_and_list_due(connection, vpds, today)
-        if self._config.upgrade.find_lacking("0.5.0"):  # an earlier outbound would not list its holds
-            return done
         began = monotonic()
         self._failures = {vpd: failure for vpd, failure in self._failures.items() if failure.retry_at > began}
         for row in ended:

@@ -65,11 +65,9 @@ class RequirementCommands(VersionCommands[RequirementSet]):
     async def store_draft(
         self, vpd: str, content: RequirementSet, who: str, why: str, checksum: str | None = None
     ) -> int:
-        """Save the draft. The LMS as a source waits for the upgrade, because an earlier release would ignore it."""
+        """Save the draft. Raises DecisionError if it names an unknown subject."""
         if message := self._with_framework(vpd, content).describe_unknown_subject():
             raise DecisionError(f"the requirements are not valid: {message}")
-        if content.uses_lms:
-            self._config.upgrade.require("0.4.0")
         return await super().store_draft(vpd, content, who, why, checksum)
 
     async def check(self, vpd: str, number: int | None = None) -> contract.RequirementCheck:

@@ -15,17 +15,14 @@ from services.competency.training.mappings.store import (
     save_mapped_list,
 )
 from services.competency.training.store.definitions import load_catalogue
-from shared.common.upgrade import Upgrade
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import CertificationsMapped, MappedCompetence
 from shared.events.terms import NO_CAUSE
 from shared.formats.framework.meanings import Framework
 
 
-async def publish_changes(work: UnitOfWorkFactory, upgrade: Upgrade, get_framework: Callable[[str], Framework]) -> int:
+async def publish_changes(work: UnitOfWorkFactory, get_framework: Callable[[str], Framework]) -> int:
     """Publish each trust's list if it may have changed, and return how many were published."""
-    if upgrade.is_unfinished:  # an earlier ingest service would drop the event
-        return 0
     async with work.unit() as uow:
         changed = await lock_changed_mappings(uow.connection)
         for trust in changed:

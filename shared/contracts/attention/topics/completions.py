@@ -49,7 +49,6 @@ ESR_WORKLIST: Final = Declaration(
     [the worklist](reference/corrections.md#the-worklist) to ESR's administrator. An entry closes when ESR's feed shows
     the change. If the feed does not show it, close the entry with `completions done`.
     """,
-    since="0.4.0",
 )
 
 ANSWERS_OVERDUE: Final = Declaration(

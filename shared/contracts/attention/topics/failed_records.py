@@ -15,7 +15,6 @@ from shared.contracts.attention.declaration import (
 
 RECORDS_FAILING: Final = Declaration(
     "records-failing",
-    since="0.6.0",
     meaning="many records of a recent file have failed, and the bridge will not try them again by itself",
     advice="`esrbridge dead groups` lists the failed records by cause. If their values are right, correct the profile "
     "and replay them with `esrbridge dead plan --all` and `esrbridge dead run`. Otherwise have them corrected and sent "

@@ -208,7 +208,6 @@ FILE_LOST: Final = Declaration(
 
 POSTS_STALE: Final = Declaration(
     "posts-stale",
-    since="0.4.0",
     meaning="no staff list or GO file has been applied lately, so wards and managers may be out of date",
     advice="Deliver a new one. If you have, check why it was not applied.",
     section="files",
@@ -227,7 +226,6 @@ POSTS_STALE: Final = Declaration(
 
 PROFILE_INCOMPLETE: Final = Declaration(
     "profile-incomplete",
-    since="0.4.0",
     meaning="the trust's ESR profile is invalid or lacks something, so files are not being read or written",
     advice="Run `esrbridge check` and fix the errors it lists.",
     page="settings",
@@ -244,7 +242,6 @@ PROFILE_INCOMPLETE: Final = Declaration(
 
 RECORD_TYPE_UNKNOWN: Final = Declaration(
     "record-type-unknown",
-    since="0.5.0",
     meaning="files from ESR have a record type that the profile does not know, so its lines are not loaded",
     advice="Add the record type to the profile, or list it under `kinds_records.ignore_silently`.",
     severity=Severity.ADVANCE,

@@ -21,7 +21,6 @@ TRUST_REMOVED: Final = Declaration(
 
 WORK_STOPPED: Final = Declaration(
     "work-stopped",
-    since="0.4.0",
     meaning="work has stopped on its way to the LMS or ESR",
     advice="Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.",
     advice_by_code={
@@ -64,7 +63,6 @@ TRUST_PAUSED: Final = Declaration(
     category=Category.INCIDENT,
     alert=Alert("TrustPaused"),
     topic=Topic.INSTALLATION,
-    since="0.4.0",
     runbook="""
     The trust is [being moved or restored](hosting/moving.md). With the code `handed-over`, remove it from the settings
     once its new home works. With `by-administrator`, resume it after its import. With `importing`, an import is running
@@ -139,24 +137,6 @@ SETTINGS: Final = Declaration(
     """,
 )
 
-UPGRADE_UNFINISHED: Final = Declaration(
-    "upgrade-unfinished",
-    since="0.3.0",
-    meaning="a service has run an earlier release than the others for half an hour, so new features are waiting",
-    advice="Replace or stop the named service's remaining processes, or go back with all the services.",
-    section="settings",
-    needs_decision=False,
-    category=Category.TASK,
-    owner=Owner.HOSTING,
-    alert=Alert("UpgradeUnfinished", after="5m", by_code=True),
-    topic=Topic.INSTALLATION,
-    runbook="""
-    An [upgrade](hosting/upgrade-notes.md#while-two-releases-run) is unfinished. Find out why the named service was
-    not replaced, with `kubectl get pods` or `docker compose ps`. If no earlier process is left, a lost machine's
-    database sessions are still open. In `pg_stat_activity`, their `application_name` does not end in the new version;
-    end them with `pg_terminate_backend`.
-    """,
-)
 
 NOTIFICATIONS_FAILING: Final = Declaration(
     "notifications-failing",

@@ -119,7 +119,6 @@ MATCHES: Final = Declaration(
 
 LINKS_REFUSED: Final = Declaration(
     "links-refused",
-    since="0.4.0",
     meaning="an operator linked a person to an account, but the link could not be made",
     advice="Link the person again, or acknowledge that their present account is right.",
     page="lms",
@@ -154,7 +153,6 @@ ACCOUNTS_MISSING: Final = Declaration(
 
 CHANGES_OVERDUE: Final = Declaration(
     "changes-overdue",
-    since="0.3.0",
     meaning="work on the LMS has been pending for more than a day",
     advice="Run `esrbridge doctor`. The LMS may be busy, slow or not collecting its files.",
     page="lms",
@@ -230,7 +228,6 @@ JOBS_REFUSED: Final = Declaration(
 
 ACCOUNT_UPDATES: Final = Declaration(
     "account-updates",
-    since="0.4.0",
     meaning="account updates wait: ID numbers that do not match ESR's, or one field of unusually many accounts",
     advice="Look at the values. For many, check ESR's last file and the settings. Then approve or reject them.",
     page="guards",
@@ -251,7 +248,6 @@ ACCOUNT_UPDATES: Final = Declaration(
 
 JOB_UPDATES: Final = Declaration(
     "job-updates",
-    since="0.4.0",
     meaning="unusually many job assignments would change, or one that an administrator entered would be replaced",
     advice="Check them with HR or the LMS's administrator. Then approve or reject the updates.",
     page="guards",
@@ -305,7 +301,6 @@ UPCOMING_SUSPENSIONS: Final = Declaration(
 
 ANNOUNCED_LEAVERS: Final = Declaration(
     "announced-leavers",
-    since="0.5.0",
     meaning="many people leave on a coming day, and their accounts will be suspended unless someone objects",
     advice="If they are leaving, do nothing. Otherwise reject their suspensions, and have ESR corrected.",
     severity=Severity.ADVANCE,
@@ -324,7 +319,6 @@ ANNOUNCED_LEAVERS: Final = Declaration(
 
 REJECTION_UNCORRECTED: Final = Declaration(
     "rejection-uncorrected",
-    since="0.6.0",
     meaning="a change was rejected, but the system that it came from has not been corrected",
     advice="Correct it in the LMS or ESR. If it was right after all, approve it.",
     advice_by_code={
@@ -358,7 +352,6 @@ REJECTION_UNCORRECTED: Final = Declaration(
 
 LMS_UNHEALTHY: Final = Declaration(
     "lms-unhealthy",
-    since="0.3.0",
     meaning="the plugin reports a problem in the LMS",
     advice="Run `esrbridge doctor`, and follow its advice.",
     command=NextCommand("doctor"),
@@ -380,7 +373,6 @@ LMS_UNHEALTHY: Final = Declaration(
 
 CERTIFICATION_MISSING: Final = Declaration(
     "certification-missing",
-    since="0.3.0",
     meaning="a mapping names a certification or course that the LMS does not have",
     advice=_CORRECT_THE_ID_NUMBER,
     command=NextCommand("mappings check"),
@@ -397,7 +389,6 @@ CERTIFICATION_MISSING: Final = Declaration(
 
 CANNOT_SIGN_IN: Final = Declaration(
     "cannot-sign-in",
-    since="0.3.0",
     meaning="an account has no working e-mail address, so no password can be sent to its owner",
     advice="Add an address in ESR, or set a password in the LMS and give it to the person.",
     command=NextCommand("accounts waiting", "--warnings"),

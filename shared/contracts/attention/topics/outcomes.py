@@ -6,7 +6,6 @@ from shared.contracts.attention.declaration import Alert, Category, Cover, Decla
 
 OUTCOME_FAILING: Final = Declaration(
     "outcome-failing",
-    since="0.5.0",
     meaning="an outcome fails for an unusual share of people",
     advice="Look at what these people have in common, and at what has changed in the LMS or ESR.",
     page="outcomes",
@@ -25,7 +24,6 @@ OUTCOME_FAILING: Final = Declaration(
 
 OUTCOME_MISSED: Final = Declaration(
     "outcome-missed",
-    since="0.5.0",
     meaning="an outcome does not hold for a person, and no other task explains it",
     advice="Look at the person's account and training in the LMS.",
     page="outcomes",
@@ -44,7 +42,6 @@ OUTCOME_MISSED: Final = Declaration(
 
 RENEWAL_UNCOUNTED: Final = Declaration(
     "renewal-uncounted",
-    since="0.5.0",
     meaning="work in the LMS may have been a renewal, and renewed nothing",
     advice="In Moodle, open the course's page Renewals (More, Renewals), and answer 'Was it training?' for everyone.",
     page="outcomes",

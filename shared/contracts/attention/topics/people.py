@@ -47,7 +47,6 @@ PLACEMENTS: Final = Declaration(
 
 POSTS_UNMATCHED: Final = Declaration(
     "posts-unmatched",
-    since="0.4.0",
     meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
     advice="Check the rows and people concerned, and correct the report.",
     needs_decision=False,
@@ -105,7 +104,6 @@ ERASURE_UNFINISHED: Final = Declaration(
 
 ERASURES_HELD: Final = Declaration(
     "erasures-held",
-    since="0.3.0",
     meaning="unusually many people are past their retention period, so their erasure needs approval",
     advice="Check their leaving dates and the periods. Then approve or reject the erasures.",
     page="guards",
@@ -125,7 +123,6 @@ ERASURES_HELD: Final = Declaration(
 
 ERASURE_RECORD: Final = Declaration(
     "erasure-record",
-    since="0.3.0",
     meaning="the record of erasures could not be applied, so erased people may be stored again",
     advice="Follow the runbook's advice for the code.",
     command=NextCommand("people retention"),

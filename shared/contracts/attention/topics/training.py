@@ -36,7 +36,6 @@ MONTH_NOT_CLOSED: Final = Declaration(
     The board pack lacks this month. The list of months says
     [what it waits for](reference/month-ends.md#when-a-month-closes).
     """,
-    since="0.4.0",
 )
 
 MONTH_IN_DOUBT: Final = Declaration(
@@ -54,7 +53,6 @@ MONTH_IN_DOUBT: Final = Declaration(
     The board pack still shows the old figure, with a caveat, until an approver
     [decides](reference/month-ends.md#after-a-recall).
     """,
-    since="0.4.0",
 )
 
 RECALL_WAITING: Final = Declaration(
@@ -72,7 +70,6 @@ RECALL_WAITING: Final = Declaration(
     Someone has selected training as false, or has said that a mapping was wrong. It still counts, and ESR still
     passes it on to other employers. Ask an approver to [decide the recall](reference/recall.md#approve-it).
     """,
-    since="0.4.0",
 )
 
 UNEXPLAINED_IN_ESR: Final = Declaration(
@@ -90,7 +87,6 @@ UNEXPLAINED_IN_ESR: Final = Declaration(
     They were sent before their basis was known, usually before an upgrade, and they still count.
     [List them](hosting/upgrade-notes.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
     """,
-    since="0.4.0",
 )
 
 RECALL_ORIGINS: Final = Declaration(
@@ -108,7 +104,6 @@ RECALL_ORIGINS: Final = Declaration(
     A recall withdraws copies, and never deletes an original. Until the LMS's or ESR's administrator removes the
     records on [the list `origins`](reference/recall.md#follow-it), that system does not ask these people to train.
     """,
-    since="0.4.0",
 )
 
 MAPPING_DRAFT: Final = Declaration(
@@ -130,7 +125,6 @@ MAPPING_DRAFT: Final = Declaration(
 
 SUBJECTS_DIFFER: Final = Declaration(
     "subjects-differ",
-    since="0.3.0",
     meaning="a mapping joins different subjects, levels or topics, so untrained people may count as trained",
     advice="Correct the mapping, or acknowledge this issue if it is intended.",
     page="mappings",
@@ -151,7 +145,6 @@ SUBJECTS_DIFFER: Final = Declaration(
 
 NAME_UNKNOWN: Final = Declaration(
     "competence-name-unknown",
-    since="0.5.0",
     meaning="the framework does not know what a national competence means, so its training may not count",
     advice="Add the name to your framework file, or list it there under 'ignore'.",
     page="mappings",
@@ -170,7 +163,6 @@ NAME_UNKNOWN: Final = Declaration(
 
 CATALOGUE_CHANGED: Final = Declaration(
     "catalogue-changed",
-    since="0.6.0",
     meaning="a course or competence in one of ESR's subjects is not mapped, or a mapped course has gone",
     advice="Say what it is on the page Mappings, or with 'esrbridge mappings settle'. Then have the draft applied.",
     page="mappings",
@@ -189,7 +181,6 @@ CATALOGUE_CHANGED: Final = Declaration(
 
 MAPPING_REPLACED: Final = Declaration(
     "mapping-replaced",
-    since="0.4.0",
     meaning="a mapping was changed or removed, and the training that was copied under it may be false",
     advice="Say whether it ended or was wrong.",
     page="mappings",
@@ -207,7 +198,6 @@ MAPPING_REPLACED: Final = Declaration(
 
 MAPPINGS_INVALID: Final = Declaration(
     "mappings-invalid",
-    since="0.4.0",
     meaning="the mappings in bridge.yaml have an error or need a confirmation, so an edit may not be active",
     advice="Correct them, or add 'confirmed: true' to a mapping whose names differ on purpose.",
     page="mappings",
@@ -241,7 +231,6 @@ REQUIREMENTS_DRAFT: Final = Declaration(
 
 REQUIREMENTS_JUMP: Final = Declaration(
     "requirements-jump",
-    since="0.4.0",
     meaning="the number of training requirements has jumped",
     advice="Correct the cause in ESR, the LMS or the rules. If the change is right, acknowledge this issue.",
     page="requirements",
@@ -260,7 +249,6 @@ REQUIREMENTS_JUMP: Final = Declaration(
 
 RULE_UNMATCHED: Final = Declaration(
     "rule-unmatched",
-    since="0.4.0",
     meaning="a requirement rule, or one of its values, no longer matches anybody",
     advice="Correct the rule. If nobody should match it for now, acknowledge this issue.",
     page="requirements",
@@ -279,7 +267,6 @@ RULE_UNMATCHED: Final = Declaration(
 
 RULE_NAME_REUSED: Final = Declaration(
     "rule-name-reused",
-    since="0.4.0",
     meaning="ESR has given a name that a requirement rule uses to something else",
     advice="Put the ID of the right one in the rule. If the rule is right, acknowledge this issue.",
     page="requirements",
@@ -298,7 +285,6 @@ RULE_NAME_REUSED: Final = Declaration(
 
 REQUIREMENTS_EMPTY: Final = Declaration(
     "requirements-empty",
-    since="0.4.0",
     meaning="ESR's latest full file has no training requirements",
     advice="Ask the ESR team for a complete file. To keep the earlier requirements, acknowledge this issue.",
     page="requirements",
@@ -318,7 +304,6 @@ REQUIREMENTS_EMPTY: Final = Declaration(
 
 REQUIREMENT_UNUSABLE: Final = Declaration(
     "requirement-unusable",
-    since="0.4.0",
     meaning="a training requirement from ESR cannot be applied",
     advice="Have it corrected in ESR, or add a rule in its place and acknowledge this issue.",
     page="requirements",
@@ -372,7 +357,6 @@ ASSIGNMENTS_UNREAD: Final = Declaration(
     `totara-plugin` or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the
     log of `ingest`. If both are clear, events were lost: run `esrbridge admin resync TARGET --why TEXT`.
     """,
-    since="0.4.0",
 )
 
 MISSING_IN_LMS: Final = Declaration(
@@ -413,7 +397,6 @@ COMPLETIONS_PARKED: Final = Declaration(
 
 LMS_COMPLETIONS: Final = Declaration(
     "lms-completions",
-    since="0.5.0",
     meaning="training from ESR needs approval, because it would certify unusually many people in the LMS",
     advice="Check the mappings, and ask ESR's administrator about a bulk load. Then approve or reject the training.",
     page="guards",
@@ -431,7 +414,6 @@ LMS_COMPLETIONS: Final = Declaration(
 
 ESR_COMPLETIONS: Final = Declaration(
     "esr-completions",
-    since="0.4.0",
     meaning="completions for ESR need approval: they may not be training, are unusually many, or expire too late",
     advice="Check in the LMS whether the training took place. Then approve or reject the completions.",
     page="guards",
@@ -460,7 +442,6 @@ ESR_COMPLETIONS: Final = Declaration(
 
 TRAINING_ASSIGNS: Final = Declaration(
     "training-assigns",
-    since="0.4.0",
     meaning="recording training still assigns people to its certification, so they must renew it in any job",
     advice="Set lms.plugin.assign to false to stop that, or to true to keep it.",
     severity=Severity.ADVANCE,
@@ -477,7 +458,6 @@ TRAINING_ASSIGNS: Final = Declaration(
 
 ASSIGNMENT_REMOVALS: Final = Declaration(
     "assignment-removals",
-    since="0.4.0",
     meaning="the LMS still has individual assignments that the bridge made when it recorded training",
     advice="Check who would stop being required to do the training. Then approve or reject the removals.",
     page="guards",
