@@ -130,7 +130,7 @@ async def prepare_bench(folder: Path) -> AsyncIterator[tuple[Bench, list[Message
 def _build_component(engine: AsyncEngine, broker: Broker, folder: Path) -> Component:
     clock = FixedClock(datetime(2026, 3, 2, 6))
     work = UnitOfWorkFactory("ingest", engine, broker, clock)
-    config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
+    config = BridgeConfig(trusts=(TrustConfig(mode="live", vpd=VPD),))
     return ingest.build(
         Context(config, work, broker, clock, TrustReader(engine, "ingest"), folder, folder / "archive", embedded=True)
     )

@@ -54,7 +54,7 @@ async def time_queries(queries: Sequence[Query], only: str) -> list[QueryTiming]
 
 async def measure(folder: Path, options: argparse.Namespace) -> None:
     """Seed a database in a folder, run the queries and record the timings."""
-    trusts = tuple(TrustConfig(vpd=vpd, name=f"Trust {vpd}") for vpd in (seeding.VPD, *seeding.OTHER_VPDS))
+    trusts = tuple(TrustConfig(mode="live", vpd=vpd, name=f"Trust {vpd}") for vpd in (seeding.VPD, *seeding.OTHER_VPDS))
     clock = FixedClock(datetime.now(UTC) + timedelta(minutes=1))
     with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         admin = make_engine(server.url, name="bench", statement_seconds=None)

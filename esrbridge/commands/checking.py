@@ -50,14 +50,14 @@ def check(
     from esrbridge.settings.local_competences import find_local_warnings
     from esrbridge.settings.profiles import check_profiles, write_samples
     from esrbridge.settings.requirements import find_rule_warnings, find_target_warnings
-    from esrbridge.settings.validation import find_token_warnings, validate_settings
+    from esrbridge.settings.validation import validate_settings
     from shared.config.loading import read_settings
 
     file = path / CONFIG if path.is_dir() else path
     with exit_on_error():
         trusts, errors = validate_settings(file, secrets=secrets)
         reading = read_settings(file)
-        warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
+        warnings = [*find_warnings(reading), *find_rule_warnings(reading), *reading.all_warnings]
         warnings += [*find_target_warnings(reading), *find_local_warnings(reading)]
         profiles = list(check_profiles(reading, with_built_in=samples is not None))
         sample_count = write_samples(profiles, samples) if samples else 0

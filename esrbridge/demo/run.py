@@ -19,7 +19,7 @@ from esrbridge.reports.starters import print_figures
 from esrbridge.simulation import trust_section, write_config
 from sandbox.hospital.structure import MEDICINE_ID
 from sandbox.hospital.training import build_compliance_settings
-from shared.config.defaults import VERSIONS
+from shared.config.bridge import FORMAT
 from shared.contracts.reporting import starters
 
 STARTER_PERIODS: Final = ((date(2026, 1, 1), date(2026, 3, 3)), (date(2026, 4, 1), date(2026, 4, 30)))
@@ -32,7 +32,8 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     Raises ConfigurationError.
     """
     settings = {
-        "defaults": VERSIONS[-1],
+        "format": FORMAT,
+        "mode": "live",
         "lms": {"driver": "sandbox", "url": f"{IN_PROCESS}{LMS_STATE}"},
         "compliance": build_compliance_settings(),
     }

@@ -20,7 +20,7 @@ from services.console.dead_letters.views import list_actions
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
 from services.outbound.store.reports import view_store
 from services.outbound.store.to_esr import case_store
-from shared.config.defaults import VERSIONS
+from shared.config.bridge import FORMAT
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 
@@ -107,7 +107,8 @@ class DrillTrust:
         return {
             "vpd": self.vpd,
             "name": f"Drill Hospital {self.vpd}",
-            "defaults": VERSIONS[-1],
+            "format": FORMAT,
+            "mode": "live",
             "lms": {"driver": "sandbox", "url": IN_PROCESS + self.lms.name},
             "mappings": [{"competence": COMPETENCE, "certification": CERTIFICATION}],
         }

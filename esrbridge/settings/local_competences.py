@@ -1,10 +1,9 @@
-"""Warns about local competences that are mapped in ``bridge.yaml``, and that defaults 0.6 do not send to ESR."""
+"""Warns about local competences that are mapped in ``bridge.yaml``, and that are not sent to ESR."""
 
 import json
 from collections.abc import Iterator
 
 from shared.config import TrustConfig
-from shared.config.defaults import LISTED_LOCAL_COMPETENCES
 from shared.config.loading import LoadedSettings
 from shared.config.validation_errors import SettingsError
 
@@ -19,7 +18,7 @@ def find_local_warnings(reading: LoadedSettings) -> Iterator[SettingsError]:
     """Yield a warning for each trust that names a local competence. Only ESR's data shows whose an ID is."""
     for section in reading.sections:
         trust = section.trust
-        if trust is None or not trust.has_default(LISTED_LOCAL_COMPETENCES):
+        if trust is None:
             continue
         unlisted = trust.list_unlisted_competences()
         names = {row.competence for row in trust.mappings if row.competence and row.competence_reference in unlisted}

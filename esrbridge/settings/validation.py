@@ -6,7 +6,6 @@ from pathlib import Path
 from services.console.notifications.checks import check_channels, check_mail_server
 from services.console.web.access.guard import find_access_faults
 from shared.config.loading import LoadedSettings, TrustSection, read_settings
-from shared.config.unsupported import find_unsupported_settings
 from shared.config.validation_errors import SettingsError
 from shared.settings.parts import split_config
 from shared.settings.secrets import check_secrets
@@ -22,20 +21,10 @@ def validate_settings(path: Path, *, secrets: bool) -> tuple[list[str], list[Set
         reading = replace(reading, sections=check_secrets(reading.sections, path.parent))
     errors += _check_console_notifications(reading, secrets=secrets)
     errors += [fault for section in reading.sections for fault in _check_notify(section, reading, secrets=secrets)]
-    errors += [error for section in reading.sections for error in _check_drivers(section)]
     parts = split_config(reading)
     errors += [*parts.faults, *(fault for part in parts.parts for fault in part.faults)]
     vpds = sorted({section.vpd for section in reading.sections if section.vpd})
     return vpds, sorted(dict.fromkeys(errors), key=lambda fault: (fault.file, fault.line, fault.place))
-
-
-def find_token_warnings(reading: LoadedSettings) -> list[SettingsError]:
-    """Return a warning if the shared token may make decisions."""
-    if reading.console is None or not reading.console.shared_token_may_decide:
-        return []
-    text = "running services accept decisions under any name from whoever has the shared token"
-    remedy = "Give people their own tokens (docs/reference/access.md), then set it to false."
-    return [SettingsError(str(reading.path), 0, "console.shared_token_may_decide", text, remedy)]
 
 
 def _check_console_secrets(reading: LoadedSettings) -> list[SettingsError]:
@@ -44,13 +33,6 @@ def _check_console_secrets(reading: LoadedSettings) -> list[SettingsError]:
     faults = find_access_faults(reading.console.resolve_paths(reading.path.parent))
     remedy = "Save the secret in that file, or remove the setting."
     return [SettingsError(str(reading.path), 0, "console", fault.text, remedy) for fault in faults]
-
-
-def _check_drivers(section: TrustSection) -> list[SettingsError]:
-    checked = section
-    for setting in find_unsupported_settings(section.trust) if section.trust else ():
-        checked = checked.with_error(setting.message, setting.advice, setting.key)
-    return list(checked.faults[len(section.faults) :])
 
 
 def _check_notify(section: TrustSection, reading: LoadedSettings, *, secrets: bool) -> list[SettingsError]:

@@ -11,7 +11,7 @@ from esrbridge.folder import CONFIG
 from esrbridge.setup.answers import Answers, get_guide
 from esrbridge.setup.templates import render_template
 from esrbridge.setup.trust_copy import TrustDraft, check_copy, copy_trust
-from shared.config.defaults import VERSIONS
+from shared.config.bridge import FORMAT
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
 from shared.config.named_files import FileKind
 from shared.errors import ConfigurationError
@@ -85,7 +85,7 @@ def draft_trust(answers: Answers, trust_folder: str, mappings: Sequence[Mapping[
         answers=answers,
         mappings=mappings,
         trust_folder=trust_folder,
-        defaults=VERSIONS[-1],
+        format=FORMAT,
         lms_secret_file=answers.lms_secret_file.absolute() if answers.lms_secret_file else _LMS_SECRET,
         esr_password_file=answers.esr_password_file.absolute() if answers.esr_password_file else _ESR_PASSWORD,
     )

@@ -36,10 +36,11 @@ def read_pilot(folder: Path, vpd: str) -> Pilot:
     top_level = read_yaml(read_text(folder / CONFIG)).data
     shared_framework = top_level.get(FRAMEWORK)
     is_extended = any(trust.framework for trust in trusts)
-    sections = [section for section in read_settings(folder / CONFIG).sections if vpd in ("", section.vpd)]
+    settings = read_settings(folder / CONFIG)
+    sections = [section for section in settings.sections if vpd in ("", section.vpd)]
     added = {FRAMEWORK: shared_framework} if shared_framework and not is_extended else {}
     left_out = [step for trust in trusts for step in _list_shared_folders(trust)]
-    if keys := sorted(set(top_level.get("console") or ()) - {"shared_token_may_decide"}):
+    if keys := sorted(settings.console.model_fields_set if settings.console else ()):
         left_out.append(f"The pilot's console settings were not copied: {', '.join(keys)}. Add any to {CONFIG}")
     return Pilot(
         folder=folder,

@@ -67,14 +67,14 @@ class ConfirmationMonitor:
         while await self._publish_overdue((vpd,)):
             pass
         end = datetime.combine(day, datetime.max.time(), self._work.clock.now().tzinfo)
-        upto = latest_overdue_day(trust.file_calendar, trust.completions.answer_days, end)
+        upto = latest_overdue_day(trust.calendar, trust.completions.answer_days, end)
         async with self._work.reading() as connection:
             return await _count_open_until(connection, vpd, upto)
 
     async def _publish_overdue(self, vpds: Sequence[str]) -> int:
         now = self._work.clock.now()
         upto = {
-            vpd: latest_overdue_day(self._trusts[vpd].file_calendar, self._trusts[vpd].completions.answer_days, now)
+            vpd: latest_overdue_day(self._trusts[vpd].calendar, self._trusts[vpd].completions.answer_days, now)
             for vpd in vpds
         }
         async with self._work.unit() as uow:
@@ -88,7 +88,7 @@ class ConfirmationMonitor:
 
     def _emit_overdue(self, uow: UnitOfWork, row: Row[Any]) -> None:
         trust = self._trusts[row.vpd]
-        due = due_at(trust.file_calendar, trust.completions.answer_days, row.sent_on)
+        due = due_at(trust.calendar, trust.completions.answer_days, row.sent_on)
         event = events.ConfirmationOverdue(
             vpd=row.vpd, cause=NO_CAUSE, reference=row.reference, person_id=row.person_id, key=row.key,
             sent_file=row.sent_file, position=row.position, change=row.change, sent_at=row.sent_at.isoformat(),

@@ -63,7 +63,7 @@ async def _find_silent_parts(
         if 0 < len(codes) < len(kinds):
             params = {"vpd": trust.vpd, "kinds": codes, "days": trust.calendar.silent_after_days}
             gap = (await connection.execute(_SILENT_SINCE, params)).first()
-            if gap and trust.file_calendar.is_silent(gap.since.astimezone(LONDON), gap.newest.astimezone(LONDON)):
+            if gap and trust.calendar.is_silent(gap.since.astimezone(LONDON), gap.newest.astimezone(LONDON)):
                 issues.append(Issue(trust.vpd, IssueKind.FEED_SILENT, 1, label, gap.since, gap.since))
     return issues
 

@@ -53,7 +53,7 @@ class FieldOwners(_Section):
     """Who writes each part of an account. ``auto`` is the bridge, except on accounts of the trust's own HR import."""
 
     idnumber: Owner = "auto"
-    """The owner of the idnumber. With a plugin, ``auto`` means ``lms`` from defaults 0.5 on."""
+    """The owner of the idnumber. With a plugin, ``auto`` means ``lms``."""
     username: Owner = "auto"
     """The owner of the username. With ``auto``, an account that existed before the bridge keeps its username."""
     names: Owner = "auto"

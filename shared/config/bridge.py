@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from pathlib import Path
-from typing import Literal, Self
+from typing import Final, Literal, Self
 
 from pydantic import (
     BaseModel,
@@ -27,16 +27,7 @@ from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
-from shared.config.defaults import (
-    BANK_HOLIDAYS,
-    FIRST_VERSION,
-    LISTED_LOCAL_COMPETENCES,
-    QUIET_WEEKENDS,
-    WEEKEND,
-    WORKING_DAYS,
-    ChangedDefault,
-    VersionSetting,
-)
+from shared.config.defaults import ChangedDefault, VersionSetting
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -50,6 +41,11 @@ from shared.formats.framework.meanings import Framework, load_built_in
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 
 WEEKDAYS: tuple[Weekday, ...] = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+
+_WEEKEND: Final = ("sat", "sun")
+
+FORMAT: Final = 2
+"""The format in which a trust's settings are written. See ``shared.config.migrations``."""
 
 
 class _Section(BaseModel):
@@ -102,10 +98,10 @@ class ReconciliationPolicy(_Section):
 class FileCalendar(_Section):
     """The expected schedule and number of files from ESR."""
 
-    days: tuple[Weekday, ...] = WEEKDAYS
-    """The days of the week when a file is expected. By default all seven or, from defaults 0.5, Monday to Friday."""
+    days: tuple[Weekday, ...] = ("mon", "tue", "wed", "thu", "fri")
+    """The days of the week when a file is expected."""
     on_bank_holidays: bool | None = None
-    """Whether a file is also expected on a bank holiday. With defaults 0.6, it is only if ``days`` lists all seven."""
+    """Whether a file is also expected on a bank holiday. By default it is only if ``days`` lists all seven."""
     extra_holidays: tuple[Day, ...] = ()
     """Dates that count as bank holidays besides the regular ones of England and Wales, for files and for tasks."""
     earliest: TimeOfDay = "00:00"
@@ -119,26 +115,16 @@ class FileCalendar(_Section):
     absent_percent: float = Field(default=5.0, ge=0, le=100)
     """A full file that omits more than this percentage of known people is held for an operator."""
 
-    _weekend: frozenset[str] = frozenset()
-
-    @property
-    def unlisted_days(self) -> frozenset[str]:
-        """The days of the week that ``days`` leaves out."""
-        return frozenset(WEEKDAYS).difference(self.days)
-
-    def with_days_off(self, weekend: frozenset[str], *, on_bank_holidays: bool) -> Self:
-        """Return the calendar with what the defaults decide."""
-        calendar = self.model_copy(update={"on_bank_holidays": on_bank_holidays})
-        calendar._weekend = weekend  # noqa: SLF001 - a copy of this object
-        return calendar
-
     def is_holiday(self, day: date) -> bool:
         """Whether a day is a bank holiday on which no file is expected."""
-        return self.on_bank_holidays is False and is_bank_holiday(day, self.extra_holidays)
+        is_daily = set(self.days) == set(WEEKDAYS)
+        works_on_holidays = is_daily if self.on_bank_holidays is None else self.on_bank_holidays
+        return not works_on_holidays and is_bank_holiday(day, self.extra_holidays)
 
     def is_day_off(self, day: date) -> bool:
         """Whether a day without a file does not count as silence."""
-        return WEEKDAYS[day.weekday()] in self._weekend or self.is_holiday(day)
+        weekday = WEEKDAYS[day.weekday()]
+        return (weekday in _WEEKEND and weekday not in self.days) or self.is_holiday(day)
 
     def is_silent(self, since: datetime, until: datetime) -> bool:
         """Whether the time between two local times is too long to be without a file."""
@@ -160,9 +146,11 @@ class TrustConfig(MappingSet):
     """The trust's Virtual Private Database number in ESR: 3 or 4 digits. Its folder has this name."""
     name: str = ""
     """The trust's name in reports."""
-    defaults: VersionSetting = FIRST_VERSION
-    """The release whose default behaviour the trust has. ``esrbridge check`` says what raising it would change."""
-    mode: Literal["live", "plan"] = "live"
+    defaults: VersionSetting = "0.6"
+    format: int = Field(default=FORMAT, ge=FORMAT, le=FORMAT)
+    """The format of these settings. Always write it: settings without it are converted from format 1, in which a trust
+    is live unless it says otherwise."""
+    mode: Literal["live", "plan"] = "plan"
     """With ``plan``, no account, training or completion is written until its stage is approved. ESR's files are
     still confirmed. Approving the go-live ends plan mode without a change here."""
     profile: str = "esr-cstf"
@@ -222,28 +210,12 @@ class TrustConfig(MappingSet):
 
     def has_default(self, change: ChangedDefault) -> bool:
         """Whether the trust's version of the defaults has this behaviour. An explicit setting must win over it."""
-        return change is not LISTED_LOCAL_COMPETENCES or change.is_in(self.defaults)
+        return bool(change)
 
     @property
     def sends_all_mapped(self) -> bool:
         """Whether leaving out ``for_esr`` stands for every mapped competence."""
-        return not self.has_default(LISTED_LOCAL_COMPETENCES)
-
-    @property
-    def file_calendar(self) -> FileCalendar:
-        """``calendar``, with the trust's version of the defaults."""
-        weekend: frozenset[str] = frozenset()
-        on_bank_holidays = True
-        if self.has_default(WORKING_DAYS) and WORKING_DAYS.concerns(self):
-            weekend = WEEKEND
-            on_bank_holidays = False
-        elif self.has_default(QUIET_WEEKENDS):
-            weekend = WEEKEND & self.calendar.unlisted_days
-        if self.has_default(BANK_HOLIDAYS) and BANK_HOLIDAYS.concerns(self):
-            on_bank_holidays = False
-        if self.calendar.on_bank_holidays is not None:
-            on_bank_holidays = self.calendar.on_bank_holidays
-        return self.calendar.with_days_off(weekend, on_bank_holidays=on_bank_holidays)
+        return False
 
     def add_holidays(self, days: tuple[date, ...]) -> Self:
         """Return the settings with the host's one-off holidays."""

@@ -10,13 +10,16 @@ from pydantic import ValidationError
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.frameworks import FRAMEWORK, FrameworkFiles
+from shared.config.migrations.format_2 import convert_console, convert_trust
 from shared.config.named_files import list_named_files
+from shared.config.unsupported import find_unsupported_settings
 from shared.config.validation_errors import SettingsError, convert_validation_error, describe_duplicate_key
 from shared.errors import ConfigurationError
 from shared.formats.parsing.names import is_ignored_name
 from shared.formats.parsing.text import NotTextError, read_text
 from shared.formats.parsing.yaml_reader import DuplicateKey, InvalidYamlError, KeyPath, LineMap, YamlDocument, read_yaml
 
+CONSOLE: Final = "console"
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
 EXTRA_HOLIDAYS: Final = "extra_holidays"
@@ -71,6 +74,7 @@ class TrustSection:
     trust: TrustConfig | None = None
     faults: tuple[SettingsError, ...] = ()
     framework_files: tuple[Path, ...] = ()
+    warnings: tuple[SettingsError, ...] = ()
 
     def with_error(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
         """Return the section with one more error, at a key such as ``lms.url``."""
@@ -95,11 +99,17 @@ class LoadedSettings:
     faults: tuple[SettingsError, ...] = ()
     folder: Path | None = None
     """The folder of further trusts, if any."""
+    warnings: tuple[SettingsError, ...] = ()
 
     @property
     def all_errors(self) -> tuple[SettingsError, ...]:
         """The top-level errors and those of every trust."""
         return (*self.faults, *(error for section in self.sections for error in section.faults))
+
+    @property
+    def all_warnings(self) -> tuple[SettingsError, ...]:
+        """The settings that are ignored, at the top level and in every trust."""
+        return (*self.warnings, *(warning for section in self.sections for warning in section.warnings))
 
 
 def read_settings(path: Path) -> LoadedSettings:
@@ -115,6 +125,13 @@ def read_settings(path: Path) -> LoadedSettings:
     data, lines = document.data, document.lines()
     if not isinstance(data, dict):
         return LoadedSettings(path, faults=tuple(_validate_top_level(path, data, lines)))
+    console = convert_console(data.get(CONSOLE))
+    if CONSOLE in data:
+        data = data | {CONSOLE: console.section}
+    warnings = tuple(
+        SettingsError(str(path), lines.line_of((CONSOLE, key)), f"{CONSOLE}.{key}", text, remedy)
+        for key, text, remedy in console.ignored
+    )
     trust_list = data.get(TRUSTS)
     folder_name = data.get(TRUSTS_FROM)
     folder = path.parent / folder_name if isinstance(folder_name, str) and folder_name else None
@@ -135,7 +152,7 @@ def read_settings(path: Path) -> LoadedSettings:
             SettingsError(str(path), lines.line_of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'.")
         )
     return LoadedSettings(
-        path, _reject_duplicate_trusts(sections), _parse_console(data.get("console")), tuple(errors), folder
+        path, _reject_duplicate_trusts(sections), _parse_console(console.section), tuple(errors), folder, warnings
     )
 
 
@@ -218,11 +235,18 @@ def _parse_section(
     vpd = raw_vpd if isinstance(raw_vpd, str) else ""
     section = TrustSection(file, place, lines, vpd, framework_files=frameworks.list_paths(data))
     try:
-        return replace(section, trust=TrustConfig.model_validate(frameworks.add_content(data)))
+        converted = convert_trust(frameworks.add_content(data))
+        trust = TrustConfig.model_validate(converted.section)
     except ConfigurationError as error:
         return section.with_error(error.sentence, key=FRAMEWORK)
     except ValidationError as error:
         return replace(section, faults=convert_validation_error(error, TrustConfig, file, lines, place))
+    for key, text, remedy in find_unsupported_settings(trust):
+        section = section.with_error(text, remedy, key)
+    warnings = [
+        section.describe_problem(tuple(key.split(".")), text, remedy) for key, text, remedy in converted.ignored
+    ]
+    return replace(section, trust=trust, warnings=tuple(warnings))
 
 
 def _is_within_trust(repeated: DuplicateKey) -> bool:

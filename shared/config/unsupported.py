@@ -1,7 +1,4 @@
-"""Finds settings that are valid, but that the trust's drivers cannot honour.
-
-``esrbridge check`` refuses them. They do not stop the services, because earlier releases ran with some of them.
-"""
+"""Finds settings that are valid by themselves, but that the trust's drivers cannot honour."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -37,7 +34,8 @@ def find_unsupported_settings(trust: TrustConfig) -> Iterator[UnsupportedSetting
         yield UnsupportedSetting("accounts.owners.idnumber", message, "Use the plugin, or remove this setting.")
     if lms.stores_links or Capability.NEEDS_URL in lms.accounts_capabilities:
         return
-    needs_reading = {"link.by": accounts.link.by != "nothing"} | {
+    asks_for_links = "by" in accounts.link.model_fields_set and accounts.link.by != "nothing"
+    needs_reading = {"link.by": asks_for_links} | {
         f"owners.{part}": getattr(accounts.owners, part) == "lms" for part in ("names", "email")
     }
     for key in (key for key, is_needed in needs_reading.items() if is_needed):

@@ -74,8 +74,11 @@ class LinkSettings(Section):
     account. The other settings name the profile fields that hold these values.
     """
 
-    by: Literal["nothing", "auto", "ni_number", "employee_number", "email", "directory"] = "nothing"
-    """The value to match on. ``auto`` combines the available evidence; ``nothing`` turns matching off."""
+    by: Literal["nothing", "auto", "ni_number", "employee_number", "email", "directory"] = "auto"
+    """The value to match on. ``auto`` combines the available evidence; ``nothing`` turns matching off.
+
+    A driver that cannot read the LMS's accounts links none.
+    """
     ni_number_field: Shortname | None = None
     """The profile field that holds the NI number."""
     birth_date_field: Shortname | None = None

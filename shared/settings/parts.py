@@ -71,7 +71,7 @@ def split_config(reading: LoadedSettings) -> Parts:
 
 def build_config(stored: Mapping[str, Json], removed: Mapping[str, Json], folder: Path) -> ActiveConfig:
     """Build the configuration from stored parts. ``folder`` contains ``bridge.yaml``."""
-    console = ConsoleSettings.model_validate(stored.get(CONSOLE, {}), extra="ignore").resolve_paths(folder)
+    console = ConsoleSettings.model_validate(stored.get(CONSOLE, {})).resolve_paths(folder)
     trusts = [_restore_trust(value, folder) for name, value in sorted(stored.items()) if name != CONSOLE]
     return ActiveConfig(
         trusts=tuple(trusts), console=console, former=tuple(_restore_trust(value, folder) for value in removed.values())
@@ -139,7 +139,7 @@ def _list_profiles(trust: TrustConfig, resolved: TrustConfig) -> Iterator[tuple[
 
 def _restore_trust(value: Json, folder: Path) -> TrustConfig:
     """Restore a trust's stored configuration, including its profiles."""
-    trust = TrustConfig.model_validate(value["trust"], extra="ignore")
+    trust = TrustConfig.model_validate(value["trust"])
     resolved, profile_texts = trust.beside(folder), value["files"]
 
     def restore_profile(name: str, path: str) -> str:

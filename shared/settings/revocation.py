@@ -64,8 +64,6 @@ class ListedRights:
                 console[key] = self._keep_listed(part[key], model, [self._main_file])
         if part.get("sign_in") and not _has_values(text, part["sign_in"]["issuer"]):
             console["sign_in"] = None
-        if _has_setting(text, "shared_token_may_decide", "(false|no|off)"):
-            console["shared_token_may_decide"] = False
         return console
 
     def _keep_listed(self, entries: Iterable[Json], model: type[BaseModel], files: Collection[Path]) -> list[Json]:
@@ -73,7 +71,7 @@ class ListedRights:
 
     def _is_listed(self, entry: Json, model: type[BaseModel], path: Path) -> bool:
         if path in self._entries:
-            return model.model_validate(entry, extra="ignore") in self._entries[path]
+            return model.model_validate(entry) in self._entries[path]
         return _has_values(self._texts[path], entry)
 
 

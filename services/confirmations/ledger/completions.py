@@ -163,7 +163,7 @@ def _ledger_entry(
 
 
 def _deadline(trust: TrustConfig | None, row: Row[Any]) -> datetime | None:
-    calendar = trust.file_calendar if trust else FileCalendar()
+    calendar = trust.calendar if trust else FileCalendar()
     policy = trust.completions if trust else CompletionPolicy()
     return due_at(calendar, policy.answer_days, row.sent_on)
 

@@ -37,5 +37,5 @@ def list_name_patterns(profile: Profile) -> set[str]:
 def build_feed_calendar(trust: TrustConfig) -> FileCalendar:
     """Return the trust's calendar for its feed. If ESR skips quiet nights, no particular day's file is due."""
     if load_trust_profile(trust.profile, trust.vpd).abilities.skips_quiet_nights:
-        return trust.file_calendar.model_copy(update={"days": ()})
-    return trust.file_calendar
+        return trust.calendar.model_copy(update={"days": ()})
+    return trust.calendar

@@ -10,9 +10,7 @@ from typer.testing import CliRunner
 
 from esrbridge.cli import app
 from esrbridge.commands import setup
-from esrbridge.setup import new_folder
 from shared.config import load_config
-from shared.config.defaults import FIRST_VERSION, VERSIONS
 from tests.support.cli import run_cli
 from tests.support.init_options import FTPS, MOODLE, SFTP, TOTARA
 
@@ -20,13 +18,6 @@ from tests.support.init_options import FTPS, MOODLE, SFTP, TOTARA
 def load_trust(folder):
     [trust] = load_config(folder / "bridge.yaml").trusts
     return trust
-
-
-@pytest.mark.parametrize("versions", [VERSIONS, (FIRST_VERSION,)])
-def test_a_new_trust_gets_the_newest_defaults(tmp_path, monkeypatch, versions):
-    monkeypatch.setattr(new_folder, "VERSIONS", versions)
-    run_cli("init", tmp_path, "--vpd", "012", "--lms", "files")
-    assert load_trust(tmp_path).defaults == versions[-1]
 
 
 @pytest.mark.parametrize("options", [(*TOTARA, *SFTP), (*MOODLE, *FTPS), ("--lms", "files")])

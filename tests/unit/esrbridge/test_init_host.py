@@ -68,7 +68,7 @@ def test_the_folder_holds_everything_that_the_trust_names(host, tmp_path):
     assert Path(trust.profile).read_text() == EXAMPLE.read_text()
     assert (trust.lms.token_file.read_text(), trust.esr.password_file.read_text()) == ("for the LMS", "for ESR")
     assert (mounted / "frameworks/012.yaml").read_text() == FRAMEWORK
-    assert (trust.mode, load_config(mounted / "bridge.yaml").console.shared_token_may_decide) == ("plan", False)
+    assert trust.mode == "plan"
 
 
 def test_a_single_trusts_folder_takes_a_profile_too(tmp_path):

@@ -8,7 +8,6 @@ from services.confirmations.deadlines import due_at
 from services.ingest.arrival.calendar import FeedArrival, find_alarms
 from shared.common.working_days import list_bank_holidays
 from shared.config import WEEKDAYS, load_config
-from shared.config.defaults import list_missed_defaults
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
 from shared.settings.parts import split_config
@@ -39,16 +38,14 @@ def test_bank_holidays(year, days):
         ({}, 8, {"late"}, 7),
         ({}, 9, {"late", "silent"}, 7),
         ({"calendar": {"days": WEEKDAYS}}, 7, {"late", "silent"}, 3),
-        ({"defaults": "0.4"}, 7, {"late", "silent"}, 3),
         ({"calendar": FIVE_DAYS}, 7, set(), 7),
         ({"calendar": FIVE_DAYS}, 9, {"late", "silent"}, 7),
-        ({"calendar": FIVE_DAYS, "defaults": "0.5"}, 7, {"late", "silent"}, 3),
         ({"calendar": {"extra_holidays": ["2026-04-07"]}}, 8, set(), 8),
         ({"calendar": {"days": ["thu"]}}, 9, {"silent"}, 9),
     ],
 )
 def test_easter_without_files(settings, morning, alarms, answer_day):
-    calendar = build_trust_config(vpd="991", **settings).file_calendar
+    calendar = build_trust_config(vpd="991", **settings).calendar
     received = datetime.combine(MAUNDY_THURSDAY, time(3))
     arrivals = [FeedArrival("last", 1, MAUNDY_THURSDAY, received)]
     found = find_alarms(calendar, arrivals, received, received.replace(day=morning, hour=6))
@@ -57,45 +54,26 @@ def test_easter_without_files(settings, morning, alarms, answer_day):
 
 @pytest.mark.parametrize("explicit", [None, True, False])
 @pytest.mark.parametrize(
-    ("defaults", "days", "on_saturday", "on_holidays"),
+    ("days", "on_saturday", "on_holidays"),
     [
-        ("0.4", {}, True, True),
-        ("0.5", {}, False, False),
-        ("0.6", {}, False, False),
-        ("0.4", FIVE_DAYS, False, True),
-        ("0.5", FIVE_DAYS, False, True),
-        ("0.6", FIVE_DAYS, False, False),
-        ("0.6", {"days": WEEKDAYS[1:6]}, True, False),
-        ("0.5", {"days": WEEKDAYS}, True, True),
-        ("0.6", {"days": WEEKDAYS}, True, True),
+        ({}, False, False),
+        (FIVE_DAYS, False, False),
+        ({"days": WEEKDAYS[1:6]}, True, False),
+        ({"days": WEEKDAYS}, True, True),
     ],
 )
-def test_days_and_holidays_are_separate(defaults, days, on_saturday, on_holidays, explicit):
+def test_days_and_holidays_are_separate(days, on_saturday, on_holidays, explicit):
     section = days | {"on_bank_holidays": explicit, "extra_holidays": ["05/06/2026"]}
-    calendar = build_trust_config(vpd="991", defaults=defaults, calendar=section).file_calendar
+    calendar = build_trust_config(vpd="991", calendar=section).calendar
     expected = on_holidays if explicit is None else explicit
     assert [calendar.expects(day) for day in (GOOD_FRIDAY, ONE_OFF, SATURDAY)] == [expected, expected, on_saturday]
-
-
-@pytest.mark.parametrize(
-    ("calendar", "codes"),
-    [
-        (FIVE_DAYS, {"bank-holidays", "quiet-weekends"}),
-        (FIVE_DAYS | {"on_bank_holidays": True}, {"quiet-weekends"}),
-        ({"days": WEEKDAYS}, set()),
-        ({}, set()),
-    ],
-)
-def test_check_mentions_a_released_calendar_that_could_surprise(calendar, codes):
-    missed = list_missed_defaults(build_trust_config(vpd="991", defaults="0.5", calendar=calendar))
-    assert {change.code for change in missed if "calendar" in change.text} == codes
 
 
 def test_a_hosts_holiday_reaches_every_trust_and_its_stored_settings(tmp_path):
     file = tmp_path / "bridge.yaml"
     trusts = [{"vpd": "991"}, {"vpd": "992", "calendar": {"extra_holidays": ["2026-06-08"]}}]
     file.write_text(format_settings({"extra_holidays": ["05/06/2026"], "trusts": trusts}))
-    assert [trust.file_calendar.expects(ONE_OFF) for trust in load_config(file).trusts] == [False, False]
+    assert [trust.calendar.expects(ONE_OFF) for trust in load_config(file).trusts] == [False, False]
     stored = [part.said["trust"]["calendar"] for part in split_config(read_settings(file)).parts[:2]]
     assert stored == [{"extra_holidays": ["2026-06-05"]}, {"extra_holidays": ["2026-06-05", "2026-06-08"]}]
 

@@ -228,12 +228,10 @@ def test_an_exported_draft_means_the_same_in_bridge_yaml(tmp_path: Path) -> None
     assert mappings_from_config(load_config(path).trusts[0]) == draft
 
 
-@pytest.mark.parametrize(("defaults", "for_esr"), [("0.5", ("999|LOCAL|Cooking|", "31")), ("0.6", ())])
-def test_mappings_of_bridge_yaml_go_both_ways_and_local_ones_to_esr_by_the_defaults(defaults, for_esr) -> None:
+def test_mappings_of_bridge_yaml_go_both_ways_but_local_ones_not_to_esr() -> None:
     mapping_set = mappings_from_config(
         TrustConfig(
             vpd="999",
-            defaults=defaults,
             mappings=[
                 Mapping(competence="NHS|CSTF|Fire Safety - 1 Year|", certification="FIRE"),
                 Mapping(competence="999|LOCAL|Cooking|", certification="COOK"),
@@ -242,7 +240,7 @@ def test_mappings_of_bridge_yaml_go_both_ways_and_local_ones_to_esr_by_the_defau
         )
     )
     assert {row.direction for row in mapping_set.mappings} == {"both"}
-    assert mapping_set.for_esr == for_esr
+    assert mapping_set.for_esr == ()
 
 
 @pytest.mark.parametrize(

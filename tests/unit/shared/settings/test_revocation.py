@@ -22,7 +22,7 @@ console:
     - {name: ann, token_file: secrets/ann, grants: [{trust: 991, roles: [viewer]}]}
     - {name: anna, token_file: secrets/anna, grants: [{trust: 991, roles: [viewer]}]}
 """
-ALL = {"lms", "lms-new", "Ward staff", "hosts", "ann", "anna", "sign_in", "shared_token_may_decide"}
+ALL = {"lms", "lms-new", "Ward staff", "hosts", "ann", "anna", "sign_in"}
 
 
 def list_rights(folder, edited):
@@ -34,7 +34,7 @@ def list_rights(folder, edited):
         path.write_text(edited)
     config = build_config(ListedRights(path, [path]).restrict(stored, stored), {}, folder)
     names = {token.name for token in (*config.trusts[0].senders, *config.console.tokens)}
-    switches = {key for key in ("sign_in", "shared_token_may_decide") if getattr(config.console, key)}
+    switches = {"sign_in"} if config.console.sign_in else set()
     return names | switches | {grant.group for grant in config.console.grants}
 
 
@@ -48,7 +48,6 @@ def list_rights(folder, edited):
         (", approver", "", "hosts"),
         ("10, 11", "10", "Ward staff"),
         ("sign_in:", "# sign_in:", "sign_in"),
-        ("console:\n", "console:\n  shared_token_may_decide: false\n", "shared_token_may_decide"),
     ],
 )
 def test_only_what_was_taken_away_is_revoked(tmp_path, old, new, revoked, error):

@@ -1,0 +1,88 @@
+"""Converts settings without a ``format``, which releases up to 0.6 wrote.
+
+A file may be read-only, so it is converted each time it is read. Whatever is invalid is left as it is, for validation
+to report at its line.
+"""
+
+from collections.abc import Iterator
+from copy import deepcopy
+from dataclasses import dataclass
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from shared.config.bridge import TrustConfig
+from shared.config.unsupported import UnsupportedSetting, find_unsupported_settings
+
+_VERSIONS_OF_DEFAULTS: Final = ("0.4", "0.5", "0.6")
+_REMOVED_ALERTS: Final = ("upgrade-unfinished", "training-assigns")
+_SHARED_TOKEN_KEY: Final = "shared_token_may_decide"  # noqa: S105 - the name of a setting
+
+
+@dataclass(frozen=True, slots=True)
+class Converted:
+    """A section in today's format."""
+
+    section: Any
+    ignored: tuple[UnsupportedSetting, ...] = ()
+    """What the section asks for and does not get."""
+
+
+def convert_trust(written: object) -> Converted:
+    """Return a trust's section with what it left to the earlier defaults written out."""
+    if not isinstance(written, dict) or "format" in written:
+        return Converted(written)
+    section = {"format": 2, "mode": "live"} | deepcopy(written)
+    version = str(section.get("defaults", _VERSIONS_OF_DEFAULTS[0]))
+    if version in _VERSIONS_OF_DEFAULTS:
+        section.pop("defaults", None)
+    _remove_alerts(section)
+    try:
+        trust = TrustConfig.model_validate(section)
+    except ValidationError:
+        return Converted(section)
+    if version != "0.6" and "for_esr" not in section and (local := _list_possibly_local(trust)):
+        section["for_esr"] = local
+    # Services used to start with these settings, which did nothing.
+    ignored = tuple(find_unsupported_settings(trust))
+    for setting in ignored:
+        _remove_key(section, setting.key)
+    return Converted(section, ignored)
+
+
+def convert_console(written: object) -> Converted:
+    """Return the section ``console`` without the keys and values that have gone."""
+    if not isinstance(written, dict):
+        return Converted(written)
+    section = deepcopy(written)
+    _remove_alerts(section)
+    if str(section.pop(_SHARED_TOKEN_KEY, False)).lower() in ("false", "no", "off"):
+        return Converted(section)
+    advice = "Give each script its own token (docs/reference/access.md), and remove this setting."
+    return Converted(section, (UnsupportedSetting(_SHARED_TOKEN_KEY, "the shared token makes no decisions", advice),))
+
+
+def _list_possibly_local(trust: TrustConfig) -> list[str]:
+    """Every mapped competence went to ESR. Only ESR's data shows whether an ID is that of a national one."""
+    read_name = trust.base_framework.read_name
+    rows = [row for row in trust.mappings if row.competence_id or not read_name(row.competence)]
+    return list(dict.fromkeys(row.competence_reference for row in rows))
+
+
+def _remove_alerts(section: dict[str, Any]) -> None:
+    for channel in _list_channels(section):
+        if isinstance(channel.get("alerts"), list):
+            channel["alerts"] = [kind for kind in channel["alerts"] if kind not in _REMOVED_ALERTS]
+
+
+def _list_channels(section: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    channels = section.get("notify")
+    if isinstance(channels, list):
+        yield from (channel for channel in channels if isinstance(channel, dict))
+
+
+def _remove_key(section: dict[str, Any], dotted_key: str) -> None:
+    *parents, key = dotted_key.split(".")
+    for name in parents:
+        section = section[name]
+    del section[key]
