@@ -112,7 +112,7 @@ services:
     build:
       context: .
       dockerfile: deploy/image/Dockerfile
-    command: [migrate]
+    command: [admin, migrate]
     restart: "no"
     networks: [inside]
     healthcheck: {disable: true}
@@ -160,7 +160,7 @@ services:
 
   ingest:
     <<: *service
-    command: [serve, ingest]
+    command: [admin, serve, ingest]
     secrets:
       - {source: ingest_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
@@ -173,7 +173,7 @@ services:
 
   people:
     <<: *service
-    command: [serve, people]
+    command: [admin, serve, people]
     secrets:
       - {source: people_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
@@ -182,7 +182,7 @@ services:
 
   competency:
     <<: *service
-    command: [serve, competency]
+    command: [admin, serve, competency]
     secrets:
       - {source: competency_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
@@ -191,7 +191,7 @@ services:
 
   outbound:
     <<: *service
-    command: [serve, outbound]
+    command: [admin, serve, outbound]
     secrets:
       - {source: outbound_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
@@ -204,7 +204,7 @@ services:
 
   confirmations:
     <<: *service
-    command: [serve, confirmations]
+    command: [admin, serve, confirmations]
     secrets:
       - {source: confirmations_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
@@ -213,7 +213,7 @@ services:
 
   console:
     <<: *service
-    command: [serve, console]
+    command: [admin, serve, console]
     environment:
       <<: *environment
       # A proxy on this host arrives from the network's gateway, which Docker takes from these ranges.

@@ -96,13 +96,13 @@ def prepare_side(folder: Path, side: str, url: str, client_id: str) -> list[str]
     trust = files.build_trust_section(VPD, lms) | {"mode": "plan", "accounts": accounts}
     if side == "plan":
         (folder / side / "bridge.yaml").write_text(json.dumps({"trusts": [trust]}))
-        return ["plan", side, "--xlsx=plan.xlsx", "--reveal"]
+        return ["go-live", "plan", side, "--xlsx=plan.xlsx", "--reveal"]
     (folder / side).mkdir()
     (folder / side / "mappings.yaml").write_text(json.dumps({"mappings": trust["mappings"]}))
     if side != "connection":
-        return ["readiness", side, *(f"--{option}={option}.{side}" for option in _HEADINGS)]
+        return ["go-live", "readiness", side, *(f"--{option}={option}.{side}" for option in _HEADINGS)]
     connection = ["--lms=totara", f"--lms-url={url}", f"--client-id={client_id}", "--lms-secret-file=secret"]
-    return ["readiness", side, "--staff=staff.csv", "--competences=competences.csv", *connection]
+    return ["go-live", "readiness", side, "--staff=staff.csv", "--competences=competences.csv", *connection]
 
 
 def measure(folder: Path, arguments: Sequence[str], python: str = sys.executable) -> Run:

@@ -2,7 +2,6 @@
 
 import importlib
 from collections.abc import Callable, Iterator, Mapping
-from copy import copy
 from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
@@ -91,11 +90,6 @@ _LISTED_FIRST: Final = {
     "admin simulate": "folders.simulate",
     "admin samples": "readiness.samples",
     "admin schema": "setup.schema",
-    "asyncapi": "documents.asyncapi",
-    "openapi": "documents.openapi",
-    "file-formats": "documents.file_formats",
-    "events": "documents.events",
-    "codes": "documents.codes",
 }
 """The commands with which their group's help begins, in this order. Its groups follow, and then the rest by name."""
 
@@ -147,19 +141,6 @@ COMMANDS: Final = _LISTED_FIRST | {
 }
 """Each hand-written command's function in ``esrbridge.commands``. A contract's command has a generated one."""
 
-ALIASES: Final = {
-    **{name: f"go-live {name}" for name in ("readiness", "plan", "apply", "rollback")},
-    **{name: f"reports {name}" for name in ("compliance", "starters", "outcomes", "audit")},
-    **{name: f"admin {name}" for name in ("serve", "migrate", "export", "forget", "simulate", "schema")},
-    **{name: f"admin {name}" for name in ("nights", "notify", "resync", "acknowledge")},
-    "tell-again": "admin resync",
-    "validate": "files validate",
-    "reconcile": "reconciliation run",
-    "staff-list": "people staff-list",
-    "merger": "accounts merger",
-}
-"""Short names, which ``--help`` does not list."""
-
 _SUMMARIES: Final = {name: summary for commands in MENU.values() for name, summary in commands.items()}
 
 GROUPS: Final = {name: summary for name, summary in (_SUMMARIES | OTHER_GROUPS).items() if name not in COMMANDS}
@@ -178,7 +159,7 @@ class LazyCommands(Mapping[str, Any]):
         return _load(f"{self._group} {name}".lstrip())
 
     def __iter__(self) -> Iterator[str]:
-        names = [*_SUMMARIES, *_LISTED_FIRST, *GROUPS, *ALIASES]
+        names = [*_SUMMARIES, *_LISTED_FIRST, *GROUPS]
         if self._group:
             names += sorted([*COMMANDS, *_load_declared()])
         parts = (name.rpartition(" ") for name in dict.fromkeys(names))
@@ -212,9 +193,7 @@ def _load(name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored C
     """Return the command or group with this full name. Raises KeyError."""
     group, _, last_word = name.rpartition(" ")
     command: Any
-    if name in ALIASES:
-        command = copy(_load(ALIASES[name]))
-    elif name in GROUPS:
+    if name in GROUPS:
         command = TyperGroup(help=GROUPS[name], no_args_is_help=True)
         command.commands = LazyCommands(name)
     else:
@@ -263,8 +242,7 @@ app = typer.Typer(
     cls=RootGroup,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
-    epilog="Add --help to a command to see its options. docs/reference/cli.md lists every command, with its short "
-    "name.",
+    epilog="Add --help to a command to see its options. docs/reference/cli.md lists every command.",
 )
 
 

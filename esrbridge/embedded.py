@@ -12,19 +12,16 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.compaction import compact_after_erasure
-from esrbridge.folder import STATE, archive_of
+from esrbridge.folder import archive_of
 from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
 from esrbridge.last_run import record_run
 from esrbridge.task_runner import (
-    LMS_ATTEMPTS,
-    LMS_MAX_PAUSE_SECONDS,
-    LMS_PAUSE,
     TaskFailure,
     TaskRunner,
 )
@@ -32,7 +29,6 @@ from services.competency import main as competency
 from services.confirmations import main as confirmations
 from services.console import main as console
 from services.ingest import main as ingest
-from services.ingest import store as ingest_store  # noqa: F401 - a released name
 from services.outbound import main as outbound
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.people import main as people
@@ -55,24 +51,6 @@ from shared.platform.service.marks import list_causes
 
 if TYPE_CHECKING:
     import httpx2
-
-__all__ = [
-    "LMS_ATTEMPTS",
-    "LMS_MAX_PAUSE_SECONDS",
-    "LMS_PAUSE",
-    "RECONCILE",
-    "SINGLE_STEP_JOBS",
-    "STATE",
-    "Bridge",
-    "OnProgress",
-    "archive_of",
-    "as_role",
-    "open_bridge",
-]
-
-RECONCILE: Final = "reconcile"
-SINGLE_STEP_JOBS: Final = ("split", "check-lms", "marks", "compare-services")
-"""Released names, which have no effect. A task declares ``retries_lms`` and ``gives_way`` instead."""
 
 OnProgress = Callable[[list[tuple[str, str, int, int]]], None]
 """Called periodically with (trust, file, records accounted for, records) for each file."""

@@ -136,9 +136,9 @@ def go_live(side: Side, hospital: Hospital, url: str) -> None:
     write_folder(side.folder, answers, default_mappings())
     side.configure(url, BASELINE_DEFAULTS)
     hospital.esr.write_full(side.folder / VPD / "from-esr", START.date())
-    side.run(START, "plan")
+    side.run(START, "go-live plan")
     for stage in ("accounts", "training", "completions"):
-        side.run(START, "apply", "--stage", stage, *WHY)
+        side.run(START, "go-live apply", "--stage", stage, *WHY)
     side.run(START, "go-live start", *WHY)
     side.run(START, "once")
 

@@ -14,7 +14,8 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from bench.search import letters, lines, pages, report, seeding
 from bench.search.timing import Query, QueryTiming, time_query
-from esrbridge.embedded import STATE, open_bridge
+from esrbridge.embedded import open_bridge
+from esrbridge.folder import STATE
 from esrbridge.local import postgres
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig

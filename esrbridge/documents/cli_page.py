@@ -13,7 +13,7 @@ from pydantic import TypeAdapter
 from pydantic.json_schema import JsonSchemaValue
 from typer.main import get_command
 
-from esrbridge.cli import ALIASES, MENU, app
+from esrbridge.cli import MENU, app
 from esrbridge.documents.json_schema import DescribedSchema, describe_type
 from esrbridge.documents.markdown import (
     format_codes,
@@ -81,13 +81,12 @@ def _to_title(name: str) -> str:
 
 
 def list_commands(group: Command = None, prefix: str = "") -> dict[str, Command]:
-    """Return every command by its full name, such as ``dead list``, including the hidden ones but not short names."""
+    """Return every command by its full name, such as ``dead list``."""
     parent: Command = group or get_command(app)
     commands: dict[str, Command] = {}
     for name, command in parent.commands.items():
-        if prefix + name not in ALIASES:
-            is_group = hasattr(command, "commands")
-            commands |= list_commands(command, f"{prefix}{name} ") if is_group else {prefix + name: command}
+        is_group = hasattr(command, "commands")
+        commands |= list_commands(command, f"{prefix}{name} ") if is_group else {prefix + name: command}
     return commands
 
 
@@ -100,16 +99,12 @@ def render_cli() -> str:
 
     def render(name: str) -> Iterator[str]:
         yield from _render_command(f"esrbridge {name}", commands[name])
-        if short_names := _list_short_names(name):
-            yield f"Short name: {format_codes(short_names)}."
         if output := models.describe_output(*outputs[name]):
             yield render_prose(f"JSON: {output}.")
 
     tasks = {name: task for task, names in MENU.items() for name in names}
     index, single, grouped = [], [], []
     for name, command in root.commands.items():
-        if name in ALIASES:
-            continue
         if name in commands:
             heading = _format_usage(f"esrbridge {name}", command)
             single += list(render(name))
@@ -129,14 +124,6 @@ def render_cli() -> str:
         objects="\n\n".join(filter(None, models.render_objects())),
     )
     return render_page("Command line", "the commands' help, their models and `esrbridge/documents/cli.md`", [body])
-
-
-def _list_short_names(name: str) -> list[str]:
-    return [
-        f"esrbridge {alias}{name.removeprefix(full)}"
-        for alias, full in ALIASES.items()
-        if f"{name} ".startswith(f"{full} ")
-    ]
 
 
 def _render_command(name: str, command: Command) -> list[str]:

@@ -46,7 +46,7 @@ def format_file_steps(
         yield "    next: fetch the whole file again, and put it into the same folder"
         return
     if file["status"] == "quarantined" and file.get("kind") == "staff_list":
-        yield f"    next: {shlex.join(['esrbridge', 'staff-list', 'columns', target, '--trust', vpd])}"
+        yield f"    next: {shlex.join(['esrbridge', 'people', 'staff-list', 'columns', target, '--trust', vpd])}"
         return
     for index, (action, when) in enumerate(_FILE_ACTIONS.get(file["status"], ())):
         words = ["esrbridge", "files", action, target, file["name"], "--trust", vpd]

@@ -90,7 +90,7 @@ def test_go_live_stage_is_written_only_as_it_was_shown(trust):
     trust.settings["mode"] = "plan"
     people = [trust.employ()]
     trust.run_nights()
-    trust.run("plan", "--json")
+    trust.run("go-live plan", "--json")
     hold = show(trust, "go-live-accounts")
     assert {change["person_id"] for change in hold["changes"]} - {""} == set(people)
     decide(trust, "reject", hold)

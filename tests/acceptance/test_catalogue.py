@@ -25,7 +25,7 @@ def get_only_task(trust):
 
 
 def list_misses(trust):
-    misses = trust.run("outcomes", "--json")
+    misses = trust.run("reports outcomes", "--json")
     return {(miss["person_id"], miss["outcome"], miss["subject"], miss["cause"]) for miss in misses}
 
 

@@ -18,7 +18,7 @@ def start(trust, *others):
 
 
 def assert_quiet(trust):
-    assert (trust.run("outcomes", "--json"), trust.people_needing_attention()) == ([], set())
+    assert (trust.run("reports outcomes", "--json"), trust.people_needing_attention()) == ([], set())
     assert trust.report["trusts"][trust.vpd]["needs_somebody"] == []
 
 
@@ -73,7 +73,7 @@ def test_restored_lms_has_its_earlier_idnumber_again(trust):
     trust.lms.restore(backup)
     trust.run_nights(2)
     assert trust.lms.certified_on(trust.account(newcomer), "RESUS") == trust.ago(5)
-    assert (trust.run("outcomes", "--json"), trust.received_by_esr()) == ([], received)
+    assert (trust.run("reports outcomes", "--json"), trust.received_by_esr()) == ([], received)
 
 
 def test_edited_idnumber_is_another_certification_under_earlier_defaults(trust):

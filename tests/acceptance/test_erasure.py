@@ -48,7 +48,7 @@ def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(
     assert search(trust, values) == {}
     assert search_files(trust.folder / "state" / "postgres", values) == {}
 
-    trust.run("resync", "--why", "a test")
+    trust.run("admin resync", "--why", "a test")
     trust.run("files request", "--why", "a test")
     trust.run_nights(2)
 

@@ -21,7 +21,7 @@ async def refresh_as_the_console_does(trust):
 
 
 def count_required(trust):
-    total = trust.run("compliance", "--format", "json")["total"]
+    total = trust.run("reports compliance", "--format", "json")["total"]
     return total["valid"], total["required"]
 
 
@@ -49,7 +49,7 @@ def test_early_choices_wait_and_answers_renew_the_figures_and_the_plan(trust, tm
     assert trust.run("requirements check", "--json")["warnings"] == []
 
     trust.run_nights()
-    first = trust.run("plan", "--json")["plan"]
+    first = trust.run("go-live plan", "--json")["plan"]
     assert (first["is_outdated"], count_required(trust)) == (False, (1, 1))
     # The linked account gets ESR's address, but no invitation that would replace its password.
     counts = first["counts"]["accounts"]
@@ -61,5 +61,5 @@ def test_early_choices_wait_and_answers_renew_the_figures_and_the_plan(trust, tm
     assert (refresh["replaces"], "link" in refresh["changed"], count_required(trust)) == (first["number"], True, (1, 2))
 
     # The command line has not shown the refreshed plan, so it must not approve it.
-    assert trust.run("apply", "--stage", "accounts", *WHY, code=1)["plan"]["state"] == "stale"
+    assert trust.run("go-live apply", "--stage", "accounts", *WHY, code=1)["plan"]["state"] == "stale"
     apply(trust, "accounts")

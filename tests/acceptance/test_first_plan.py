@@ -20,9 +20,9 @@ def test_first_plan_knows_the_completions_from_before_the_plugin(trust):
     trust.settings["accounts"] = LINK_BY_NUMBER  # so that the plan itself links the accounts
     trust.write_settings()
 
-    first = trust.run("plan", "--json")
+    first = trust.run("go-live plan", "--json")
     trust.run_nights()
-    second = trust.run("plan", "--json")
+    second = trust.run("go-live plan", "--json")
 
     assert list_items(first, "esr-row", "person_id") == [(newer_in_lms,)]
     assert first["items"] == second["items"]
@@ -35,7 +35,7 @@ def test_completion_in_the_future_is_named_and_the_others_go_on(trust):
     mistyped, other = set_up_trained_people(trust, future, day)
     trust.run_nights()
 
-    plan = trust.run("plan", "--json", code=None)
+    plan = trust.run("go-live plan", "--json", code=None)
     (note,) = plan["plan"]["notes"]
     assert note.startswith("The ID number is the employee number")
     assert list_items(plan, "refused", "person_id", "subject", "after") == [
@@ -52,17 +52,17 @@ def test_withdrawals_of_a_rollback_are_not_changes_in_esr(trust):
     day = trust.ago(100)
     (person,) = set_up_trained_people(trust, day)
     trust.run_nights()
-    trust.run("plan", "--json")
+    trust.run("go-live plan", "--json")
     for stage in ("accounts", "training", "completions"):
         apply(trust, stage)
     trust.run_nights(2)
 
-    trust.run("rollback", "--stage", "completions", *WHY, code=1)
+    trust.run("go-live rollback", "--stage", "completions", *WHY, code=1)
     trust.run_nights(2)
     assert (trust.esr.days(person, FIRE), trust.run("reconciliation list")) == ([], [])
 
     # Once it has been sent again, a deletion in ESR is someone else's.
-    trust.run("plan", "--json")
+    trust.run("go-live plan", "--json")
     apply(trust, "completions")
     trust.run_nights()
     assert trust.run("reconciliation list") == []
@@ -78,7 +78,7 @@ def test_rollback_removes_training_whose_withdrawal_is_on_hold(trust):
     elements = [trust.esr.add(person, FIRE, trust.ago(40)) for person in people]
     trust.run_nights()
     trust.apply_mappings(on_removal="withdraw")
-    trust.run("plan", "--json")
+    trust.run("go-live plan", "--json")
     for stage in ("accounts", "training"):
         apply(trust, stage)
     for element in elements:
@@ -86,7 +86,7 @@ def test_rollback_removes_training_whose_withdrawal_is_on_hold(trust):
     trust.run_nights()
     assert "lms-withdrawals" in [hold["id"] for hold in trust.run("approvals list", "--json")["holds"]]
 
-    trust.run("rollback", "--stage", "training", *WHY, code=None)
+    trust.run("go-live rollback", "--stage", "training", *WHY, code=None)
     assert [trust.lms.completions(account(person), "FIRE") for person in people] == [set(), set()]
 
 
@@ -94,6 +94,6 @@ def test_plan_before_the_first_file_says_so(trust):
     trust.settings["mode"] = "plan"
     trust.write_settings()
 
-    notes = trust.run("plan", "--json", code=None)["plan"]["notes"]
+    notes = trust.run("go-live plan", "--json", code=None)["plan"]["notes"]
 
     assert notes[0].startswith("Nobody has arrived from ESR yet")

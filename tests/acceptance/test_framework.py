@@ -13,7 +13,9 @@ UNKNOWN = "competence-name-unknown"
 
 
 def count_valid(trust, subject):
-    (row,) = [row for row in trust.run("compliance", "--by", "subject", "--json")["rows"] if row["key"] == subject]
+    (row,) = [
+        row for row in trust.run("reports compliance", "--by", "subject", "--json")["rows"] if row["key"] == subject
+    ]
     return row["valid"]
 
 

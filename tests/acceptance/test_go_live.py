@@ -94,10 +94,10 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
 
     # Mappings and acceptance rules are made after the first full file, and planning changes nothing.
     trust.run_nights()
-    assert "become a certification" in trust.run("plan", "--json")["plan"]["notes"][0]
+    assert "become a certification" in trust.run("go-live plan", "--json")["plan"]["notes"][0]
     trust.settings["mappings"] = []
     trust.apply_mappings(mappings=mappings, accept=[{"max_age_months": 12}])
-    plan = trust.run("plan", "--json", "--reveal")
+    plan = trust.run("go-live plan", "--json", "--reveal")
     assert (trust.lms.checksum(), trust.received_by_esr()) == (checksum, [])
     (note,) = plan["plan"]["notes"]
     assert note.startswith("The ID number is the employee number")
@@ -157,9 +157,9 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     trust.settings["mode"] = "plan"
     trust.run_nights()
     for stage in ("completions", "training", "accounts"):
-        trust.run("rollback", "--stage", stage, *WHY, code=1 if stage == "completions" else 0)
+        trust.run("go-live rollback", "--stage", stage, *WHY, code=1 if stage == "completions" else 0)
     assert trust.run("accounts held")["closed_today"] == 0
-    assert "being rolled back" in trust.run("plan", "--json")["plan"]["notes"][0]
+    assert "being rolled back" in trust.run("go-live plan", "--json")["plan"]["notes"][0]
     trust.run_nights()
     restored = read_accounts(trust)
     assert {key: restored[key] for key in original} == original
@@ -177,7 +177,7 @@ def test_rollback_restores_the_jobs_of_linked_accounts_and_reopens_only_what_the
     porter = SiteJob("J-17", "Porter", date(2015, 1, 5))
     trust.lms.add_job(with_job, porter)
     trust.run_nights()
-    plan = trust.run("plan", "--json")
+    plan = trust.run("go-live plan", "--json")
     assert (len(list_items(plan, "job")), trust.lms.jobs(with_job)) == (4, [porter])
 
     apply(trust, "accounts")
@@ -187,7 +187,7 @@ def test_rollback_restores_the_jobs_of_linked_accounts_and_reopens_only_what_the
         trust.esr.terminate(leaver, trust.clock.today())
     trust.run_nights()
 
-    trust.run("rollback", "--stage", "accounts", *WHY)
+    trust.run("go-live rollback", "--stage", "accounts", *WHY)
     assert (trust.lms.jobs(with_job), trust.lms.jobs(without_job)) == ([porter], [])
     assert [trust.lms.account(user).suspended for user in (by_hand, by_bridge)] == [True, False]
 
@@ -201,8 +201,13 @@ def test_plan_lists_what_is_over_the_daily_limit(trust):
         for person in leavers:
             trust.esr.terminate(person, trust.clock.today())
         trust.run_nights()
-        assert list_items(trust.run("plan", "--json"), "over-limit", "person_id") == [(key,) for key in over_limit]
+        assert list_items(trust.run("go-live plan", "--json"), "over-limit", "person_id") == [
+            (key,) for key in over_limit
+        ]
 
-    trust.run("apply", "--stage", "accounts", *WHY, code=None)
+    trust.run("go-live apply", "--stage", "accounts", *WHY, code=None)
     assert not any(trust.lms.account(user).suspended for user in users)
-    assert list_items(trust.run("plan", "--json", code=None), "suspension", "after") == [("waits for approval",)] * 3
+    assert (
+        list_items(trust.run("go-live plan", "--json", code=None), "suspension", "after")
+        == [("waits for approval",)] * 3
+    )

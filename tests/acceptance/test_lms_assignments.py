@@ -10,7 +10,7 @@ def explain_differences(trust):
     comparison = trust.run("reports differences", "--reveal", "--json")
     certified, assigned = trust.lms.count_certified()
     assert (comparison["lms"]["valid"], comparison["lms"]["required"]) == (certified, assigned)
-    total = trust.run("compliance", "--format", "json")["total"]
+    total = trust.run("reports compliance", "--format", "json")["total"]
     rows = comparison["rows"]
     assert certified + sum(row["valid"] for row in rows) == total["valid"]
     assert assigned + sum(row["required"] for row in rows) == total["required"]

@@ -135,7 +135,7 @@ def test_trust_moves_to_the_services_and_on_to_a_folder_and_back(
     trust.run_nights()
     assert (trust.lms.checksum(), trust.received_by_esr()) == (lms, received)
     assert list_sent(pilot, hosted, last) == sorted(set(list_sent(pilot, hosted, last)))
-    trail = [entry[key] for entry in trust.run("audit", "--json")["entries"] for key in ("why", "action")]
+    trail = [entry[key] for entry in trust.run("reports audit", "--json")["entries"] for key in ("why", "action")]
     assert (trail.count("seen the certificate"), trail.count("handed the trust over")) == (1, 3)
 
 
@@ -203,7 +203,7 @@ def test_restore_repeats_no_file_number_and_keeps_later_erasures_and_audit_entri
 
     assert (trust.lms.checksum(), search(trust, [ERASED_NAME])) == (lms, {})
     assert another_site.account(other.account(starter))
-    assert "request 17" in json.dumps(trust.run("audit", "--json"))
+    assert "request 17" in json.dumps(trust.run("reports audit", "--json"))
     trust.lms.complete(account(learner), "FIRE", trust.ago(5))
     trust.run_nights(2)
     assert trust.esr.days(learner, FIRE) == [trust.ago(40), trust.ago(5)]

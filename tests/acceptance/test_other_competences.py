@@ -27,9 +27,9 @@ def test_version_without_renewal_counts_for_the_assigned_period(trust):
     trust.run_nights()
 
     expected = {lapsed: ("expired", str(add_years(long_ago, 2))), renewed: ("compliant", str(add_years(lately, 2)))}
-    rows = trust.run("compliance", "--list", "all", "--format", "json")["rows"]
+    rows = trust.run("reports compliance", "--list", "all", "--format", "json")["rows"]
     assert {row["person_id"]: (row["status"], row["expires_on"]) for row in rows} == expected
-    assert trust.run("compliance", "--format", "json")["total"]["valid"] == 1
+    assert trust.run("reports compliance", "--format", "json")["total"]["valid"] == 1
     assert trust.run("reports differences", "--json")["bridge"]["valid"] == 1
     starters = trust.run("reports starters", "--from", trust.ago(10), "--json")["figures"]
     assert (starters["fully_trained"], starters["records_expired"]) == (1, 1)

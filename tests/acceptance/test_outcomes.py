@@ -19,7 +19,7 @@ def list_issues(trust):
 
 
 def list_misses(trust):
-    return {(miss["person_id"], miss["reason"], miss["cause"]) for miss in trust.run("outcomes", "--json")}
+    return {(miss["person_id"], miss["reason"], miss["cause"]) for miss in trust.run("reports outcomes", "--json")}
 
 
 def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
@@ -38,10 +38,10 @@ def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
         trust.lms.assign(trust.account(starter), "FIRE")
     trust.run_nights()
     assert list_issues(trust) == {"outcome-missed": 1}
-    (miss,) = trust.run("outcomes", "--json", "--outcome", "starters-ready")
+    (miss,) = trust.run("reports outcomes", "--json", "--outcome", "starters-ready")
     assert (miss["person_id"], miss["reason"], miss["name"]) == (starters[0], "nothing-assigned", "")
     assert miss["since"].startswith(first_seen)
-    notes = " ".join(trust.run("compliance", "--format", "json")["notes"])
+    notes = " ".join(trust.run("reports compliance", "--format", "json")["notes"])
     assert "The LMS assigns no mapped training to 1 person" in notes
 
 

@@ -64,7 +64,7 @@ def test_an_approved_plan_does_not_send_rpl(trust):
     trust.esr.add(learner, RESUSCITATION, trust.ago(300))
     trust.run_nights()
     for stage in ("accounts", "training", "completions"):
-        trust.run("plan", "--json", code=None)
+        trust.run("go-live plan", "--json", code=None)
         shown = trust.run("approvals show", f"go-live-{stage}", "--json")
         trust.run("approvals approve", shown["id"], "--checksum", shown["checksum"], "--why", "checked", "--json")
     trust.run_nights(2)

@@ -30,7 +30,9 @@ def test_readiness_by_connection_finds_one_sided_training_and_changes_nothing(tr
         options.append(f"--{name}={folder / name}.csv")
     before = trust.lms.checksum()
 
-    result = run_cli("readiness", folder, *options, "--json", env={"ESRBRIDGE_NOW": trust.clock.now().isoformat()})
+    result = run_cli(
+        "go-live", "readiness", folder, *options, "--json", env={"ESRBRIDGE_NOW": trust.clock.now().isoformat()}
+    )
 
     figures = json.loads(result.stdout)["figures"]
     assert [figures[key] for key in ("matched_accounts", "training_only_in_esr", "training_only_in_lms")] == [3, 1, 1]

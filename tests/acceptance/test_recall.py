@@ -118,7 +118,7 @@ def test_a_night_s_false_renewals_give_way_to_earlier_training_and_stay_away(tru
     number = open_recall(trust, "--since", night, "--until", night)
     assert decide(trust, "reject", number, "--only", genuine)["waiting"] == 3
     decide(trust, "approve", number)
-    trust.run("resync", "--why", "check")
+    trust.run("admin resync", "--why", "check")
     trust.run("files request", "--why", "check")
     trust.run_nights(2)
     trust.run("reconciliation run", "--json")

@@ -22,7 +22,7 @@ def test_edited_evidence_and_edited_or_removed_jobs_are_put_back(trust):
     (overwritten,) = trust.run("reconciliation overwritten", learner)
     assert overwritten["before"] == f"expires_on: {until + timedelta(days=900)}"
     assert {key: trust.lms.jobs(key) for key in before} == before
-    assert trust.run("reconcile", "--dry-run", "--json")["to_repair"] == 0
+    assert trust.run("reconciliation run", "--dry-run", "--json")["to_repair"] == 0
     assert list_issues(trust) == {}
 
 
@@ -95,8 +95,8 @@ def test_plan_knows_that_a_namesake_has_the_address(trust):
     trust.settings |= {"mode": "plan", "accounts": {"link": {"by": "nothing"}}}
     trust.run_nights()
     trust.run("accounts new", person, *WHY, code=None)
-    planned = trust.run("plan", "--json", code=None)["plan"]["counts"]["accounts"]
+    planned = trust.run("go-live plan", "--json", code=None)["plan"]["counts"]["accounts"]
     assert (planned["new-account"], planned["cannot-log-in"], planned.get("email")) == (1, 1, None)
-    trust.run("apply", "--stage", "accounts", *WHY, "--json", code=None)
+    trust.run("go-live apply", "--stage", "accounts", *WHY, "--json", code=None)
     assert trust.lms.account(account(person)).email.endswith("@no-mail.invalid")
     assert trust.lms.emails() == []

@@ -18,5 +18,5 @@ def test_starters_are_judged_by_what_they_see(trust):
     site.assign(trust.account(with_hidden), "WARDEN")
     site.hide("WARDEN")
     trust.run_nights(2)
-    misses = {miss["person_id"]: miss["reason"] for miss in trust.run("outcomes", "--json")}
+    misses = {miss["person_id"]: miss["reason"] for miss in trust.run("reports outcomes", "--json")}
     assert misses == dict.fromkeys((with_exception, with_hidden), "nothing-assigned")

@@ -124,19 +124,19 @@ def test_plan_shows_the_convention_and_its_exceptions(trust):
     starter = trust.employ()
     trust.run_nights()
 
-    trust.run("plan", "--json", code=None)
+    trust.run("go-live plan", "--json", code=None)
     trust.run("accounts link", asked, student, "--why", "she was a student")
-    plan = trust.run("plan", "--json", code=None)
+    plan = trust.run("go-live plan", "--json", code=None)
     assert "is the employee number in 5 of 7" in str(plan)
     assert "'unmatched-idnumber': 1" in str(plan)
 
-    trust.run("apply", "--stage", "accounts", "--why", "agreed", "--json", code=None)
+    trust.run("go-live apply", "--stage", "accounts", "--why", "agreed", "--json", code=None)
     assert trust.lms.account(read_number(trust, starter))
     assert trust.lms.account("typed")
     assert trust.lms.account(student).idnumber == read_number(trust, asked)
     assert list_held(trust) == {odd}
 
-    trust.run("rollback", "--stage", "accounts", "--why", "not yet", "--json", code=None)
+    trust.run("go-live rollback", "--stage", "accounts", "--why", "not yet", "--json", code=None)
     assert trust.lms.account(read_number(trust, starter)).suspended
     assert trust.lms.account(student).idnumber == "STU42"
 
@@ -148,7 +148,7 @@ def test_number_in_someone_elses_account_is_foreseen(trust):
     trust.lms.add_account(read_number(trust, person), "other", is_imported=True)
     trust.run_nights()
     trust.run("accounts new", person, "--why", "mistyped")
-    assert "'refused': 1" in str(trust.run("plan", "--json", code=None))
+    assert "'refused': 1" in str(trust.run("go-live plan", "--json", code=None))
 
 
 def test_restore_from_before_the_hire_is_repaired(trust):

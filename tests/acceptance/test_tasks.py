@@ -98,7 +98,7 @@ def test_leavers_rejected_training_is_no_miss_once_their_new_record_has_newer(tr
     trust.run_nights()
     trust.lms.complete(account, "FIRE", trust.clock.today())
     trust.run_nights(2)
-    assert (trust.run("outcomes", "--json"), list_tasks(trust)) == ([], [])
+    assert (trust.run("reports outcomes", "--json"), list_tasks(trust)) == ([], [])
 
 
 @pytest.mark.own_bridge
@@ -162,7 +162,7 @@ def test_a_returners_earlier_training_is_on_the_worklist_and_is_no_miss_of_the_l
         trust.esr.add_applicant(trust.ago(-20), same_person_as=leaver)
     trust.run_nights(4)
     assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"]
-    assert trust.run("outcomes", "--json") == []
+    assert trust.run("reports outcomes", "--json") == []
 
 
 def test_a_correction_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust):

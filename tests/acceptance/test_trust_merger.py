@@ -71,7 +71,7 @@ def test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone(
     for person in before:
         old.esr.terminate(person, old.clock.today())
     old.run_nights()
-    assert (list_suspended(old), old.run("merger show")["kept_open"]) == (set(), 3)
+    assert (list_suspended(old), old.run("accounts merger show")["kept_open"]) == (set(), 3)
 
     moved = {person: migrate(old, new, person) for person in (first, second)}
     old.lms.complete(user, "RESUS", old.ago(2))  # too late for the migration
@@ -118,16 +118,18 @@ def test_plan_with_a_table_of_numbers_hands_accounts_over_and_can_be_reversed(tr
 
     def make_plan():
         people_by_kind = defaultdict(set)
-        for item in new.run("plan", "--json", code=None)["items"]:
+        for item in new.run("go-live plan", "--json", code=None)["items"]:
             people_by_kind[item["kind"]].add(item["person_id"])
         return people_by_kind
 
     def import_table(*, code):
-        return run_cli("merger", "import", new.folder, table, "--trust", "902", *WHY, code=code, env=now).output
+        return run_cli(
+            "accounts", "merger", "import", new.folder, table, "--trust", "902", *WHY, code=code, env=now
+        ).output
 
     def run_stages(command, *stages):
         for stage in stages:
-            new.run(command, "--stage", stage, "--json", *WHY)
+            new.run(f"go-live {command}", "--stage", stage, "--json", *WHY)
 
     # Nothing crosses without both halves of the agreement.
     table, now = tmp_path / "numbers.csv", {"ESRBRIDGE_NOW": f"{old.clock.today()}T06:00"}

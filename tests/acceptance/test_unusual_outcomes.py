@@ -13,7 +13,7 @@ def read_figures(trust, outcome):
 
 
 def list_misses(trust):
-    misses = trust.run("outcomes", "--json")
+    misses = trust.run("reports outcomes", "--json")
     return {(miss["person_id"], miss["reason"], miss["cause"], miss["detail"]) for miss in misses}
 
 
@@ -160,7 +160,7 @@ def test_person_with_an_open_question_is_described_by_the_account_that_may_be_hi
 
     trust.lms.complete(account, "SGA", trust.clock.today())
     trust.run_nights()
-    texts = [miss["text"] for miss in trust.run("outcomes", "--json")]
+    texts = [miss["text"] for miss in trust.run("reports outcomes", "--json")]
     assert texts == [
         "may be using an account that is not linked to them",
         "may have training in an unlinked account that is not sent to ESR",

@@ -100,11 +100,11 @@ def test_restored_lms_is_judged_after_its_repairs(trust):
 
     trust.lms.restore(backup)
     trust.run_nights()
-    assert trust.run("outcomes", "--json") == []
+    assert trust.run("reports outcomes", "--json") == []
     assert read_outcomes(trust)[0]["text"] == "Starters: 2 people not verified"
     trust.lms.run_cron()
     trust.run_nights()
-    assert trust.run("outcomes", "--json") == []
+    assert trust.run("reports outcomes", "--json") == []
     assert read_outcomes(trust)[0]["text"] == "2 of 2 starters are ready"
 
 

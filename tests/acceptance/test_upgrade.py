@@ -96,7 +96,7 @@ def test_first_nights_leave_what_administrators_did_and_new_rules_reach_stored_p
     assert check["rules"][0]["people"] == check["people"] > 0
 
     trust.run("requirements apply", "--why", "agreed")
-    rows = trust.run("compliance", "--list", "all", "--format", "json")["rows"]
+    rows = trust.run("reports compliance", "--list", "all", "--format", "json")["rows"]
     assert [row["subject"] for row in rows] == ["resuscitation"] * check["people"]
 
 

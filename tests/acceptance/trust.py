@@ -163,7 +163,7 @@ class Trust:
         return self.compliance().get((person, competence_id))
 
     def compliance(self) -> dict[tuple[str, str], date]:
-        rows = self.run("compliance", "--list", "valid", "--format", "json")["rows"]
+        rows = self.run("reports compliance", "--list", "valid", "--format", "json")["rows"]
         return {
             (row["person_id"], BY_TITLE[row["requirement"].split()[0].strip(",")]): date.fromisoformat(
                 row["expires_on"]

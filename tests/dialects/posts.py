@@ -6,7 +6,7 @@ from datetime import date, datetime, time, timedelta
 from itertools import count
 from pathlib import Path
 
-from esrbridge.embedded import archive_of
+from esrbridge.folder import archive_of
 from esrbridge.local_client import create_local_client
 from esrbridge.reports.report import collect_report
 from services.ingest.arrival.archive import Archive

@@ -39,7 +39,9 @@ def save(folder, profile, name="ours.yaml"):
 
 
 def validate(files, profile, code=None):
-    results = json.loads(run_cli("validate", files, "--profile", profile, "--summary", "--json", code=code).stdout)
+    results = json.loads(
+        run_cli("files", "validate", files, "--profile", profile, "--summary", "--json", code=code).stdout
+    )
     return results if isinstance(results, list) else [results]
 
 
@@ -105,7 +107,7 @@ def test_the_plan_says_why_no_training_finds_its_person(files, tmp_path):
     (tmp_path / "901/from-esr").mkdir(parents=True)
     shutil.copy(files / FULL_FILE, tmp_path / "901/from-esr")
 
-    output = run_cli("plan", tmp_path, "--now", "2026-03-02T18:30", code=1).stdout
+    output = run_cli("go-live", "plan", tmp_path, "--now", "2026-03-02T18:30", code=1).stdout
 
     assert "nothing to do" not in output
     assert "esrbridge go-live apply" not in output
@@ -133,7 +135,7 @@ def test_a_tiny_trust_raises_no_alarm_in_any_dialect(tmp_path, seed):
         story.play_day(trust, day)
 
     result = run_cli(
-        "validate", tmp_path / "901/from-esr", "--profile", save(tmp_path, build_profile(dialect)), code=None
+        "files", "validate", tmp_path / "901/from-esr", "--profile", save(tmp_path, build_profile(dialect)), code=None
     )
 
     assert (result.exit_code, "no sense" in result.stdout) == (0, False)

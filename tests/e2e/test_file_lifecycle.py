@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from esrbridge.embedded import archive_of
+from esrbridge.folder import archive_of
 from services.ingest.arrival.archive import Archive
 from services.ingest.to_esr import confirmation_writer as answers_module
 from services.ingest.to_esr import full_file_requests, store

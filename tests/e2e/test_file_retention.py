@@ -50,7 +50,7 @@ def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(t
     assert run_night("2026-03-02T06:00") == everywhere
     assert run_night("2026-03-31T06:00") == everywhere
     assert len(list_drop_folders()) == 4
-    run_cli("export", VPD, tmp_path / "all.zip", "--folder", folder, "--why", "a test")
+    run_cli("admin", "export", VPD, tmp_path / "all.zip", "--folder", folder, "--why", "a test")
     with ZipFile(tmp_path / "all.zip") as bundle:
         assert volunteers.read_bytes() in map(bundle.read, bundle.namelist())
 

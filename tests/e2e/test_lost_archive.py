@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from esrbridge.embedded import archive_of
+from esrbridge.folder import archive_of
 from shared.errors import StorageUnavailableError
 from tests.e2e import story
 from tests.e2e.trusts import Trust, file_status, open_trust

@@ -9,7 +9,7 @@ import httpx2
 import pytest
 from fastapi import FastAPI
 
-from esrbridge.embedded import STATE, archive_of
+from esrbridge.folder import STATE, archive_of
 from esrbridge.once import log_file
 from services.ingest.arrival.archive import Archive
 from tests.e2e import story

@@ -14,8 +14,8 @@ from typing import Any
 from pydantic_core import to_jsonable_python
 from sqlalchemy import select
 
-from esrbridge.embedded import STATE, Bridge, archive_of, open_bridge
-from esrbridge.folder import CONFIG
+from esrbridge.embedded import Bridge, open_bridge
+from esrbridge.folder import CONFIG, STATE, archive_of
 from esrbridge.lms import IN_PROCESS, embedded_site
 from esrbridge.reports.report import collect_report
 from sandbox.lms.site import SandboxLms

@@ -33,9 +33,9 @@ class Bridge:
         (self._folder / "bridge.yaml").write_text(yaml.safe_dump(settings | {"trusts": trusts}), encoding="utf-8")
 
     def go_live(self, vpd: str) -> None:
-        self._run("plan", "--trust", vpd)
+        self._run("go-live plan", "--trust", vpd)
         for stage in ("accounts", "training", "completions"):
-            self._run("apply", "--trust", vpd, "--stage", stage, *WHY)
+            self._run("go-live apply", "--trust", vpd, "--stage", stage, *WHY)
         self._run("go-live start", "--trust", vpd, *WHY)
 
     def run_night(self) -> dict:

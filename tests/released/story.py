@@ -108,7 +108,7 @@ def _go_live(trust, planning, merging, people):
     table.write_text(
         f"Old person ID,New person ID,Confirm\n{people.transferred},{people.arrived},yes\n", encoding="utf-8"
     )
-    trust.run("merger import", table, *WHY)
+    trust.run("accounts merger import", table, *WHY)
     trust.apply_mappings(accept=[{"max_age_months": 36}], on_removal="withdraw", dates={"achieved": "date-from"})
     rules = [{"subject": "fire_safety"}, {"competence_id": RESUSCITATION}]
     _import_requirements(trust, [*rules, {"subject": "information_governance", "non_staff": ["volunteer"]}])
@@ -199,10 +199,10 @@ def _leave_work_open(trust, planning, people):
     _decide_hold(trust, "approve", f"suspensions-{trust.first_day + timedelta(days=33)}")
     _decide_hold(trust, "reject", "repairs")
     trust.run("reconciliation accept", trust.run("reconciliation list")[0]["id"], *WHY)
-    trust.run("acknowledge", "duplicates", *WHY, code=None)
+    trust.run("admin acknowledge", "duplicates", *WHY, code=None)
     trust.run("mappings add", "--competence-id", LOCAL, "--certification", "SGA", *WHY)
     _import_requirements(trust, [{"subject": "fire_safety"}])
-    planning.run("plan", "--json", code=None)
+    planning.run("go-live plan", "--json", code=None)
     return {"letter": held, "file": min((trust.folder / trust.vpd / "from-esr").glob("*_CSF_*")).name}
 
 
@@ -219,9 +219,9 @@ def _write_completions(trust, *rows):
 
 
 def _apply_stages(trust, *stages):
-    trust.run("plan", "--json", code=None)
+    trust.run("go-live plan", "--json", code=None)
     for stage in stages:
-        trust.run("apply", "--stage", stage, "--json", *WHY, code=None)  # an open question gives exit code 1
+        trust.run("go-live apply", "--stage", stage, "--json", *WHY, code=None)  # an open question gives exit code 1
 
 
 def _import_requirements(trust, rules):

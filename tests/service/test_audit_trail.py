@@ -169,7 +169,7 @@ def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_
     )
 
     def run(*options, code=0):
-        return run_cli("audit", tmp_path, "--trust", "991", *options, code=code)
+        return run_cli("reports", "audit", tmp_path, "--trust", "991", *options, code=code)
 
     def list_actions(*options):
         return [entry["action"] for entry in json.loads(run("--json", *options).stdout)["entries"]]

@@ -185,7 +185,7 @@ def test_command_reports_a_refused_login_without_the_password(
     password_env = {f"ESRBRIDGE_{service}_PASSWORD".upper(): password for service, password in passwords.items()}
     result = CliRunner().invoke(
         app,
-        ["migrate"],
+        ["admin", "migrate"],
         env=password_env | {"ESRBRIDGE_ADMIN_DATABASE_URL": wrong, "ESRBRIDGE_SECRETS_DIR": str(tmp_path)},
     )
     assert result.exit_code == 2

@@ -77,10 +77,10 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         )
 
     async with httpx2.AsyncClient(base_url=url, headers=bearer(OWN_TOKEN), trust_env=False) as anna:
-        await run("plan")
+        await run("go-live plan")
         await run("people links")
-        await run("compliance")
-        steps = (await run("nights show", "--json", code=None)).stdout
+        await run("reports compliance")
+        steps = (await run("admin nights show", "--json", code=None)).stdout
         assert ('"service": "ingest"' in steps, '"service": "outbound"' in steps) == (True, True)
         await check_month_end_reaches_people_and_outbound(started["competency"])
         assert "accounts stage for everyone" in (await anna.post(f"{PLAN}/live", json=REASON)).text
@@ -91,7 +91,7 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         assert '"mode": "live"' in (await run("go-live start", "--why", "agreed")).stdout
         await wait_until_planning(False)
         assert (await anna.post(f"{PLAN}/live", json=REASON)).status_code == 409
-        refusal = await run("rollback", "--stage", "completions", "--why", "a test", code=2)
+        refusal = await run("go-live rollback", "--stage", "completions", "--why", "a test", code=2)
         assert "return it to plan mode" in refusal.stderr
 
         assert '"mode": "plan"' in (await run("go-live undo", "--why", "too soon")).stdout

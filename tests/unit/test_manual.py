@@ -12,7 +12,7 @@ import pytest
 import typer
 import yaml
 
-from esrbridge.cli import ALIASES, app
+from esrbridge.cli import app
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import MappingSet
 
@@ -123,17 +123,6 @@ def test_a_folders_index_links_to_every_page(folder) -> None:
     assert [name for name in pages if f"]({name})" not in index] == []
 
 
-def test_commands_are_taught_as_the_help_lists_them() -> None:
-    short_names = [
-        f"{page.name}: {arguments[0]}"
-        for page in [ROOT / "README.md", *list_manual_pages()]
-        if page.name != "cli.md"  # it lists the short names
-        for arguments in find_commands(page.read_text("utf-8"))
-        if arguments and arguments[0] in ALIASES
-    ]
-    assert short_names == []
-
-
 def test_every_command_and_option_in_the_manual_exists() -> None:
     commands = [
         (page, arguments)
@@ -172,7 +161,7 @@ def test_example_settings_are_valid(page: str) -> None:
     [
         ("Run `esrbridge dead\nlist TARGET --json`.", []),
         ("Run `esrbridge dead lost TARGET`.", ["lost"]),
-        ("```sh\nesrbridge plan TARGET \\\n  --excel plan.xlsx  # --comment\n```", ["--excel"]),
+        ("```sh\nesrbridge go-live plan TARGET \\\n  --excel plan.xlsx  # --comment\n```", ["--excel"]),
         ("    .venv/bin/esrbridge state demo", ["state"]),
     ],
 )

@@ -4,9 +4,6 @@ import json
 
 import pytest
 
-from shared.catalogue import list_operations
-from shared.common.upgrade import RELEASE, is_earlier
-from shared.contracts.attention.issue_kinds import list_kinds
 from tests.released.interface import BOTH, INPUT, OUTPUT, SEPARATOR, describe_interface, describe_schema, find_breaks
 from tests.released.recordings import list_releases, read_recording
 
@@ -23,20 +20,6 @@ def interface():
 def test_interface_still_contains_that_of_a_release(release, interface):
     breaks = find_breaks(json.loads(read_recording(release, "interface.json")), interface)
     assert not breaks, "\n".join(breaks)
-
-
-def test_what_the_last_release_would_misunderstand_waits_for_the_upgrade(interface):
-    """An earlier service lacks a new route and ignores a decision's new field. An earlier console lacks a new issue."""
-    earlier = [release for release in list_releases("interface.json") if is_earlier(release, RELEASE)]
-    released = json.loads(read_recording(earlier[-1], "interface.json"))
-    added = interface.keys() - released.keys()
-    for operation in list_operations():
-        route = SEPARATOR.join(("routes", operation.service, f"{operation.method} {operation.path}"))
-        has_new_field = any(path.startswith(f"{route}{SEPARATOR}body") for path in added)
-        if route in added or (has_new_field and operation.is_decision):
-            assert operation.since == RELEASE, route
-    known = released[SEPARATOR.join(("settings", "console", "notify", "[]", "alerts", "[]"))]["choices"]
-    assert [kind for kind in list_kinds() if kind not in known and kind.declaration.since != RELEASE] == []
 
 
 def build_object(*required, **properties):

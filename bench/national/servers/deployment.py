@@ -133,7 +133,7 @@ class Deployment:
         if name not in self.ports:
             (self.ports[name],) = free_ports(1)
         environment = os.environ | self._environment(service, name) | dict(settings)
-        command = ["-m", "esrbridge.cli", "serve", service]
+        command = ["-m", "esrbridge.cli", "admin", "serve", service]
         if module:
             command = ["-P", str(import_module(module).__file__), service]
         python = sys.executable

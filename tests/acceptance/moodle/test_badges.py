@@ -23,7 +23,7 @@ def test_plan_counts_the_emails_about_badges(trust):
     trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER}
     trust.run_nights()
 
-    emails = list_items(trust.run("plan", "--json", "--reveal"), "email", "person_id", "subject")
+    emails = list_items(trust.run("go-live plan", "--json", "--reveal"), "email", "person_id", "subject")
     planned = [person for person, subject in emails if subject == "certification"]
     assert planned == [holder, starter, starter, starter]
 

@@ -15,7 +15,7 @@ def test_starter_is_ready_if_they_see_any_course(trust):
         trust.lms.assign(trust.account(person), course)
     trust.run_nights(2)
 
-    misses = trust.run("outcomes", "--json", "--outcome", "starters-ready", code=None)
+    misses = trust.run("reports outcomes", "--json", "--outcome", "starters-ready", code=None)
     assert [(miss["person_id"], miss["reason"]) for miss in misses] == [(people[-1], "nothing-assigned")]
 
 

@@ -28,8 +28,8 @@ def test_changes_during_an_outage_count_by_their_own_days(trust):
     site.run_cron()
     trust.run_nights()
 
-    pack = trust.run("compliance", "--pack", "--json")
+    pack = trust.run("reports compliance", "--pack", "--json")
     assert (pack["day"], pack["total"]["valid"], pack["total"]["required"]) == (str(last_day), 1, 2)
-    today = trust.run("compliance", "--format", "json")["total"]
+    today = trust.run("reports compliance", "--format", "json")["total"]
     assert (today["valid"], today["required"]) == (2, 3)
     assert any("no mapped training assigned in the LMS" in caveat for caveat in pack["caveats"])

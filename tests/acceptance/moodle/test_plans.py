@@ -19,7 +19,7 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     checksum, before = trust.lms.checksum(), [trust.lms.account(user) for user in users.values()]
 
     trust.run_nights()
-    plan = trust.run("plan", "--json", "--reveal")
+    plan = trust.run("go-live plan", "--json", "--reveal")
 
     assert trust.lms.checksum() == checksum
     (note,) = plan["plan"]["notes"]
@@ -39,7 +39,7 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     assert (trust.lms.emails(), trust.received_by_esr()) == (emails, [("NEW", trust.ago(20))])
 
     for stage in ("completions", "training", "accounts"):
-        trust.run("rollback", "--stage", stage, *WHY, code=None)
+        trust.run("go-live rollback", "--stage", stage, *WHY, code=None)
 
     assert [trust.lms.account(user) for user in users.values()] == before
     assert [trust.lms.certified_on(user, "FIRE") for user in users.values()] == [None, trust.ago(300)]
@@ -75,7 +75,7 @@ def test_site_with_ratings_keeps_them_and_gets_completions_through_a_plan(trust)
     assert "plan-needed" in str(trust.report)
     trust.settings["mode"] = "plan"
     trust.run_nights()
-    plan = trust.run("plan", "--json")
+    plan = trust.run("go-live plan", "--json")
 
     assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, True), (None, False)]
     assert list_items(plan, "certification", "subject", "after") == [("FIRE", str(trust.ago(50)))]
@@ -94,11 +94,11 @@ def test_site_can_go_back_to_ratings(trust):
     person = rate_person(trust)
     trust.settings["mode"] = "plan"
     trust.run_nights()
-    trust.run("plan", "--json")
+    trust.run("go-live plan", "--json")
     for stage in ("accounts", "training"):
         apply(trust, stage)
 
-    trust.run("rollback", "--stage", "training", *WHY)
+    trust.run("go-live rollback", "--stage", "training", *WHY)
     use_ratings(trust)
     trust.settings["mode"] = "live"
     trust.run_nights()

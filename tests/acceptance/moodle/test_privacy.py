@@ -104,7 +104,7 @@ def test_retention_of_a_course_withdraws_nothing_and_nothing_returns(trust, role
     run_everything(trust)
     assert (trust.received_by_esr(), trust.compliance()) == (sent, valid)
     trust.lms.set_period(COURSE, 24, renewal_days=30)  # This would put archived work back.
-    trust.run("reconcile", "--json", code=None)
+    trust.run("reconciliation run", "--json", code=None)
     run_everything(trust)
 
     assert [has_rows(trust, person) for person in purged] == [set()] * 3

@@ -11,7 +11,7 @@ from tests.support.acceptance.moodle_steps import list_issues, skip_to
 def count_valid(trust):
     """Return the valid requirements by the bridge's figure and by the LMS's."""
     comparison = trust.run("reports differences", "--json")
-    return trust.run("compliance", "--format", "json")["total"]["valid"], comparison["lms"]["valid"]
+    return trust.run("reports compliance", "--format", "json")["total"]["valid"], comparison["lms"]["valid"]
 
 
 @pytest.mark.own_bridge
@@ -35,7 +35,7 @@ def test_reset_course_counts_up_to_the_last_valid_day(trust):
     assert trust.clock.today() == last_day
     assert [site.certified_on(account(person), "FIRE") for person in people] == [None, None]
     assert count_valid(trust) == (2, 2)
-    assert (trust.run("outcomes", "--json"), list_issues(trust)) == ([], {})
+    assert (trust.run("reports outcomes", "--json"), list_issues(trust)) == ([], {})
 
     trust.run_nights()
     assert count_valid(trust) == (0, 0)

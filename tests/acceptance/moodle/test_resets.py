@@ -51,7 +51,7 @@ def test_resets_are_planned_begin_with_the_training_stage_and_are_rolled_back(tr
 
     assert trust.lms.run_set_up({COURSE: 24}, confirms=True) == 13
     trust.run_nights()
-    plan = trust.run("plan", "--json")
+    plan = trust.run("go-live plan", "--json")
     apply(trust, "accounts")
     trust.lms.run_cron()
 
@@ -64,7 +64,7 @@ def test_resets_are_planned_begin_with_the_training_stage_and_are_rolled_back(tr
     assert show(trust, *(user for _, user in learners)) == [None] * 11
     assert show(trust, valid, moved, outsider) == [trust.ago(100), trust.ago(30), trust.ago(EXPIRED)]
 
-    trust.run("rollback", "--stage", "training", *WHY)
+    trust.run("go-live rollback", "--stage", "training", *WHY)
     trust.lms.run_cron()
 
     assert (trust.lms.list_work(), trust.lms.list_archived_work()) == (work, set())
@@ -278,7 +278,7 @@ def test_no_row_of_work_is_lost_from_install_to_rollback(trust):
     trust.lms.run_set_up({COURSE: 24}, 30, confirms=True)
     trust.lms.run_cron()
     trust.run_nights()
-    trust.run("plan", "--json")
+    trust.run("go-live plan", "--json")
     trust.lms.run_cron()
     assert trust.lms.list_work() == original
 
@@ -296,7 +296,7 @@ def test_no_row_of_work_is_lost_from_install_to_rollback(trust):
     assert show(trust, *(user for _, user in learners)) == [None, trust.ago(-14), None, None, trust.ago(100)]
 
     for stage in ("training", "accounts"):
-        trust.run("rollback", "--stage", stage, *WHY, code=None)
+        trust.run("go-live rollback", "--stage", stage, *WHY, code=None)
     trust.lms.run_cron()
 
     assert trust.lms.list_work() | trust.lms.list_archived_work() >= everything

@@ -144,7 +144,7 @@ def test_new_empty_lms_is_filled_after_one_approval(trust):
     assert "repairs" in list_issues(trust)
     assert [trust.lms.account(account(person)) for person in people] == [None] * 3
 
-    held = trust.run("reconcile", "--dry-run", "--json", code=1)["held"]
+    held = trust.run("reconciliation run", "--dry-run", "--json", code=1)["held"]
     trust.run("reconciliation approve", "--expected", held, "--why", "the site was replaced")
     trust.run_nights()
 

@@ -10,7 +10,7 @@ def test_doctor_and_the_plan_name_the_course_and_the_setting(trust):
     trust.run_nights()
     trust.lms.break_site("criteria-recur", "FIRE")
 
-    (note,) = trust.run("plan", "--json")["plan"]["notes"]
+    (note,) = trust.run("go-live plan", "--json")["plan"]["notes"]
 
     assert "'FIRE'" in note
     assert "Course completion" in note

@@ -63,7 +63,7 @@ def assessor_saves_the_same_mark(case, trust):
         "Where the same mark was saved again, ask the assessor",
         "open the course's page Renewals (More, Renewals), and answer 'Was it training?' for everyone.",
     )
-    misses = trust.run("outcomes", "--json", "--outcome", "lms-training-reaches-esr")
+    misses = trust.run("reports outcomes", "--json", "--outcome", "lms-training-reaches-esr")
     assert {(miss["person_id"], miss["subject"], miss["due"]) for miss in misses} == {
         (person, COURSE, str(marked_on)) for person in people
     }

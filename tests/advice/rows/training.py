@@ -42,7 +42,7 @@ def require(trust, *rules, esr_requirements="ignored"):
 
 
 def count_required(trust):
-    return trust.run("compliance", "--json")["total"]["required"]
+    return trust.run("reports compliance", "--json")["total"]["required"]
 
 
 @row(IssueKind.NOTHING_MAPPED)

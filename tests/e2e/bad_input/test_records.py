@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from esrbridge.embedded import STATE
+from esrbridge.folder import STATE
 from shared.accounting import Fate
 from tests.e2e import feed, story
 from tests.e2e.bad_input.conftest import _assert_valid_file_is_still_applied, _find_file

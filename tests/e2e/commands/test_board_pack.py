@@ -81,7 +81,7 @@ def folder(tmp_path_factory):
 
 
 def read_pack(folder, *options):
-    return json.loads(run_cli("compliance", folder, "--pack", "--json", *NOW, *options).stdout)
+    return json.loads(run_cli("reports", "compliance", folder, "--pack", "--json", *NOW, *options).stdout)
 
 
 def test_each_missed_month_is_stored_with_that_days_staff_posts_and_requirements(folder):
@@ -127,7 +127,7 @@ def test_charts_have_only_imported_and_stored_months_and_mark_the_new_requiremen
 @pytest.mark.parametrize("options", [(), ("--day", "02/03/2026"), ("--organisation", "12")])
 def test_every_number_of_the_page_is_in_the_workbook_and_text_stays_text(folder, tmp_path, options):
     for name in ("pack.html", "pack.xlsx"):
-        run_cli("compliance", folder, "--pack", "--output", tmp_path / name, *NOW, *options)
+        run_cli("reports", "compliance", folder, "--pack", "--output", tmp_path / name, *NOW, *options)
     page, workbook = (tmp_path / "pack.html").read_text(), (tmp_path / "pack.xlsx").read_bytes()
 
     missing, count = find_missing_numbers(page, workbook)
@@ -144,7 +144,7 @@ def test_every_number_of_the_page_is_in_the_workbook_and_text_stays_text(folder,
 )
 def test_each_row_of_a_recalculated_download_says_so(folder, report):
     def read_bases(day):
-        result = run_cli("compliance", folder, *report, "--format", "csv", "--day", day, *NOW)
+        result = run_cli("reports", "compliance", folder, *report, "--format", "csv", "--day", day, *NOW)
         return {row.get("basis") for row in csv.DictReader(io.StringIO(result.stdout))}
 
     assert [read_bases(day) for day in ("02/03/2026", "12/05/2026", "01/06/2026")] == [
@@ -164,4 +164,4 @@ def test_each_row_of_a_recalculated_download_says_so(folder, report):
     ],
 )
 def test_a_wrong_option_says_what_to_do(folder, options, words):
-    assert words in run_cli("compliance", folder, "--pack", *options, code=2).stderr
+    assert words in run_cli("reports", "compliance", folder, "--pack", *options, code=2).stderr

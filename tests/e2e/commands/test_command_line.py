@@ -296,8 +296,8 @@ REFUSALS: dict[str, tuple[tuple[str, ...], str]] = {
     "a discard without a reason": (("dead", "discard", "none", "abc"), "Missing option '--why'"),
     "an unknown command": (("twice",), "No such command 'twice'"),
     "a moment that is none": (("once", "none", "--now", "tomorrow"), "Invalid value for '--now'"),
-    "a folder without files to validate": (("validate", "empty"), "CONFIGURATION: empty contains no files"),
-    "a file that is not there": (("validate", "nothing.DAT"), "does not exist"),
+    "a folder without files to validate": (("files", "validate", "empty"), "CONFIGURATION: empty contains no files"),
+    "a file that is not there": (("files", "validate", "nothing.DAT"), "does not exist"),
 }
 
 
@@ -330,14 +330,14 @@ def test_refused_command_exits_2_with_the_reason_on_stderr(refusals: dict[str, s
 
 
 def test_migrate_without_settings_names_each_that_is_missing() -> None:
-    message = _refused("migrate")
+    message = _refused("admin", "migrate")
 
     assert "ESRBRIDGE_ADMIN_DATABASE_URL" in message
     assert [name for name in SERVICES if f"ESRBRIDGE_{name.upper()}_PASSWORD" not in message] == []
 
 
 def test_serve_without_settings_is_refused_with_the_name_of_each() -> None:
-    result = run_cli_process("serve", "people", code=1)
+    result = run_cli_process("admin", "serve", "people", code=1)
 
     (message,) = result.stderr.strip().splitlines()
     assert message.startswith("CONFIGURATION: settings (ESRBRIDGE_*): ")
@@ -362,11 +362,11 @@ def validated(tmp_path_factory: pytest.TempPathFactory) -> ValidateRuns:
     faulty = story.put(folder, VPD, story.LAST_CHANGES, story.last_changes(VPD))
     stray = story.put(folder, VPD, "notes.txt", b"Fern Sampleton\n")
     result = ValidateRuns(
-        _run("validate", good, "--json"),
-        _run("validate", faulty, "--json", code=1),
-        _run("validate", faulty, code=1),
-        _run("validate", stray.parent, "--json", code=1),
-        _run("validate", good, "--vpd", "998", "--json", code=1),
+        _run("files", "validate", good, "--json"),
+        _run("files", "validate", faulty, "--json", code=1),
+        _run("files", "validate", faulty, code=1),
+        _run("files", "validate", stray.parent, "--json", code=1),
+        _run("files", "validate", good, "--vpd", "998", "--json", code=1),
     )
     assert sorted(path.name for path in folder.rglob("*")) == sorted(
         [VPD, "from-esr", good.name, faulty.name, stray.name]
@@ -425,13 +425,13 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> SimulateRuns:
     folders = [tmp_path_factory.mktemp(name) for name in ("one", "two", "three")]
     # One run is another process, with another hash seed.
     for run, folder, seed in zip((_run, run_cli_process, _run), folders, ("5", "5", "6"), strict=True):
-        run("simulate", folder, "--trusts", "2", "--people", "30", "--days", "2", "--seed", seed)
+        run("admin", "simulate", folder, "--trusts", "2", "--people", "30", "--days", "2", "--seed", seed)
     files = [{name: content for name, (content, _) in _inputs(folder).items()} for folder in folders]
     for folder, contents in zip(folders, files, strict=True):
         contents["bridge.yaml"] = (folder / "bridge.yaml").read_bytes()
     faulty = []
     for vpd in ("901", "902"):
-        faulty += json.loads(run_cli("validate", folders[0] / vpd / "from-esr", "--json", code=None).stdout)
+        faulty += json.loads(run_cli("files", "validate", folders[0] / vpd / "from-esr", "--json", code=None).stdout)
     with reuse_database(folders[0]):
         result = run_cli("once", folders[0], "--now", "2026-03-04T06:00", "--json", code=None)
     assert result.stderr == ""

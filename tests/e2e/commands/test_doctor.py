@@ -167,4 +167,4 @@ def test_an_unreadable_file_and_settings_that_check_rejects(folder):
 def test_plan_says_that_it_leaves_out_a_rejected_file(folder):
     run_cli("init", folder, "--vpd", "999", "--lms", "files")
     (folder / "999/from-esr/CS_999_CST_CSF_20260302_00000001.DAT").write_text("not a file of ESR's")
-    assert "leaves out 1 file" in run_cli("plan", folder, "--now", "2026-03-02T06:00", code=1).stderr
+    assert "leaves out 1 file" in run_cli("go-live", "plan", folder, "--now", "2026-03-02T06:00", code=1).stderr

@@ -25,7 +25,7 @@ def run(*arguments: str | Path) -> Result:
 
 
 def nights_json(*arguments: str | Path, code: int = 0) -> Any:
-    result = run("nights", *arguments)
+    result = run("admin", "nights", *arguments)
     assert result.exit_code == code, result.output
     return json.loads(result.stdout)
 
@@ -78,7 +78,7 @@ def test_overdue_steps_show_as_late_and_change_the_exit_code(folder: Path) -> No
     assert {entry["step"] for entry in overview["late"]} == {
         "purge", "purge-sent", "files-due", "new-day", "answers-due", "completion-file", "reconciliation",
     }  # fmt: skip
-    text = run("nights", "show", folder, "--now", "2026-03-04T18:31").stdout
+    text = run("admin", "nights", "show", folder, "--now", "2026-03-04T18:31").stdout
     assert "Late" in text
     assert "due, late" in text
     report = json.loads(run("status", folder, "--json", "--now", "2026-03-04T18:31").stdout)
@@ -118,6 +118,6 @@ def test_a_step_of_several_services_is_run_in_each(folder: Path) -> None:
     [("breakfast", "2026-03-03", "unknown step breakfast"), ("completion-file", "2026-03-05", "is not due yet")],
 )
 def test_unknown_or_future_step_is_refused_with_a_message(folder: Path, step: str, day: str, why: str) -> None:
-    result = run("nights", "run", folder, step, "--day", day, "--why", "to see", "--now", EVENING)
+    result = run("admin", "nights", "run", folder, step, "--day", day, "--why", "to see", "--now", EVENING)
     assert result.exit_code == 2
     assert why in result.stderr

@@ -82,13 +82,13 @@ def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, mon
 def test_notify_test_works_on_a_folder(tmp_path):
     with run_mail_server() as mailbox, reuse_database(tmp_path):
         configure(tmp_path, [{"mail": [TEAM]}], {"mail": mailbox.settings, "notify": [{"mail": [HOST]}]})
-        results = json.loads(run_cli("notify", "test", tmp_path).stdout)
+        results = json.loads(run_cli("admin", "notify", "test", tmp_path).stdout)
         assert results == [{"place": "notify.0 (mail)", "sent": True, "reason": ""}]
         assert (mailbox.subjects(TEAM), mailbox.subjects(HOST)) == (["ESR Bridge, Example: test"], [])
-        run_cli("notify", "test", tmp_path, "--hosting")
+        run_cli("admin", "notify", "test", tmp_path, "--hosting")
         assert mailbox.subjects(HOST) == ["ESR Bridge, all trusts: test"]
         mailbox.replies[TEAM] = "550 no such user"
-        assert "returned 550" in run_cli("notify", "test", tmp_path, code=1).stdout
+        assert "returned 550" in run_cli("admin", "notify", "test", tmp_path, code=1).stdout
 
 
 @pytest.mark.parametrize("of_hosting_team", [False, True])

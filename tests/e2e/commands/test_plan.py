@@ -50,32 +50,32 @@ def folder(tmp_path):
 
 
 def test_first_plan_can_name_a_ward_of_the_file_that_waits(folder):
-    assert "2  New accounts" in run("plan", folder, "--organisation", "10", *NOW)
-    assert "no organisation with this ID" in run("plan", folder, "--organisation", "12", *NOW, code=2)
+    assert "2  New accounts" in run("go-live", "plan", folder, "--organisation", "10", *NOW)
+    assert "no organisation with this ID" in run("go-live", "plan", folder, "--organisation", "12", *NOW, code=2)
 
 
 def test_a_ward_is_chosen_by_name_and_the_workbook_names_people_only_on_request(folder):
     def read_new_accounts(*options):
-        run("plan", folder, "--organisation", " ward  20", "--xlsx", folder / "plan.xlsx", *options, *NOW)
+        run("go-live", "plan", folder, "--organisation", " ward  20", "--xlsx", folder / "plan.xlsx", *options, *NOW)
         headings, *rows = openpyxl.load_workbook(folder / "plan.xlsx")["New accounts"].values
         return [(row[headings.index("Ward")], bool(row[headings.index("Name")])) for row in rows]
 
     assert (read_new_accounts(), read_new_accounts("--reveal")) == ([("Ward 20", False)], [("Ward 20", True)])
-    output = run("apply", folder, "--stage", "accounts", "--organisation", "Ward 20", *WHY)
+    output = run("go-live", "apply", folder, "--stage", "accounts", "--organisation", "Ward 20", *WHY)
     assert (list_accounts(folder), "--stage training --organisation 'Ward 20'" in output) == ({"3": "open"}, True)
 
     day, twin = date(2026, 3, 4), ("ORA", make_organisation("21")[1] | {"organisation_name": "999 Ward 20"})
     story.put(folder, VPD, feed.name(VPD, day, 2), feed.feed(VPD, day, 2, [twin]))
-    assert "Use one of their IDs: 20, 21" in run("plan", folder, "--organisation", "Ward 20", *NOW, code=2)
+    assert "Use one of their IDs: 20, 21" in run("go-live", "plan", folder, "--organisation", "Ward 20", *NOW, code=2)
 
 
 def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_and_rolled_back(folder):
     def apply(stage, *options, code=0):
-        return run("apply", folder, "--stage", stage, *options, *WHY, code=code)
+        return run("go-live", "apply", folder, "--stage", stage, *options, *WHY, code=code)
 
     assert "Plan mode" in run("once", folder, *NOW)  # accounts that wait for a day need no attention
     assert "there is no plan yet" in apply("accounts", code=2)
-    output = run("plan", folder, "--xlsx", folder / "plan.xlsx", *NOW)
+    output = run("go-live", "plan", folder, "--xlsx", folder / "plan.xlsx", *NOW)
     assert "3  New accounts" in output
     assert "Invented" not in output
     assert openpyxl.load_workbook(folder / "plan.xlsx")["New accounts"].max_row == 4
@@ -97,9 +97,11 @@ def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_an
     assert "next: esrbridge go-live start" in apply("completions")
     assert list_accounts(folder) == dict.fromkeys("123", "open")
 
-    assert "roll back the completions stage first" in run("rollback", folder, "--stage", "accounts", *WHY, code=2)
+    assert "roll back the completions stage first" in run(
+        "go-live", "rollback", folder, "--stage", "accounts", *WHY, code=2
+    )
     for stage in ("completions", "training", "accounts"):
-        assert "next: esrbridge go-live plan" in run("rollback", folder, "--stage", stage, *WHY)
+        assert "next: esrbridge go-live plan" in run("go-live", "rollback", folder, "--stage", stage, *WHY)
     assert list_accounts(folder) == dict.fromkeys("123", "suspended")
     assert "3  Reactivations" in apply("accounts", code=1)
     apply("accounts")
@@ -110,10 +112,10 @@ async def test_commands_wait_for_a_running_service(database, passwords, rabbitmq
     config = BridgeConfig(trusts=(build_trust_config(vpd=VPD, mode="plan"),))
     options = {"database": database, "password": passwords["outbound"], "broker": rabbitmq_url, "files": tmp_path}
     async with running("outbound", config=config, **options) as service, listening(service) as address:
-        result = json.loads(await address.run("plan", "--trust", VPD, "--json"))
+        result = json.loads(await address.run("go-live plan", "--trust", VPD, "--json"))
         assert (result["plan"]["state"], result["items"]) == ("ready", [])
         stage = ("--trust", VPD, "--stage", "accounts", "--why", "agreed")
-        assert "Accounts: approved for everyone, done" in await address.run("apply", *stage)
-        rolled_back = await address.run("rollback", *stage)
+        assert "Accounts: approved for everyone, done" in await address.run("go-live apply", *stage)
+        rolled_back = await address.run("go-live rollback", *stage)
         assert all(words in rolled_back for words in ("Accounts: not approved", "Rolled back the accounts stage"))
         assert (await service.client.get(f"/v1/trusts/{VPD}/plans/999/items")).status_code == 404

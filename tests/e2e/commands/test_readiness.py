@@ -63,7 +63,7 @@ ghost,F,Fire safety,15/01/2026,Passed
 
 def run_report(base, *options, code=0):
     files = [f"--{option}={base / option}.csv" for option in FILES]
-    return run_cli("readiness", base / "report", *files, *options, code=code, env=NOW)
+    return run_cli("go-live", "readiness", base / "report", *files, *options, code=code, env=NOW)
 
 
 def read_sheets(base):

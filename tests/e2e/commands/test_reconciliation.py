@@ -69,20 +69,22 @@ def test_the_next_nights_run_repairs_a_restore(folder: Path) -> None:
 
 def test_dry_run_writes_nothing_even_with_a_file_waiting_and_a_step_due(folder: Path) -> None:
     put_leaver(folder, date(2026, 3, 5), 3, PEOPLE[1])
-    output = run("reconcile", folder, "--dry-run", *NEXT_MORNING, code=1)
+    output = run("reconciliation", "run", folder, "--dry-run", *NEXT_MORNING, code=1)
     assert "0 repaired; 1 to repair; 0 need attention (dry run)" in output
     assert "person 9000001: the account is active, but should be suspended [account-open]" in output
     assert list_suspended(folder) == [False] * 5
     status = json.loads(run("status", folder, "--json", *EVENING))["trusts"][VPD]
     assert "lms-differs" in [issue["what"] for issue in status["needs_somebody"]]
-    assert json.loads(run("reconcile", folder, "--json", *NEXT_MORNING))["repaired"] == 1
+    assert json.loads(run("reconciliation", "run", folder, "--json", *NEXT_MORNING))["repaired"] == 1
     assert list_suspended(folder) == [True, True, False, False, False]
     assert "1 repaired" in run("status", folder, *NEXT_MORNING)
 
 
 def test_empty_lms_is_filled_after_one_approval(folder: Path) -> None:
     (folder / LMS.format(vpd=VPD)).unlink()
-    assert f"esrbridge approvals show {folder} repairs --trust {VPD}" in run("reconcile", folder, *EVENING, code=1)
+    assert f"esrbridge approvals show {folder} repairs --trust {VPD}" in run(
+        "reconciliation", "run", folder, *EVENING, code=1
+    )
     assert json.loads(run("reconciliation", "show", folder, *EVENING))["held"] == 4
     assert "is not 3" in run("reconciliation", "approve", folder, "--expected", "3", *WHY, *EVENING, code=2)
     run("reconciliation", "reject", folder, "--expected", "4", *WHY, *EVENING)
@@ -93,9 +95,9 @@ def test_empty_lms_is_filled_after_one_approval(folder: Path) -> None:
 
 
 def test_difference_that_returned_is_accepted_then_repaired(folder: Path) -> None:
-    run("reconcile", folder, *EVENING)
+    run("reconciliation", "run", folder, *EVENING)
     shutil.copy(folder / "backup.sqlite", folder / LMS.format(vpd=VPD))
-    assert "1 needs attention" in run("reconcile", folder, *EVENING, code=1)
+    assert "1 needs attention" in run("reconciliation", "run", folder, *EVENING, code=1)
     (entry,) = json.loads(run("reconciliation", "list", folder, *EVENING))
     assert "either the ID" in run("reconciliation", "accept", folder, *WHY, code=2)
     assert "has this ID" in run("reconciliation", "accept", folder, "unknown", *WHY, *EVENING, code=2)
@@ -107,7 +109,7 @@ def test_difference_that_returned_is_accepted_then_repaired(folder: Path) -> Non
 
 def test_unreadable_lms_is_a_failure_and_changes_nothing(folder: Path) -> None:
     (folder / f"lms-{VPD}.token").write_text("another token")
-    assert "has not finished (LMS_MISCONFIGURED" in run("reconcile", folder, *EVENING, code=2)
+    assert "has not finished (LMS_MISCONFIGURED" in run("reconciliation", "run", folder, *EVENING, code=2)
     assert json.loads(run("reconciliation", "list", folder, "--view", "repairs")) == []
 
 
@@ -115,7 +117,7 @@ async def test_command_waits_for_a_running_service(database, passwords, rabbitmq
     config = BridgeConfig(trusts=(build_trust_config(vpd=VPD),))
     options = {"database": database, "password": passwords["outbound"], "broker": rabbitmq_url, "files": tmp_path}
     async with running("outbound", config=config, **options) as service, listening(service) as address:
-        result = json.loads(await address.run("reconcile", "--trust", VPD, "--json"))
+        result = json.loads(await address.run("reconciliation run", "--trust", VPD, "--json"))
         assert (result["state"], result["accounts"]["verified"]) == ("done", False)
         base = f"/v1/trusts/{VPD}/reconciliation"
         assert (await service.client.get(f"{base}/runs/999")).status_code == 404

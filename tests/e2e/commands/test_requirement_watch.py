@@ -31,9 +31,9 @@ def test_nothing_is_lost_and_the_empty_file_needs_attention_until_it_is_accepted
         run_cli("once", tmp_path, "--now", "2026-03-02T06:00")
         put_full_file(tmp_path, 2, "Elm Frailty Unit")
         assert "requirements-empty" in run_cli("once", tmp_path, "--json", *NOW).stdout
-        assert json.loads(run_cli("compliance", tmp_path, "--json", *NOW).stdout)["total"]["required"] == 2
+        assert json.loads(run_cli("reports", "compliance", tmp_path, "--json", *NOW).stdout)["total"]["required"] == 2
         check = run_cli("requirements", "check", tmp_path, *NOW).stdout
         assert "renamed to 'Elm Frailty Unit'" in check
         assert "00000002.DAT has no requirements" in check
-        run_cli("acknowledge", tmp_path, "requirements-empty", "--why", "ESR will send them next time", *NOW)
+        run_cli("admin", "acknowledge", tmp_path, "requirements-empty", "--why", "ESR will send them next time", *NOW)
         assert "requirements-empty" not in run_cli("once", tmp_path, "--json", "--now", "2026-03-04T01:00").stdout

@@ -73,7 +73,7 @@ def folder(tmp_path_factory):
 
 
 def read_report(folder, *options):
-    return json.loads(run_cli("starters", folder, "--json", *NOW, *options).stdout)
+    return json.loads(run_cli("reports", "starters", folder, "--json", *NOW, *options).stdout)
 
 
 def test_coming_weeks_have_applicants_future_hires_non_staff_and_placements(folder):
@@ -116,12 +116,12 @@ def test_organisation_includes_those_beneath_it(folder):
 
 
 def test_names_need_reveal_which_is_audited(folder, tmp_path):
-    masked = run_cli("starters", folder, *NOW).stdout + json.dumps(read_report(folder))
+    masked = run_cli("reports", "starters", folder, *NOW).stdout + json.dumps(read_report(folder))
     assert "Fully trained on day one" in masked
     assert [word for word in ("Invented", "Ada", "Mona", "@") if word in masked] == []
-    assert "names of starters" not in run_cli("audit", folder).stdout
+    assert "names of starters" not in run_cli("reports", "audit", folder).stdout
 
-    run_cli("starters", folder, *NOW, "--reveal", "--output", tmp_path / "list.csv")
+    run_cli("reports", "starters", folder, *NOW, "--reveal", "--output", tmp_path / "list.csv")
 
     rows = {
         row["Person ID"]: row for row in csv.DictReader((tmp_path / "list.csv").read_text("utf-8-sig").splitlines())
@@ -131,7 +131,7 @@ def test_names_need_reveal_which_is_audited(folder, tmp_path):
         "'=Ada Invented", "ada@mail.example", "Mona Invented", "mona@trust.example", "Needed: expired by the first day",
     ]  # fmt: skip
     assert (rows["N-V1"]["Name"], rows[str(UNDATED)]["Note"]) == ("Vera Invented", "No start date in ESR")
-    assert "revealed names of starters" in run_cli("audit", folder).stdout
+    assert "revealed names of starters" in run_cli("reports", "audit", folder).stdout
 
 
 @pytest.mark.parametrize(
@@ -144,4 +144,4 @@ def test_names_need_reveal_which_is_audited(folder, tmp_path):
     ],
 )
 def test_wrong_options_are_explained(tmp_path, options, message):
-    assert message in run_cli("starters", tmp_path, *options, code=2).stderr
+    assert message in run_cli("reports", "starters", tmp_path, *options, code=2).stderr

@@ -41,7 +41,7 @@ class Installation:
         return change_url(self.owner_url, username=f"{self.prefix or 'esrbridge'}_console", password=self.password)
 
     def migrate(self, *options, code=0):
-        return run_cli("migrate", *options, code=code, env=self.settings).stderr
+        return run_cli("admin", "migrate", *options, code=code, env=self.settings).stderr
 
     def run_manual(self, heading, folder, **options):
         return run_shell(read_commands("reference/postgresql.md", heading), folder, **options, **self.settings)

@@ -94,7 +94,7 @@ async def test_an_export_has_every_row_of_one_trust_and_none_of_another(admin, d
     file = tmp_path / "export.zip"
 
     async def run_export(vpd: str, code: int) -> Result:
-        arguments = ("export", vpd, file, "--archive", tmp_path, "--why", "leaving")
+        arguments = ("admin", "export", vpd, file, "--archive", tmp_path, "--why", "leaving")
         return await asyncio.to_thread(run_cli, *arguments, code=code, env={"ESRBRIDGE_ADMIN_DATABASE_URL": database})
 
     assert "nothing is stored for trust 993" in (await run_export("993", 2)).stderr

@@ -108,16 +108,17 @@ def test_task_fails_a_folder_of_earlier_defaults_only_until_acknowledged(tmp_pat
     story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
     arguments = (str(tmp_path), "--now", "2026-03-02T06:00")
     assert "[answers-odd]" in run_cli("once", *arguments, code=1).stdout
-    assert "answers-odd" in run_cli("acknowledge", *arguments, "duplicates", "--why", "test", code=2).stderr
+    assert "answers-odd" in run_cli("admin", "acknowledge", *arguments, "duplicates", "--why", "test", code=2).stderr
     assert (
-        "got worse" in run_cli("acknowledge", *arguments, "answers-odd", "--number", "0", "--why", "x", code=2).stderr
+        "got worse"
+        in run_cli("admin", "acknowledge", *arguments, "answers-odd", "--number", "0", "--why", "x", code=2).stderr
     )
 
-    run_cli("acknowledge", *arguments, "answers-odd", "--why", "sent before the restore", code=0)
+    run_cli("admin", "acknowledge", *arguments, "answers-odd", "--why", "sent before the restore", code=0)
 
     trust = json.loads(run_cli("once", *arguments, "--json", code=0).stdout)["trusts"]["999"]
     assert [(issue["what"], issue["why"]) for issue in trust["acknowledged"]] == [
         ("answers-odd", "sent before the restore")
     ]
-    run_cli("acknowledge", *arguments, "answers-odd", "--undo", "--why", "ESR asks", code=0)
+    run_cli("admin", "acknowledge", *arguments, "answers-odd", "--undo", "--why", "ESR asks", code=0)
     run_cli("status", *arguments, code=1)

@@ -133,7 +133,7 @@ async def test_a_managers_grant_supplies_the_organisations(site, fields, monkeyp
 async def test_a_managers_token_works_with_the_commands(site):
     env = {"ESRBRIDGE_API_TOKEN": get_token("manager")}
     async with listening(SimpleNamespace(app=site.apps["console"])) as console:
-        for command in (("compliance", console.url), ("people", "find", console.url, "Testley")):
+        for command in (("reports", "compliance", console.url), ("people", "find", console.url, "Testley")):
             await asyncio.to_thread(run_cli, *command, "--trust", "991", env=env)
 
 

@@ -42,6 +42,6 @@ async def test_failing_channels_are_metrics_and_issues_until_a_test_succeeds(
             assert (await list_needs("991"), await list_needs("992")) == ([("notifications-failing", 1)], [])
 
             mailbox.replies.clear()
-            [result] = json.loads(await url.run("notify test", "--hosting"))
+            [result] = json.loads(await url.run("admin notify test", "--hosting"))
             assert result == {"place": "console.notify.0 (mail)", "sent": True, "reason": ""}
             assert format_series("991") in await eventually(read_metrics, lambda text: format_series("*") not in text)

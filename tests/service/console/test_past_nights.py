@@ -7,7 +7,7 @@ import httpx2
 import pytest
 
 from esrbridge.console import create_console_app
-from esrbridge.embedded import STATE
+from esrbridge.folder import STATE
 from esrbridge.once import log_file
 from services.console.issues import history
 from services.console.web.access.demo import DemoAccounts

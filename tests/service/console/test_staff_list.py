@@ -87,7 +87,7 @@ async def test_command_follows_a_renamed_heading(site, tmp_path):
     async with listening(SimpleNamespace(app=site.apps["console"])) as address:
 
         async def run(command, *options, code=0):
-            arguments = ("staff-list", command, address.url, "--trust", "991", *options)
+            arguments = ("people", "staff-list", command, address.url, "--trust", "991", *options)
             environment = {"ESRBRIDGE_API_TOKEN": get_token("operator")}
             result = await asyncio.to_thread(run_cli, *arguments, code=code, env=environment)
             await site.bridge.until_idle()

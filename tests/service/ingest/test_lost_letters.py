@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 from sqlalchemy import select
 
-from esrbridge.embedded import STATE
+from esrbridge.folder import STATE
 from esrbridge.once import log_file
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.schema import LETTERS

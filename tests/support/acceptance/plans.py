@@ -8,7 +8,7 @@ def list_items(plan, kind, *keys):
 
 
 def apply(trust, stage):
-    status = trust.run("apply", "--stage", stage, *WHY, code=None)  # open questions give exit code 1
+    status = trust.run("go-live apply", "--stage", stage, *WHY, code=None)  # open questions give exit code 1
     (progress,) = (entry for entry in status["stages"] if entry["stage"] == stage)
     assert (progress["state"], progress["remaining"], progress["refused"]) == ("approved", 0, 0), status
     return status

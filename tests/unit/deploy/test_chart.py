@@ -73,7 +73,7 @@ def test_probes_use_real_routes_and_allow_for_the_startup_timeout(service):
     assert {probe["httpGet"]["path"] for probe in probes.values()} <= offered
     assert probes["startup"]["periodSeconds"] * probes["startup"]["failureThreshold"] > STARTUP_TIMEOUT_SECONDS
     assert probes["readiness"]["httpGet"]["path"] == "/health/serving"
-    assert container["args"] == ["serve", service]
+    assert container["args"] == ["admin", "serve", service]
 
 
 @each_values

@@ -44,7 +44,7 @@ def write(folder, rows):
 
 
 def summarise(path, *options, code=1):
-    return json.loads(run_cli("validate", path, "--summary", "--json", *options, code=code).stdout)
+    return json.loads(run_cli("files", "validate", path, "--summary", "--json", *options, code=code).stdout)
 
 
 @pytest.mark.parametrize("date_format", DATE_FORMATS)
@@ -93,7 +93,7 @@ def test_a_profile_with_a_misplaced_column_gets_warnings_without_values(tmp_path
     )
 
     summary = summarise(path, "--profile", profile, code=0)
-    text = run_cli("validate", path, "--profile", profile).stdout
+    text = run_cli("files", "validate", path, "--profile", profile).stdout
 
     assert [(item["kind"], item["column"], item["found"]) for item in summary["differences"]] == [
         ("value_shape", "ni_number", "dates"),

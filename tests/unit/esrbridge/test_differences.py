@@ -41,7 +41,7 @@ def write(tmp_path):
 
 
 def summarise(path, *options, code=1):
-    return json.loads(run_cli("validate", path, "--summary", "--json", *options, code=code).stdout)
+    return json.loads(run_cli("files", "validate", path, "--summary", "--json", *options, code=code).stdout)
 
 
 def list_differences(summary):
@@ -89,10 +89,11 @@ def test_the_documented_example_and_its_suggestion(write):
         r"```text\n(.*?)```", (ROOT / "docs/reference/file-formats.md").read_text("utf-8"), re.DOTALL
     )
 
-    assert run_cli("validate", path, "--summary", code=1).stdout == documented
-    assert documented.partition("\n")[2] in run_cli("validate", path, code=1).stdout
+    assert run_cli("files", "validate", path, "--summary", code=1).stdout == documented
+    assert documented.partition("\n")[2] in run_cli("files", "validate", path, code=1).stdout
     assert (
-        json.loads(run_cli("validate", path, "--json", code=1).stdout)["differences"] == summarise(path)["differences"]
+        json.loads(run_cli("files", "validate", path, "--json", code=1).stdout)["differences"]
+        == summarise(path)["differences"]
     )
     follow_suggestion(path, summarise(path))
 
@@ -192,7 +193,7 @@ def test_a_misnamed_file_is_compared_but_not_named(write, tmp_path):
 
     assert list_differences(misnamed) == [("file_name", "", "", 1), ("too_long", "PRA", "title", 1)]
     assert {skipped["file"], misnamed["file"]} == {"(name withheld)"}
-    assert not re.search("Sampleton|Mockford", run_cli("validate", tmp_path, "--summary", code=1).stdout)
+    assert not re.search("Sampleton|Mockford", run_cli("files", "validate", tmp_path, "--summary", code=1).stdout)
 
 
 def shift_people(rows, distance):
@@ -203,7 +204,7 @@ def test_no_value_of_a_shifted_column_is_shown(write):
     rows = read_sample()
     values = {value for row in rows if row[0] == "PRA" for value in row[1:] if len(value) > 3}
     for distance in range(1, len(PROFILE.records["PRA"].columns) - 1):
-        output = run_cli("validate", write(shift_people(rows, distance)), "--summary", "--json", code=1).stdout
+        output = run_cli("files", "validate", write(shift_people(rows, distance)), "--summary", "--json", code=1).stdout
 
         assert '"PRA"' in output
         assert [value for value in values if value in output] == []
@@ -224,7 +225,7 @@ def test_no_value_of_a_shifted_column_is_shown(write):
 def test_a_surname_is_not_shown_as_a_record_type(write, lines):
     path = write([read_sample()[0], *([line] for line in lines)])
 
-    output = run_cli("validate", path, "--summary", code=None).stdout + json.dumps(summarise(path, code=None))
+    output = run_cli("files", "validate", path, "--summary", code=None).stdout + json.dumps(summarise(path, code=None))
 
     assert not re.search("LEE|ANN|QQ1|SAMPLETON", output)
 
@@ -232,10 +233,10 @@ def test_a_surname_is_not_shown_as_a_record_type(write, lines):
 def test_an_unreadable_esr_profile_is_not_called_a_completion_profile(tmp_path):
     (tmp_path / "ours.yaml").write_text("extends: [")
 
-    assert ": Profile " in run_cli("validate", SAMPLE, "--profile", tmp_path / "ours.yaml", code=2).stderr
+    assert ": Profile " in run_cli("files", "validate", SAMPLE, "--profile", tmp_path / "ours.yaml", code=2).stderr
 
 
 def test_summary_is_refused_for_lms_files():
-    result = run_cli("validate", SAMPLE, "--summary", "--profile", "esrbridge-completions", code=2)
+    result = run_cli("files", "validate", SAMPLE, "--summary", "--profile", "esrbridge-completions", code=2)
 
     assert "--summary is for ESR files" in result.stderr

@@ -34,7 +34,10 @@ def test_settings_are_safe_and_pass_check_and_the_schema(tmp_path, options):
         assert (trust.accounts.link.by, trust.accounts.owners.idnumber) == ("auto", "lms")
     assert (tmp_path / "012/from-esr").is_dir()
     assert f"esrbridge doctor {tmp_path}" in printed
-    schema, settings = json.loads(run_cli("schema").stdout), yaml.safe_load((tmp_path / "bridge.yaml").read_text())
+    schema, settings = (
+        json.loads(run_cli("admin", "schema").stdout),
+        yaml.safe_load((tmp_path / "bridge.yaml").read_text()),
+    )
     assert json.loads((tmp_path / "bridge.schema.json").read_text()) == schema
     jsonschema.validate(settings, schema)
     jsonschema.validate({"trusts": [{"vpd": 999, "people": {"include": {"organisations": [500001]}}}]}, schema)

@@ -59,7 +59,7 @@ def test_the_example_s_limits_are_told_and_its_samples_follow_the_specification(
         "CMP~U~9001~6001~8101~20260225~20280225",
         "TRL~3",
     ]
-    run_cli("validate", tmp_path / "901" / "samples-from-esr", "--profile", tmp_path / "ours.yaml")
+    run_cli("files", "validate", tmp_path / "901" / "samples-from-esr", "--profile", tmp_path / "ours.yaml")
 
 
 BLANK_MARKS = {

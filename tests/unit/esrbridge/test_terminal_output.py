@@ -14,7 +14,7 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 import pytest
 from pydantic import BaseModel
 
-from esrbridge.cli import ALIASES, GROUPS, MENU
+from esrbridge.cli import GROUPS, MENU
 from esrbridge.commands import files, options, people
 from esrbridge.documents.cli_page import list_commands
 from esrbridge.reports.render import Renderer
@@ -31,7 +31,7 @@ DECLARED = {command.name: command for command in catalogue.list_commands()}
 
 WITHOUT_A_RESULT = {
     *("demo", "init", "console", "admin serve", "admin migrate", "admin simulate", "admin samples"),
-    *("admin schema", "asyncapi", "openapi", "file-formats", "events", "codes"),
+    "admin schema",
 }
 """These run or create something, or print a document."""
 
@@ -183,14 +183,6 @@ def test_help_lists_at_most_twenty_commands_by_task_and_no_type_for_a_flag():
     assert all(task in text for task in MENU)
     for words in ([], ["dead"], ["dead", "list"], ["accounts", "waiting"], ["once"]):
         assert "<bool>" not in run_cli(*words, "--help").stdout
-
-
-@pytest.mark.parametrize(("alias", "name"), ALIASES.items())
-def test_short_name_works_and_its_command_is_listed_in_a_group(alias, name):
-    group, last_word = name.split()
-
-    assert f"│ {last_word} " in run_cli(group, "--help").stdout
-    assert run_cli(alias, "--help").stdout.split()[3:] == run_cli(group, last_word, "--help").stdout.split()[4:]
 
 
 def render(text, data, width=80, **request):

@@ -25,7 +25,7 @@ def write_file(folder: Path, *records: str, name: str = NAME, count: int | None 
 
 
 def run(*arguments: object, code: int) -> Result:
-    return run_cli("validate", *arguments, code=code)
+    return run_cli("files", "validate", *arguments, code=code)
 
 
 def run_json(*arguments: object, code: int) -> Any:

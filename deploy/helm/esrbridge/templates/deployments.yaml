@@ -61,7 +61,7 @@ spec:
       terminationGracePeriodSeconds: 45
       containers:
         - name: {{ $name }}
-          args: [serve, {{ $name }}]
+          args: [admin, serve, {{ $name }}]
           {{- include "esrbridge.container" (dict "root" $ "resources" $choices.resources "env" $env "proxyLogin" $proxyLogin) | nindent 10 }}
           ports:
             - {name: http, containerPort: 8000}

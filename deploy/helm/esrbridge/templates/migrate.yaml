@@ -22,7 +22,7 @@ spec:
       {{- include "esrbridge.pod" (dict "root" $ "choices" $choices) | nindent 6 }}
       containers:
         - name: migrate
-          args: [migrate]
+          args: [admin, migrate]
           {{- include "esrbridge.container" (dict "root" $ "resources" .Values.migrate.resources "env" (dict "ESRBRIDGE_ROLE_PREFIX" .Values.database.rolePrefix)) | nindent 10 }}
           volumeMounts:
             {{- include "esrbridge.mounts" $ | nindent 12 }}

@@ -125,7 +125,7 @@ def test_xlsx_keeps_text_unchanged_and_dates_as_dates() -> None:
 
 
 def run(*arguments: str, code: int = 0) -> str:
-    result = run_cli("compliance", *arguments, code=code)
+    result = run_cli("reports", "compliance", *arguments, code=code)
     return result.stdout if code == 0 else result.stderr
 
 
@@ -185,7 +185,7 @@ async def test_command_against_a_running_service_matches_the_api(serve: Serve) -
     async with serve("competency") as service, listening(service) as address:
 
         async def command_json(*options: str) -> Any:
-            return json.loads(await address.run("compliance", "--trust", "991", "--format", "json", *options))
+            return json.loads(await address.run("reports compliance", "--trust", "991", "--format", "json", *options))
 
         query = "?by=organisation&organisation=2&day=2026-03-03"
         statistics_options = ("--by", "organisation", "--organisation", "2", "--day", "2026-03-03")
@@ -198,7 +198,7 @@ def test_command_prints_matrices_and_states_its_rules(folder: Path) -> None:
     arguments = (str(folder), "--now", "02/03/2026 06:00")
     wards = run(*arguments, "--matrix", "organisation", "--day", "1 March 2026")
     assert all(words in wards for words in ("on 2026-03-01", "2  Safeguarding adults", "Recalculated from today's"))
-    people = run_cli("compliance", *arguments, "--matrix", "person", "--reveal", "--format", "csv")
+    people = run_cli("reports", "compliance", *arguments, "--matrix", "person", "--reveal", "--format", "csv")
     assert ("Sampleton" in people.stdout, "no grace period" in people.stdout) == (True, False)
     assert "Starters have no grace period." in people.stderr
     assert "cannot be combined" in run(*arguments, "--matrix", "person", "--list", "all", code=2)

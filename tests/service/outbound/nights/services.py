@@ -5,7 +5,8 @@ from contextlib import AsyncExitStack, contextmanager
 from dataclasses import replace
 from unittest.mock import patch
 
-from esrbridge.embedded import archive_of, open_bridge
+from esrbridge.embedded import open_bridge
+from esrbridge.folder import archive_of
 from esrbridge.local_client import create_local_client
 from services.outbound import main as outbound
 from shared.platform.service.component import Context, Phase
