@@ -1,7 +1,5 @@
 # Starter configuration: one trust with the sandbox LMS (docker compose --profile sandbox up). To use your own file, set
 # ESRBRIDGE_CONFIG_FILE. The schema is described in docs/reference/settings.md.
-console:
-  shared_token_may_decide: false  # people decide in the console or with their own tokens; see docs/reference/access.md
 trusts:
   - vpd: "999"
     name: 999 Example Hospital

@@ -13,7 +13,6 @@ from shared.platform.features.declaration import load_service
 _CALLERS: Final = (
     ("anyone", "No token is needed."),
     ("shared token", "`ESRBRIDGE_API_TOKEN`, which is for the services themselves and opens every trust."),
-    ("shared token if it may decide", "The same, unless `console.shared_token_may_decide` is false."),
     ("sender token", "A token under the trust's `senders`."),
     (
         "a role",
@@ -58,8 +57,10 @@ def _describe_callers(service: str, method: str, path: str) -> str:
     is_offered = service in (operation.service, "console") and "{vpd}" in path
     roles = _list_roles(operation.right) if is_offered else []
     callers = [format_codes(roles)] if roles else []
-    if service != "console" or operation.right in rights.SHARED_TOKEN_RIGHTS:
-        callers.insert(0, "shared token if it may decide" if operation.is_decision else "shared token")
+    if not operation.is_decision and (service != "console" or operation.right in rights.SHARED_TOKEN_RIGHTS):
+        callers.insert(0, "shared token")
+    if operation.is_relayed_decision:
+        callers.append("the console")
     revealing = _list_roles(operation.reveal_right)
     return ", ".join(callers) + (f"; with `reveal`, {format_codes(revealing)}" if revealing not in ([], roles) else "")
 

@@ -4,7 +4,6 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.topics.files import CUT_OFF_CODES
 
@@ -25,8 +24,7 @@ _GAP_CODES: Final = ("F006", "F008", "F015")
 
 def next_step(what: str, target: str, vpd: str) -> str:
     """Return the command to run next, or an empty string."""
-    # A newer console may report a kind that this release does not know.
-    command = IssueKind(what).declaration.command if what in list_kinds() else None
+    command = IssueKind(what).declaration.command
     if command is None:
         return ""
     trust = f" --trust {vpd}" if vpd else ""

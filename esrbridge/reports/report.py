@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from copy import deepcopy
-from datetime import datetime
 from pathlib import Path
 from typing import Any, Final, Protocol
 
@@ -23,7 +22,6 @@ from services.console.issues import acknowledgements
 from services.console.schema import NIGHT_ISSUES, TASK_MARKS
 from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issues import Issue, IssueKind, list_alarms
 from shared.db.conditions import check_conditions, has_rows
@@ -158,10 +156,9 @@ async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssue
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
-                "incidents_only": trust.has_default(INCIDENTS_ONLY),
                 "complete_up_to": _describe_marks(work, trust.vpd),
                 "late_steps": late.get(trust.vpd, []),
-                "needs_somebody": _describe_issues(trust, unacknowledged, now),
+                "needs_somebody": _describe_issues(unacknowledged),
                 "acknowledged": [item.as_json() for item in acknowledged],
                 "tasks": await reader.count_tasks(trust, unacknowledged, acknowledged, is_run=on_issues is not None),
                 "events": dict(bridge.events.get(trust.vpd, {})),
@@ -180,17 +177,14 @@ def _describe_marks(work: WorkState, vpd: str) -> dict[str, str]:
     return {direction: time.astimezone(LONDON).isoformat() if time else "" for direction, time in times.items()}
 
 
-def _describe_issues(trust: TrustConfig, issues: Sequence[Issue], now: datetime) -> list[dict[str, str | int]]:
-    lasting = [issue for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)]
-    if trust.has_default(INCIDENTS_ONLY):
-        lasting = list(issues)  # the run has ended, so nothing resolves itself before the next
+def _describe_issues(issues: Sequence[Issue]) -> list[dict[str, str | int]]:
     # Stopped work often causes the other issues, such as a file that seems late.
-    lasting.sort(key=lambda issue: issue.what is not IssueKind.WORK_STOPPED)
-    return [issue.as_json for issue in lasting]
+    stopped_first = sorted(issues, key=lambda issue: issue.what is not IssueKind.WORK_STOPPED)
+    return [issue.as_json for issue in stopped_first]
 
 
 def needs_attention(trust: dict[str, Any]) -> bool:
-    """Return whether a trust has open issues, or unfinished work whose cause is unacknowledged.
+    """Return whether a trust has an open incident, or unfinished work whose cause is unacknowledged.
 
     Running services report unfinished work only after a grace period. A one-shot run has already ended, so no grace
     period applies.
@@ -200,12 +194,4 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     acknowledged = {issue["what"] for issue in trust["acknowledged"]}
     statuses = {file["status"] for file in trust["files"]}
     unfinished = statuses - {"complete", "discarded", "held", "quarantined", "refused"}
-    if unfinished and acknowledged.isdisjoint({IssueKind.FILE_STUCK, IssueKind.FILE_LOST}):
-        return True
-    if trust.get("incidents_only"):
-        return False
-    if trust["dead_letters"] and IssueKind.DEAD_LETTERS not in acknowledged:
-        return True
-    is_waiting = bool(trust["accounts"].get("waiting")) and trust.get("mode") != "plan"
-    causes = {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS}
-    return is_waiting and acknowledged.isdisjoint(causes)
+    return bool(unfinished) and acknowledged.isdisjoint({IssueKind.FILE_STUCK, IssueKind.FILE_LOST})

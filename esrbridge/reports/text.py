@@ -71,14 +71,13 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
         _print_issues(vpd, trust, screen, target)
         _print_warnings(trust, screen)
         letters = trust["dead_letter_list"]
-        style = "yellow" if trust.get("incidents_only") else "red"
         for letter in letters[:MAX_DEAD_LETTERS_SHOWN]:
             where = f"{letter['file']} line {letter['line']}"
             screen.print(
-                f"  failed record {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style=style
+                f"  failed record {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style="yellow"
             )
         if len(letters) > MAX_DEAD_LETTERS_SHOWN:
-            screen.print(f"  and {len(letters) - MAX_DEAD_LETTERS_SHOWN:,} more", style=style)
+            screen.print(f"  and {len(letters) - MAX_DEAD_LETTERS_SHOWN:,} more", style="yellow")
     if len(report["trusts"]) > 1:
         _print_trust_summary(report["trusts"], screen, target)
     if report["waiting_for"]:
@@ -87,9 +86,9 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
 
 
 def _list_shown_files(trust: dict[str, Any]) -> list[dict[str, Any]]:
-    """Return the files. From defaults 0.5, a long history gives way to the last night's and any that are not done."""
+    """Return the files. A long history gives way to the last night's and any that are not done."""
     files: list[dict[str, Any]] = trust["files"]
-    if not trust.get("incidents_only") or len(files) <= MAX_FILES_SHOWN:
+    if len(files) <= MAX_FILES_SHOWN:
         return files
     times = [datetime.fromisoformat(file["received_at"]) for file in files]
     night_began = max(times) - timedelta(days=1)
@@ -124,11 +123,7 @@ def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, tar
         meanings = dict.fromkeys(issue["meaning"] for issue in list_alarms(trust))
         screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red")
     for vpd, trust in trusts.items():
-        if trust.get("incidents_only"):
-            screen.print(f"  {vpd}  {describe_totals(trust['tasks'])}")
-            continue
-        for issue in trust["needs_somebody"] if vpd not in needing_attention else ():
-            screen.print(f"  {vpd}  coming up: {issue['meaning']} ({issue['code']})", style="yellow")
+        screen.print(f"  {vpd}  {describe_totals(trust['tasks'])}")
     if needing_attention:
         _print_next_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(needing_attention))}", screen)
 
@@ -156,7 +151,7 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 
 
 def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
-    outcomes = trust.get("outcomes", ())  # older consoles omit this key
+    outcomes = trust["outcomes"]
     for outcome in outcomes:
         is_clear = outcome["verified"] and not outcome.get("missed")
         screen.print(f"  {outcome['text']}", style="" if is_clear else "yellow")
@@ -167,10 +162,8 @@ def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: st
 
 
 def _list_shown_issues(trust: dict[str, Any]) -> list[dict[str, Any]]:
-    """Return the issues. From defaults 0.5 incidents come first, and notes and tasks set aside are left out."""
+    """Return the incidents, and then the tasks. Notes and tasks set aside are left out."""
     issues: list[dict[str, Any]] = trust["needs_somebody"]
-    if not trust.get("incidents_only"):
-        return issues
     incidents = [issue for issue in issues if issue["category"] == Category.INCIDENT]
     tasks = [issue for issue in issues if issue["category"] == Category.TASK]
     totals = trust.get("tasks")
@@ -181,21 +174,20 @@ def _list_shown_issues(trust: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
-    alarms = list_alarms(trust)
     for open_issue in _list_shown_issues(trust):
-        style = "red" if open_issue in alarms else "yellow"
-        label = f"{open_issue['category'].capitalize()}: " if trust.get("incidents_only") else ""
+        style = "red" if open_issue["category"] == Category.INCIDENT else "yellow"
+        label = f"{open_issue['category'].capitalize()}: "
         screen.print(
             f"  {label}{_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style
         )
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red")
         _print_steps_for_issue(open_issue, trust.get("files", ()), screen, target, vpd)
-    for issue in trust.get("acknowledged", ()):  # older consoles omit this key
+    for issue in trust["acknowledged"]:
         note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
         screen.print(note)
     totals = trust.get("tasks")
-    if trust.get("incidents_only") and totals and totals["open"]:
+    if totals and totals["open"]:
         screen.print(f"  {describe_totals(totals)}")
         _print_next_step(f"esrbridge tasks list {shlex.quote(target)} --trust {vpd}", screen)
 

@@ -260,7 +260,7 @@ class CompetencyHandlers:
             learners = await store.save_unmappable(connection, changes)
             await lms_assignments.save_events(connection, read_events)
             await lms_assignments.mark_arrived(connection, read_events)
-        return {key for key in learners if key[0] in self.deriver.with_fates}
+        return learners
 
     async def _queue_shared_updates(self) -> None:
         async with self._work.reading() as connection:

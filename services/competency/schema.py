@@ -219,14 +219,6 @@ REDERIVE_QUEUE: Final = Table(
     Column("person_id", Text, primary_key=True, comment="to be decided again"),
 )
 
-UPGRADE_QUEUE: Final = Table(
-    "upgrade_queue",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-)
-"""People whom a migration wants derived again. The previous release would take them from the ordinary queue."""
-
 UNMAPPED_COMPETENCES: Final = Table(
     "missing",
     METADATA,

@@ -12,7 +12,7 @@ from shared.db.conditions import any_of, has_rows
 
 LATER: Final = ITEMS.alias("later")
 FILE_ORDER: Final = ("sent_at", "file_number", "sent_file")
-"""The order in which items' files were sent. The name decides only for files from before 0.4.0, whose names sort."""
+"""The order in which items' files were sent. The name decides among files that have no number."""
 IS_LATER: Final = tuple_(*LATER.c[FILE_ORDER]) > tuple_(*ITEMS.c[FILE_ORDER])
 
 

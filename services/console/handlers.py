@@ -7,7 +7,7 @@ import msgspec
 import structlog
 
 from services.console import store
-from services.console.dead_letters.intake import backfill_causes, store_letters
+from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.validation import RecordValidator
 from services.console.erasure.dead_letters import screen_letters
 from shared.accounting import Fate, LineFate
@@ -72,11 +72,6 @@ class ConsoleHandlers:
             closed = [(row.vpd, row.id, _row_outcome(row)) for row in rows if _is_resolved_by(row, changed)]
             if closed:
                 await store.resolve_letters(connection, closed, self._work.clock.now())
-
-    async def backfill(self) -> int:
-        """Fill in the search columns of dead letters that an earlier release stored; return how many."""
-        async with self._work.engine.begin() as connection:
-            return await backfill_causes(connection, self._schemas)
 
     async def fail_unstorable(self, message: Message, queue: str, error: Exception) -> None:
         """Stop the process and leave the message in its queue, because a dead letter must never be lost."""

@@ -35,7 +35,7 @@ HAVING count(*) >= {MIN_FAILED}
 RECORDS_FAILING: Final = f"""
 SELECT vpd, code, count(*) AS number, min(first_at) AS since, max(first_at) AS latest FROM (
     SELECT t.vpd, l.code, l.first_at, f.records, count(*) OVER (PARTITION BY t.vpd, l.file) AS failing
-    FROM unnest(CAST(:incidents_only AS text[])) AS t(vpd) CROSS JOIN LATERAL {_RECENT_LETTERS} l
+    FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL {_RECENT_LETTERS} l
     JOIN console.failing_files f ON (f.vpd, f.file) = (t.vpd, l.file)
     WHERE l.code <> 'L113' OR f.failed = f.records
 ) counted

@@ -100,7 +100,6 @@ LETTERS: Final = Table(
     ),
     Index("dead_letters_held", "vpd", "hold_until", postgresql_where=text("hold_until IS NOT NULL")),
     Index("dead_letters_by_subject", "vpd", "subject", postgresql_where=text("subject <> ''")),
-    Index("dead_letters_undescribed", "vpd", "id", postgresql_where=text("cause = ''")),
 )
 
 STAFF: Final = Table(
@@ -221,8 +220,6 @@ COMPARISONS: Final = Table(
 )
 
 ISSUES: Final = notices.issues(METADATA)
-NIGHTS: Final = notices.nights(METADATA)
-"""Legacy table, used only by earlier releases."""
 NIGHT_ISSUES: Final = needs.night_issues(METADATA)
 ACKNOWLEDGEMENTS: Final = needs.acknowledgements(METADATA)
 FAILING_FILES: Final = needs.failing_files(METADATA)

@@ -73,7 +73,6 @@ async def find_by_prefix(connection: AsyncConnection, vpd: str, letter: str) -> 
 
 HAS_OPEN_LETTERS: Final = has_rows(LETTERS.fullname, "state = 'open'")
 HAS_UNNUMBERED: Final = has_rows(LETTERS.fullname, "state = 'open' AND code = 'L113'")
-HAS_UNDESCRIBED: Final = has_rows(LETTERS.fullname, "cause = ''")
 
 
 async def list_letters(

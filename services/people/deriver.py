@@ -14,7 +14,13 @@ from services.people import org_units, restriction_store, store
 from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails
 from services.people.derivation.partners import NO_PARTNERS, Partners, find_connected_trusts, read_partners
 from services.people.derivation.restriction import Restriction
-from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units, with_cause
+from services.people.derivation.result import (
+    SHORT_BREAK_DAYS,
+    DerivationRules,
+    DerivedPerson,
+    referenced_org_units,
+    with_cause,
+)
 from services.people.derivation.transitions import event_for_change, with_revision
 from services.people.domain import derive_person
 from services.people.duplicates import detection
@@ -29,7 +35,6 @@ from services.people.restriction_store import DerivationSettings
 from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
-from shared.config.defaults import RETURNERS, SHORT_BREAK_DAYS, SHORT_BREAKS
 from shared.config.people import PeopleSettings
 from shared.config.trust_profiles import load_profiles
 from shared.db.facts import FactStore
@@ -67,14 +72,10 @@ class PersonDeriver:
         """Build a trust's derivation rules from the given restriction settings."""
         trust = self._config.last_said_of(vpd)
         break_days = 0
-        if trust and trust.has_default(SHORT_BREAKS) and SHORT_BREAKS.concerns(trust):
+        if trust and trust.accounts.suspend_on_termination and trust.accounts.reactivate_on_rehire:
             break_days = SHORT_BREAK_DAYS + trust.accounts.suspend_after_days
         return DerivationRules(
-            Restriction(settings),
-            self._needs_ni_numbers(vpd),
-            partners,
-            short_break_days=break_days,
-            merges_returners=bool(trust and trust.has_default(RETURNERS)),
+            Restriction(settings), self._needs_ni_numbers(vpd), partners, short_break_days=break_days
         )
 
     async def sync_settings(self) -> None:
@@ -164,7 +165,7 @@ class PersonDeriver:
         derived = await self.derive_people(uow, rules, locked.facts, day)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
-        changed_pairs = await add_links(uow, rules, locked, derived, self._work.clock.now())
+        changed_pairs = await add_links(uow, locked, derived, self._work.clock.now())
         rows = [_publish_person(uow, key, stored[key].person, derived[key], locked.identities[key]) for key in stored]
         await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})

@@ -90,7 +90,7 @@ def derive_person(
         person = msgspec.structs.replace(person, returns_on=returns_on)
     cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, [*assignments, *posts], day)
     upcoming = None
-    if rules.merges_returners and person.state in ("unknown", "out_of_scope"):
+    if person.state in ("unknown", "out_of_scope"):
         upcoming = _forecast_hire(people, assignments, day, places, rules)
     return DerivedPerson(person, cause, due, needs_details, upcoming)
 

@@ -53,7 +53,7 @@ def parse_fact(record: Record) -> Fact:
     if record.entity == POST_ENTITY:
         return _parse_post(record, key)
     if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
-        # Default to an empty string, because the previous release cannot read a fact without a first name.
+        # A record without a first name equals one in which it is empty.
         record = replace(record, fields=record.fields | {"first_name": ""})
     owner = _PARSERS.get(record.entity, _parse_unowned)(record)
     start = find_slice(record.entity, record.fields)

@@ -111,8 +111,8 @@ async def list_history(connection: AsyncConnection, vpd: str, actions: Iterable[
 
 
 def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
-    """Parse a stored restriction, ignoring fields added by a newer release."""
-    return PeopleSettings.model_validate(content, extra="ignore")
+    """Parse a stored restriction."""
+    return PeopleSettings.model_validate(content)
 
 
 def serialise_settings(settings: PeopleSettings) -> str:

@@ -149,8 +149,6 @@ class ConsoleSettings(_Section):
     """The roles of each of the provider's groups."""
     tokens: tuple[ServiceToken, ...] = ()
     """Tokens for people's commands, and for machines that use the console's API."""
-    shared_token_may_decide: bool = True
-    """Whether decisions are accepted with the shared token, whose holder can claim any name."""
     session: SessionLimits = SessionLimits()
     """When people have to sign in again."""
     services: ServiceUrls = ServiceUrls()

@@ -6,7 +6,7 @@ A trust's section of ``bridge.yaml`` and a draft have the same keys. docs/refere
 from datetime import date
 from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, WithJsonSchema, model_validator
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from shared.codes import Code
 from shared.common.basis import DOUBTS, Basis
@@ -142,8 +142,7 @@ class MappingRow(_Section):
     """The competence name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: Annotated[Name, StringConstraints(max_length=30)] | Literal[""] = ""
     """The competence's ESR ID in this trust. Takes precedence over the name."""
-    # The released schema of bridge.yaml lacks the limits of Name, although competency has always enforced them.
-    certification: Annotated[Name, WithJsonSchema({"type": "string", "minLength": 1}, mode="validation")]
+    certification: Name
     """The certification's id number in the LMS."""
     direction: Direction = "both"
     """``to-lms`` turns ESR achievements into certifications; ``to-esr`` turns completions into competences."""
@@ -231,10 +230,7 @@ class MappingSet(_Section):
     accept: tuple[AcceptanceRule, ...] = ()
     """Which of ESR's training counts. The first matching rule applies. Without one, everything is accepted."""
     for_esr: tuple[Name, ...] = ()
-    """IDs or names of competences that the trust sends to ESR in addition to those of the framework.
-
-    With defaults before 0.6, leaving it out of ``bridge.yaml`` stands for every competence that is mapped there.
-    """
+    """IDs or names of competences that the trust sends to ESR in addition to those of the framework."""
     not_for_esr: tuple[Name, ...] = ()
     """The LMS's certifications and courses that teach none of ESR's competences, whatever their names suggest."""
     not_for_lms: tuple[Name, ...] = ()
@@ -245,11 +241,8 @@ class MappingSet(_Section):
     """How the LMS renews certifications. Dates are predicted only for those listed."""
     basis: BasisRules = BasisRules()
     """What happens to completions that may not be training, such as waivers."""
-    on_removal: Literal["report", "withdraw"] = "report"
-    """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn.
-
-    With defaults 0.5, it is withdrawn unless this is set.
-    """
+    on_removal: Literal["report", "withdraw"] = "withdraw"
+    """Whether an achievement that ESR deletes is withdrawn from the LMS, or stays there and is reported."""
     unassigned: Literal["assign", "evidence"] = "assign"
     """For someone who is not assigned to the certification: record the training, or keep evidence until they are."""
 
@@ -272,16 +265,6 @@ class MappingSet(_Section):
                 known = ", ".join(framework.subjects)
                 return f"rule {number} of 'accept' has an unknown subject. Use one of: {known}"
         return ""
-
-    @property
-    def sets_on_removal(self) -> bool:
-        """Whether ``on_removal`` was given. Otherwise the version of the trust's defaults decides."""
-        return "on_removal" in self.model_fields_set
-
-    @property
-    def sends_all_mapped(self) -> bool:
-        """Whether leaving out ``for_esr`` stands for every mapped competence. In settings, the defaults decide."""
-        return True
 
     def list_unlisted_competences(self) -> tuple[str, ...]:
         """Return what is mapped towards ESR and may be local, if ``for_esr`` was not given. An ID does not show."""
@@ -428,30 +411,17 @@ def mappings_from_config(trust: MappingSet | None) -> MappingSet:
     """Return the mappings among a trust's settings."""
     if trust is None:
         return MappingSet()
-    values = {name: getattr(trust, name) for name in MappingSet.model_fields}
-    if trust.sends_all_mapped and "for_esr" not in trust.model_fields_set:
-        read_name = trust.base_framework.read_name
-        possibly_local = [row for row in trust.mappings if row.competence_id or not read_name(row.competence)]
-        values["for_esr"] = tuple(dict.fromkeys(row.competence_reference for row in possibly_local))
-    if not trust.sets_on_removal:
-        del values["on_removal"]
-    return MappingSet(**values)
+    return MappingSet(**{name: getattr(trust, name) for name in MappingSet.model_fields})
 
 
 def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
-    """Return a set as JSON, omitting the defaults that are the same for every trust."""
-    document = mapping_set.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-    if mapping_set.sets_on_removal:
-        document["on_removal"] = mapping_set.on_removal
-    return document
+    """Return a set as JSON, omitting the defaults."""
+    return mapping_set.model_dump(mode="json", by_alias=True, exclude_defaults=True)
 
 
 def mappings_to_yaml(mapping_set: MappingSet) -> str:
     """Return a set as YAML that ``mappings_from_yaml`` can read."""
-    document = mappings_to_json(mapping_set)
-    if mapping_set.mappings:
-        document.setdefault("for_esr", [])  # so that the text means the same in bridge.yaml
-    return write_yaml(document)
+    return write_yaml(mappings_to_json(mapping_set))
 
 
 def mappings_from_yaml(text: str) -> MappingSet:
@@ -459,6 +429,6 @@ def mappings_from_yaml(text: str) -> MappingSet:
     return parse_yaml(MappingSet, text, "mappings")
 
 
-def mappings_from_json(data: object, *, stored: bool = False) -> MappingSet:
+def mappings_from_json(data: object) -> MappingSet:
     """Parse a set from JSON. Raises DecisionError naming each invalid key."""
-    return parse_json(MappingSet, data, "mappings", stored=stored)
+    return parse_json(MappingSet, data, "mappings")

@@ -3,18 +3,16 @@
 import hashlib
 import os
 from pathlib import Path
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from shared.contracts.attention.declaration import Owner
-from shared.contracts.attention.issues import URGENT_KINDS, IssueKind
+from shared.contracts.attention.issues import IssueKind
 
 TimeOfDay = Annotated[str, StringConstraints(pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
 EmailAddress = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
-
-DEFAULT_ALERTS: Final = tuple(URGENT_KINDS)
 
 
 class _Section(BaseModel):
@@ -50,19 +48,21 @@ class NotificationChannel(_Section):
     """A URL to post messages to."""
     secret_file: Path | None = None
     """A file containing the secret (``whsec_...`` or plain text) that signs messages. Required for ``webhook``."""
-    alerts: tuple[IssueKind, ...] = DEFAULT_ALERTS
-    """The kinds of issue that raise an alert. ``[]`` turns alerts off.
-
-    By default they are the urgent ones or, from defaults 0.5, all incidents. ``file-stuck`` includes ``work-stopped``.
-    """
+    alerts: tuple[IssueKind, ...] | None = None
+    """The kinds of issue that raise an alert. By default, every incident does. ``[]`` turns alerts off."""
     tasks: tuple[Owner, ...] | None = None
-    """The teams whose tasks it is told about. From defaults 0.5, a channel without this gets those that none names."""
+    """The teams whose tasks it is told about. A channel without this gets those that none names."""
     summary: TimeOfDay | Literal[""] = "07:30"
     """The local time of the morning summary. ``""`` turns it off."""
     board_pack: bool = False
     """Whether to send a link to the board pack when a month's compliance figures have been stored."""
     quiet: QuietHours | None = None
     """The hours during which alerts and links to the board pack are delayed."""
+
+    @property
+    def has_alerts(self) -> bool:
+        """Whether anything raises an alert."""
+        return self.alerts != ()
 
     @model_validator(mode="after")
     def _check_single_destination(self) -> Self:

@@ -1,7 +1,6 @@
 """Base classes and field types that all contracts use."""
 
 from datetime import datetime
-from operator import not_
 from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema, field_validator
@@ -37,10 +36,7 @@ DayOrEmpty = Annotated[str, Field(description="An ISO date, or empty.")]
 Counts = dict[str, int]
 
 
-Confirmed = Annotated[
-    bool, Field(description="Link although details suggest two people. A refusal names them.", exclude_if=not_)
-]
-"""Sent only if true, because an earlier release of a service rejects a field that it does not know."""
+Confirmed = Annotated[bool, Field(description="Link although details suggest two people. A refusal names them.")]
 
 
 class RequestModel(BaseModel):
@@ -80,12 +76,10 @@ class RevealQuery(RequestModel):
 class ResponseModel(BaseModel):
     """Base class for JSON objects in responses.
 
-    Unknown keys are preserved, so that clients work with newer services. A field with a default may be missing from the
-    JSON and is then omitted on serialisation too. Give every new field a default, because older services will not send
-    it.
+    A field with a default may be missing from the JSON, and is then omitted on serialisation too.
     """
 
-    model_config = ConfigDict(extra="allow", defer_build=True, serialize_by_alias=True, hide_input_in_errors=True)
+    model_config = ConfigDict(defer_build=True, serialize_by_alias=True, hide_input_in_errors=True)
 
     def to_json(self) -> dict[str, Any]:
         """Return the object as the service sent it."""

@@ -14,8 +14,6 @@ class Right(Enum):
     """Reveal one personal value at a time, with an audited reason."""
     PERSON = auto()
     """View and export all data held about one person, or the values in a go-live plan, with an audited reason."""
-    NAMES = auto()
-    """See by name who is not compliant, with an audited reason."""
     TRAINING = auto()
     """Find people by name and see their training. It is audited, and no reason is asked."""
     NAMED_LISTS = auto()

@@ -191,6 +191,6 @@ def encode(event: Event) -> bytes:
 def decode(type_name: str, body: bytes) -> Event:
     """Decode an event.
 
-    Raises KeyError if this release does not know the type, or msgspec.ValidationError if the body is invalid.
+    Raises KeyError if the type is unknown, or msgspec.ValidationError if the body is invalid.
     """
     return _DECODERS[type_name].decode(body)

@@ -57,7 +57,7 @@ class EsrRecord(msgspec.Struct, frozen=True, order=True, gc=False):
 
 
 class ConflictCode(StrEnum):
-    """The kinds of ``TrainingConflict``. A later release may add others."""
+    """The kinds of ``TrainingConflict``."""
 
     CHANGED_IN_ESR = "changed-in-esr"
     EARLIER_CERTIFICATION_DATE = "earlier-certification-date"
@@ -159,7 +159,7 @@ class TrainingHistoryChanged(Event, frozen=True, kw_only=True):
     uncounted: tuple[UncountedWork, ...] = ()
     """At most one for each certification, and only of those whose completions go to ESR."""
     coverage: TrainingCoverage = FULL_COVERAGE
-    """What becomes of the training that the mappings do not carry. Empty before defaults 0.6."""
+    """What becomes of the training that the mappings do not carry."""
 
 
 class UnseenRecordDeleted(Event, frozen=True, kw_only=True):
@@ -262,4 +262,4 @@ class CertificationsMapped(Event, frozen=True, kw_only=True):
     """Incremented whenever the list or the mappings change."""
     certifications: tuple[str, ...]
     competences: tuple[MappedCompetence, ...] | None = None
-    """The mappings, for the LMS to show. None from a release that did not publish them."""
+    """The mappings, for the LMS to show. None leaves those that it shows."""

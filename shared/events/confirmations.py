@@ -17,7 +17,7 @@ class CompletionAnswer(Event, frozen=True, kw_only=True):
     change: Change = "new"
     revision: int = 0
     file_number: int = 0
-    """The place of ``sent_file`` in the order sent. 0 if a release before 0.4.0 handled the item."""
+    """The place of ``sent_file`` in the order sent. 0 if the file has no number."""
 
 
 class CompletionConfirmed(CompletionAnswer, frozen=True, kw_only=True):
@@ -47,7 +47,7 @@ class ConfirmationOverdue(Event, frozen=True, kw_only=True):
     due_at: str
     """ISO timestamp by which the confirmation was due."""
     file_number: int = 0
-    """The place of ``sent_file`` in the order sent. 0 if a release before 0.4.0 handled the item."""
+    """The place of ``sent_file`` in the order sent. 0 if the file has no number."""
 
 
 class CompletionFileAnswered(Event, frozen=True, kw_only=True):

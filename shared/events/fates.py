@@ -7,7 +7,7 @@ import msgspec
 
 
 class FateRule(StrEnum):
-    """Why training is not copied to the other side. A later release may add others."""
+    """Why training is not copied to the other side."""
 
     IN_ESR = "in-esr"
     FOLLOWS_LMS = "follows-lms"

@@ -10,6 +10,6 @@ VALID_FOR: Final = timedelta(minutes=15)
 def are_files_read(reported_at: datetime | None, now: datetime) -> bool:
     """Whether ingest's latest report is recent enough.
 
-    There is none in one-shot mode, which reads every file first, nor from an earlier release of ingest.
+    There is none in one-shot mode, which reads every file first.
     """
     return reported_at is None or now - reported_at <= VALID_FOR

@@ -97,7 +97,7 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     sent_file: str
     position: int
     resend: bool = False
-    """True if ``change`` is ``resend``. Kept for consumers running earlier releases."""
+    """True if ``change`` is ``resend``."""
     change: Change = "new"
     replaces: str = ""
     """For a correction, the reference of the item that it replaces."""
@@ -105,7 +105,7 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     sent_at: str = ""
     """ISO timestamp at which the file was delivered."""
     file_number: int = 0
-    """The file's place among the trust's completion files, whose names need not sort. 0 before release 0.4.0."""
+    """The file's place among the trust's completion files, whose names need not sort. 0 if it has no number."""
     employee_number: str = ""
     """This field and the competence's name are as sent, for an ESR whose answers repeat them instead of the IDs."""
     competence_name: str = ""

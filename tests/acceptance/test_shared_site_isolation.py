@@ -12,7 +12,7 @@ def test_trusts_without_an_agreement_stay_apart(trust):
     other = trust.add_trust("902")
     ours, theirs, day = trust.employ(), other.employ(), trust.ago(5)
     trust.run_nights()
-    (warning,) = (found for found in trust.run("check", "--json")["warnings"] if "shared_token" not in found["place"])
+    (warning,) = trust.run("check", "--json")["warnings"]
     assert "without an agreement" in warning["text"]
 
     before = trust.lms.accounts()

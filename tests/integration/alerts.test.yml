@@ -206,16 +206,14 @@ tests:
           - {labels: 'ALERTS{alertname="FileRefused", alertstate="firing", severity="warning", vpd="991", code="F005"}', value: 1}
           - {labels: 'ALERTS{alertname="ConfirmationsUnmatched", alertstate="firing", severity="warning", vpd="992"}', value: 1}
 
-  - name: under the new defaults every incident is critical and no task is, and earlier defaults keep their alerts
+  - name: every incident is critical and no task is
     interval: 1m
     input_series:
       - {series: 'esrbridge_attention_category{vpd="991", what="lms-waits", code="X", category="incident"}', values: "1x20"}
       - {series: 'esrbridge_attention_category{vpd="991", what="dead-letters", category="task"}', values: "1x20"}
       - {series: 'esrbridge_dead_letter_oldest_seconds{vpd="991"}', values: "300000x20"}
-      - {series: 'esrbridge_dead_letter_oldest_seconds{vpd="992"}', values: "300000x20"}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing", vpd=~".+"}
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="Incident", alertstate="firing", severity="critical", vpd="991", what="lms-waits"}', value: 1}
-          - {labels: 'ALERTS{alertname="DeadLettersForgotten", alertstate="firing", severity="critical", vpd="992"}', value: 1}

@@ -16,7 +16,6 @@ config:
   # Name of the ConfigMap with bridge.yaml. Mounted at /etc/esrbridge.
   configMap: esrbridge-config
   # Map of file name to content. If set, the chart creates the ConfigMap. If empty, the ConfigMap must already exist.
-  # In a new installation, set `console.shared_token_may_decide: false`, as examples/values-first.yaml does.
   files: {}
 
 trusts:

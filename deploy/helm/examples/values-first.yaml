@@ -5,8 +5,6 @@ image: {repository: registry.example/esrbridge}
 config:
   files:
     bridge.yaml: |
-      console:
-        shared_token_may_decide: false  # people decide in the console or with their own tokens
       trusts:
         - vpd: "999"
           name: 999 Example Hospital

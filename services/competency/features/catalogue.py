@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
@@ -13,7 +12,6 @@ from services.competency.training import issue_store
 from services.competency.training.mappings.catalogue_changes.store import build_due_query
 from services.competency.training.renewal.periods import uk_day
 from shared.config import TrustConfig
-from shared.config.defaults import EVERY_FATE
 from shared.config.mappings import mappings_from_config
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
@@ -23,16 +21,11 @@ if TYPE_CHECKING:
     from shared.contracts.attention.tasks import TaskCause
 
 
-def list_with_fates(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
-    """Return the parameter of ``OPEN_CHANGES``."""
-    return {"with_fates": [trust.vpd for trust in trusts if trust.has_default(EVERY_FATE)]}
-
-
 def _build_parts(context: Context) -> Parts:
     handlers = context.share(build_handlers)
-    if not handlers.deriver.with_fates:
+    if not handlers.deriver.vpds:
         return Parts()
-    is_due = f"EXISTS ({build_due_query(handlers.deriver.with_fates)})"
+    is_due = f"EXISTS ({build_due_query(handlers.deriver.vpds)})"
     check = handlers.mapping_commands.check_catalogues
     return Parts(jobs=(BackgroundTask("catalogue", check, seldom=True, phase=Phase.ANNOUNCE, when=is_due),))
 
@@ -43,8 +36,6 @@ async def _find_changes(connection: AsyncConnection, trust: TrustConfig, now: da
     from services.competency.training.store.mapping_versions import load_mappings
     from services.competency.versioning.store import MAPPINGS
 
-    if not trust.has_default(EVERY_FATE):
-        return []
     active = await MAPPINGS.get_active(connection, trust.vpd)
     mappings = await load_mappings(connection, trust.vpd, active.version, lambda: mappings_from_config(trust))
     catalogue = await load_catalogue(connection, trust.vpd, mappings, trust.base_framework)
@@ -54,6 +45,6 @@ async def _find_changes(connection: AsyncConnection, trust: TrustConfig, now: da
 
 FEATURE: Final = Feature(
     build_parts=_build_parts,
-    issues=(IssueQuery(IssueKind.CATALOGUE_CHANGED, issue_store.CATALOGUE_CHANGED, list_with_fates),),
+    issues=(IssueQuery(IssueKind.CATALOGUE_CHANGED, issue_store.CATALOGUE_CHANGED),),
     task_causes=(_find_changes,),
 )

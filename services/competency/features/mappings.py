@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.features.catalogue import list_with_fates
 from services.competency.features.translation import build_handlers
 from services.competency.training import cause_store, issue_store
 from services.competency.training.renewal.periods import uk_day
@@ -85,12 +84,12 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.MAPPING_DRAFT, issue_store.MAPPING_DRAFT),
         IssueQuery(IssueKind.MAPPING_REPLACED, issue_store.MAPPING_REPLACED),
         IssueQuery(IssueKind.NOTHING_MAPPED, issue_store.NOTHING_MAPPED, _list_configured),
-        IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING, list_with_fates),
+        IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING),
         IssueCheck(_check_active),
     ),
     task_causes=(
         cause_store.MAPPING_REPLACED,
-        cause_store.build_certification_missing(list_with_fates),
+        cause_store.CERTIFICATION_MISSING,
         _find_doubtful_names,
     ),
     add_routes=_add_routes,

@@ -15,7 +15,6 @@ from services.competency.schema import (
     REDERIVE_QUEUE,
     SHARED_UPDATES,
     SUPERSEDED_RECORDS,
-    UPGRADE_QUEUE,
 )
 from services.competency.training.store import summary
 from shared.common.json_types import Json
@@ -141,12 +140,6 @@ FEATURE: Final = Feature(
             "a queue entry to recalculate the person's training",
             "for a few seconds",
             by_person(REDERIVE_QUEUE),
-        ),
-        PersonalDataTable(
-            UPGRADE_QUEUE,
-            "a note to recalculate the person's training",
-            "until an upgrade ends",
-            by_person(UPGRADE_QUEUE),
         ),
         PersonalDataTable(
             SHARED_UPDATES,

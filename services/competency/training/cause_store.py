@@ -55,14 +55,15 @@ def build_missing_in_lms(parameters: Parameters) -> CauseQuery:
     return CauseQuery(IssueKind.MISSING_IN_LMS, sql, parameters=parameters)
 
 
-def build_certification_missing(parameters: Parameters) -> CauseQuery:
-    """Return the query for the mappings whose certification the LMS lacks."""
-    items = select_items(
-        person_id="''",
-        subject="mapping->>'certification'",
-        detail="'the LMS has nothing with the ID number ' || (mapping->>'certification')",
-    )
-    sql = f"""
-SELECT count(DISTINCT mapping->>'certification') AS number, {items}, 'mappings' AS page
-FROM ({issue_store.MAPPINGS_WITHOUT_CERTIFICATION}) missing GROUP BY vpd"""
-    return CauseQuery(IssueKind.CERTIFICATION_MISSING, sql, parameters=parameters)
+_MISSING: Final = select_items(
+    person_id="''",
+    subject="mapping->>'certification'",
+    detail="'the LMS has nothing with the ID number ' || (mapping->>'certification')",
+)
+
+CERTIFICATION_MISSING: Final = CauseQuery(
+    IssueKind.CERTIFICATION_MISSING,
+    f"""
+SELECT count(DISTINCT mapping->>'certification') AS number, {_MISSING}, 'mappings' AS page
+FROM ({issue_store.MAPPINGS_WITHOUT_CERTIFICATION}) missing GROUP BY vpd""",
+)

@@ -69,7 +69,6 @@ WHERE s.vpd = ANY(CAST(:vpds AS text[]))
     AND (m ->> 'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')
     AND NOT (m -> 'settled' IS NOT NULL AND (m -> 'until' IS NOT NULL OR m @> '{"direction": "to-esr"}'))
     AND NOT EXISTS (SELECT FROM competency.catalogue_checks c WHERE c.vpd = s.vpd
-        AND c.vpd = ANY(CAST(:with_fates AS text[]))
         AND c.memory #> ARRAY['mapped', m ->> 'certification', 'was_listed'] IS NOT NULL)
 """
 """What ``mappings check`` reports as ME06, unless it is a change of the catalogue."""

@@ -10,7 +10,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations import stats
 from services.confirmations.schema import FINDINGS
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import Issue, IssueKind
 
 _ZERO_COUNTS: Final = {"overdue": 0, "unmatched": 0}
@@ -24,7 +23,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     for trust in trusts:
         counts = await stats.attention_counts(connection, trust.vpd) if trust.vpd in active_vpds else _ZERO_COUNTS
         overdue = counts["overdue"]
-        if trust.vpd in active_vpds and trust.has_default(INCIDENTS_ONLY):  # only an answer ends the incident
+        if trust.vpd in active_vpds:  # only an answer ends the incident
             overdue += await stats.count_overdue_resends(connection, trust.vpd)
         issues.append(Issue(trust.vpd, IssueKind.ANSWERS_OVERDUE, overdue))
         latest = await connection.scalar(_LATEST.where(FINDINGS.c.vpd == trust.vpd)) if counts["unmatched"] else None

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.dead_letters.repeats import close_repeats
 from services.console.dead_letters.validation import RecordValidator
 from services.console.search_hashes import SearchHashes, compute_search_hashes
-from services.console.store import add_staff_hashes, decode_current, get_or_create_staff_key, make_cause, update_letters
+from services.console.store import add_staff_hashes, get_or_create_staff_key, make_cause
 from shared.messaging.message import Message, derived_id
 
 _PACK: Final = msgspec.msgpack.Encoder()
@@ -37,21 +37,6 @@ async def store_letters(
     for distinct in _split_duplicates([(message.message_id, message) for message in letters]):
         reopened += await _store_distinct(connection, distinct, now, schemas, keys)
     return reopened
-
-
-async def backfill_causes(connection: AsyncConnection, schemas: RecordValidator, limit: int = 200) -> int:
-    """Fill in the cause of dead letters that an earlier release stored without one; return how many."""
-    rows = (await connection.execute(_UNDESCRIBED, {"rows": limit})).all()
-    for row in rows:
-        message = decode_current(row)
-        hashes = compute_search_hashes(
-            await get_or_create_staff_key(connection, row.vpd), message, schemas.get_key_columns(message)
-        )
-        cause = make_cause(row.code, row.queue, row.type)
-        values = {"cause": cause, "staff": list(hashes.staff), "subject": hashes.subject}
-        await update_letters(connection, row.vpd, [row.id], values)
-        await add_staff_hashes(connection, [(row.vpd, value, row.id) for value in hashes.staff])
-    return len(rows)
 
 
 def _split_duplicates(letters: Sequence[IdentifiedLetter]) -> Iterator[list[IdentifiedLetter]]:
@@ -162,8 +147,4 @@ _FAILED: Final = text(
     "WHERE (o.vpd, o.letter) = (t.vpd, t.letter) AND o.state IN ('sent', 'quiet', 'parked') AND o.operation = ("
     "SELECT max(i.operation) FROM console.operation_letters i WHERE (i.vpd, i.letter) = (t.vpd, t.letter) "
     "AND i.state IN ('sent', 'quiet', 'parked'))"
-)
-
-_UNDESCRIBED: Final = text(
-    "SELECT * FROM console.dead_letters WHERE cause = '' ORDER BY vpd, id LIMIT :rows FOR UPDATE SKIP LOCKED"
 )

@@ -197,7 +197,8 @@ _LOTS: Final = text(
     "ORDER BY cause LIMIT 1) f UNION ALL SELECT l.state, n.* FROM lots l CROSS JOIN LATERAL "
     "(SELECT cause, code, queue, type FROM console.dead_letters WHERE vpd = :vpd AND state = l.state "
     "AND cause > l.cause ORDER BY cause LIMIT 1) n) "
-    "SELECT state, cause FROM lots WHERE CAST(:cause AS text) IN ('', cause) AND (cause = '' OR ("
-    "CAST(:code AS text) IN ('', code) AND CAST(:queue AS text) IN ('', queue) AND CAST(:type AS text) IN ('', type)))"
+    "SELECT state, cause FROM lots WHERE CAST(:cause AS text) IN ('', cause) "
+    "AND CAST(:code AS text) IN ('', code) AND CAST(:queue AS text) IN ('', queue) "
+    "AND CAST(:type AS text) IN ('', type)"
 )
-"""Skips from cause to cause through the index. Rows of an earlier release have no cause until backfilled."""
+"""Skips from cause to cause through the index."""

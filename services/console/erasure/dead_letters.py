@@ -38,8 +38,8 @@ async def find_letters(
     key = await store.get_staff_key(connection, subject.vpd)
     hashes = {hash_staff_number(key, vpd, number) for number in (*subject.person_ids, *numbers)}
     hashed = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, one_of(STAFF.c.hash, hashes))
-    # A non-staff reference has no hash, nor has a dead letter that an earlier release has just stored.
-    is_candidate = LETTERS.c.id.in_(hashed) | LETTERS.c.type.startswith("non_staff.") | (LETTERS.c.cause == "")
+    # A non-staff reference has no hash.
+    is_candidate = LETTERS.c.id.in_(hashed) | LETTERS.c.type.startswith("non_staff.")
     rows = await connection.execute(select(LETTERS).where(LETTERS.c.vpd == vpd, is_candidate).order_by(LETTERS.c.id))
     person_ids = {person_id.lower() for person_id in subject.person_ids}
     return [row for row in rows if any(_is_about(message, person_ids, numbers) for message in _list_versions(row))]

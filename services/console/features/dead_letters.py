@@ -13,7 +13,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console import issue_store, store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY, SUPERSEDED_FAILURES
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -66,7 +65,7 @@ def _build_superseded_check(context: Context) -> SupersededCheck:
     from services.console.dead_letters.superseded import SupersededCheck
     from shared.platform.service.peers import create_peer_client
 
-    vpds = [trust.vpd for trust in context.config.trusts if trust.has_default(SUPERSEDED_FAILURES)]
+    vpds = [trust.vpd for trust in context.config.trusts]
     return SupersededCheck(context.work, vpds, partial(context.share, create_peer_client))
 
 
@@ -78,7 +77,7 @@ async def _measure_failing_files(context: Context) -> int:
     from services.console.dead_letters.failing_files import measure_files
     from shared.platform.service.peers import create_peer_client
 
-    vpds = [trust.vpd for trust in context.config.trusts if trust.has_default(INCIDENTS_ONLY)]
+    vpds = [trust.vpd for trust in context.config.trusts]
     return await measure_files(context.work, vpds, partial(context.share, create_peer_client))
 
 
@@ -120,7 +119,6 @@ def _build_parts(context: Context) -> Parts:
                 when=store.HAS_OPEN_LETTERS,
             ),
             BackgroundTask("unnumbered", partial(_close_unnumbered, context), seldom=True, when=store.HAS_UNNUMBERED),
-            BackgroundTask("describe", console.backfill, seldom=True, when=store.HAS_UNDESCRIBED),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
         ),
     )

@@ -4,7 +4,6 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes, list_lasting
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
 from shared.network.service_client import ServiceClient
@@ -40,7 +39,7 @@ def make_attention_router(
             needs_somebody=[_explain(issue) for issue in list_lasting(report.of(vpd), now)],
             acknowledged=[_describe_acknowledged(item) for item in report.acknowledged_in(vpd)],
             unread=list(report.unread),
-            incidents_only=trust is not None and trust.has_default(INCIDENTS_ONLY),
+            is_served=trust is not None,
         )
 
     @handle(router, contract.GET_ALL_ATTENTION)

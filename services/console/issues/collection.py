@@ -13,7 +13,6 @@ from services.console.issues.acknowledgements import Acknowledgement, load_all, 
 from services.console.peers import SERVICES
 from services.console.schema import ISSUES
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import common
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind, end_grace_periods, merge_issues
@@ -55,9 +54,9 @@ def list_lasting(issues: Sequence[Issue], now: datetime) -> list[Issue]:
     return merge_issues(issue for issue in issues if not issue.is_transient(now))
 
 
-def select_alarms(trust: TrustConfig, issues: Sequence[Issue]) -> list[Issue]:
-    """Return the issues that colour a trust's pages: all of them or, from defaults 0.5, its incidents."""
-    return [issue for issue in issues if issue.is_incident or not trust.has_default(INCIDENTS_ONLY)]
+def select_incidents(issues: Sequence[Issue]) -> list[Issue]:
+    """Return the issues that colour a trust's pages."""
+    return [issue for issue in issues if issue.is_incident]
 
 
 async def collect_issues(
@@ -103,7 +102,7 @@ async def _fetch_issues(client: ServiceClient, service: str, vpd: str) -> list[I
             Issue(issue.vpd, IssueKind(issue.what), issue.number, issue.code, issue.since, issue.latest)
             for issue in await client.call(operation.on(service))
         ]
-    except (ServiceError, ValueError):  # ValueError: a newer release reported an unknown issue kind
+    except ServiceError:
         return None
 
 

@@ -11,7 +11,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NIGHT_ISSUES
 from shared.common.clock import LONDON
-from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind, merge_issues
 from shared.db.conditions import one_of
 from shared.network.service_client import ServiceClient, ServiceError
@@ -89,11 +88,7 @@ async def list_nights(
     """Return each trust's recent nights, newest first."""
     days = [night_of(now) - timedelta(days=days_ago) for days_ago in range(NIGHTS_SHOWN)]
     grid = {(vpd, day): Night(day, None if feed_days is None else False) for vpd in vpds for day in days}
-    query = select(NIGHT_ISSUES).where(
-        one_of(NIGHT_ISSUES.c.vpd, vpds),
-        NIGHT_ISSUES.c.day.between(days[-1], days[0]),
-        NIGHT_ISSUES.c.what.in_(list_kinds()),  # skip kinds added by a later release
-    )
+    query = select(NIGHT_ISSUES).where(one_of(NIGHT_ISSUES.c.vpd, vpds), NIGHT_ISSUES.c.day.between(days[-1], days[0]))
     for row in await connection.execute(query):
         grid[row.vpd, row.day].issues.append(Issue(row.vpd, IssueKind(row.what), row.number, row.code))
     for feed_day in feed_days or ():

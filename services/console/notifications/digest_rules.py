@@ -11,7 +11,6 @@ from shared.common.clock import LONDON
 from shared.common.counts import format_count
 from shared.common.working_days import add_working_days, is_working_day
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.config.notifications import NotificationChannel
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
@@ -45,7 +44,7 @@ def list_owners(channel: Channel, trust: TrustConfig, config: BridgeConfig) -> C
         return ()
     if settings.tasks is not None:
         return settings.tasks
-    if not trust.has_default(INCIDENTS_ONLY) or not _takes_unclaimed(settings):
+    if not _takes_unclaimed(settings):
         return ()
     claimed = {owner for other in (*trust.notify, *config.console.notify) for owner in other.tasks or ()}
     unclaimed = set(Owner) - claimed
@@ -57,7 +56,7 @@ def list_owners(channel: Channel, trust: TrustConfig, config: BridgeConfig) -> C
 
 
 def _takes_unclaimed(settings: NotificationChannel) -> bool:
-    return settings.tasks is None and bool(settings.alerts or settings.summary)
+    return settings.tasks is None and bool(settings.has_alerts or settings.summary)
 
 
 def plan_task_message(

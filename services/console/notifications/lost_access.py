@@ -37,4 +37,4 @@ def add_reasons(
 def is_covered_by_alert(task: OperatorTask, channel: Channel) -> bool:
     """Return whether a digest leaves a task out. One refused login would otherwise cause a digest for every trust."""
     is_lost_access = task.what == IssueKind.NOTIFICATIONS_FAILING and task.code in ACCESS_CODES
-    return is_lost_access and bool(channel.settings.alerts)
+    return is_lost_access and channel.settings.has_alerts

@@ -39,7 +39,7 @@ class NightStats(NamedTuple):
     sent: Sequence[NightTotals] | None = None
     """The last day on which completions were sent, with an entry for each trust that sent some."""
     tasks: TaskTotals | None = None
-    """Only from defaults 0.5. Before that, tasks are among the issues."""
+    """None in the total of all trusts."""
     outcomes: Sequence[OutcomeFigures] = ()
     repairs: str = ""
     """What the last check of the LMS repaired."""
@@ -111,12 +111,8 @@ class MessageWriter:
         lines = [self._advise(issue) for issue in notification.issues]
         if notification.unread:
             lines.append(f"{', '.join(notification.unread)} did not respond, so there may be other issues.")
-        if not lines and any(night.tasks for night in nights):
+        if not lines:
             lines.append("There are no incidents.")
-        elif not lines and _has_no_file(total):
-            lines.append("Nothing needs attention so far, but no files have arrived.")
-        elif not lines:
-            lines.append("Nothing needs attention.")
         activity = [_describe_files(total.files), _describe_sent(total.sent)]
         outcomes = _list_findings(total)
         if total.outcomes and self._config.console.address:

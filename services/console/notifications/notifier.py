@@ -27,7 +27,6 @@ from services.console.tasks.collection import collect_tasks
 from services.console.tasks.rules import count_tasks
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import IssueCause, end_grace_periods
 from shared.db.conditions import ALWAYS
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -56,7 +55,7 @@ class Notifier:
         self._channels = list_channels(config)
         self._dispatcher = Dispatcher(work, config)
         self._task_watcher = TaskWatcher(work, config, client)
-        self._incidents_only = {trust.vpd: trust for trust in config.trusts if trust.has_default(INCIDENTS_ONLY)}
+        self._trusts = {trust.vpd: trust for trust in config.trusts}
         self._next_poll = 0.0
 
     def get_condition(self) -> str:
@@ -168,7 +167,7 @@ class Notifier:
                 one_shot=one_shot,
                 is_after_pause=is_after_pause,
                 new_months=months,
-                incidents_only=self._incidents_only,
+                unserved={issue.issue.vpd for issue in relevant} - self._trusts.keys(),
                 not_in_summary={issue.cause for issue in relevant} - on_page,
                 is_hosting=channel.vpd == HOSTING,
                 has_lost_access=lost_access.has_lost_access(channel, failing),
@@ -185,8 +184,8 @@ class Notifier:
 
     async def _read_stats(self, vpds: set[str], report: AttentionReport, now: datetime) -> dict[str, NightStats]:
         stats = await read_night_stats(self._client, vpds, report.unread, now)
-        for vpd in vpds & self._incidents_only.keys():
-            found = await collect_tasks(self._client, self._work, self._incidents_only[vpd], report)
+        for vpd in vpds:
+            found = await collect_tasks(self._client, self._work, self._trusts[vpd], report)
             stats[vpd] = stats[vpd]._replace(tasks=count_tasks(found.tasks, self._work.clock.today()))
         return stats
 

@@ -1,7 +1,7 @@
 """Decides which notifications are due for a channel. No I/O here.
 
 An alert lists each cause once, however many records it affects, and its resolution is reported too. The morning summary
-lists every open issue or, from defaults 0.5, every incident.
+lists every incident.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -12,7 +12,7 @@ from typing import Final, Literal
 from services.console.notifications.failure_codes import ACCESS_CODES, LOGIN_REFUSED
 from services.console.notifications.recipients import HOSTING
 from shared.common.clock import LONDON
-from shared.config.notifications import DEFAULT_ALERTS, NotificationChannel
+from shared.config.notifications import NotificationChannel
 from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
 
 NotificationKind = Literal["alert", "over", "summary", "board_pack", "tasks"]
@@ -73,7 +73,7 @@ def plan_notifications(
     one_shot: bool = False,
     is_after_pause: bool = False,
     new_months: Iterable[StoredMonth] = (),
-    incidents_only: Collection[str] = (),
+    unserved: Collection[str] = (),
     not_in_summary: Collection[IssueCause] = (),
     is_hosting: bool = False,
     has_lost_access: bool = False,
@@ -83,7 +83,7 @@ def plan_notifications(
     A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
     if that was missed. Otherwise a run scheduled for six o'clock would never send one. A run at night that
     ``is_after_pause`` of some hours is the nightly one, and sends a summary whatever was sent by day.
-    ``incidents_only`` has the trusts whose tasks and notes are not reported here. ``not_in_summary`` has the causes
+    The summary has all issues of the ``unserved`` VPDs, which have no list of tasks. ``not_in_summary`` has the causes
     that the console does not show, because they may yet resolve themselves or their service did not respond.
     A channel that ``has_lost_access`` is not alerted to that, because the alert would arrive only once it is over.
     """
@@ -94,7 +94,7 @@ def plan_notifications(
     day = _find_summary_day(channel.summary, last_summary, local, one_shot=one_shot, is_after_pause=is_after_pause)
     if day:
         current = [entry.issue for entry in issues.values() if entry.cause not in not_in_summary]
-        reported = [issue for issue in current if issue.is_incident or issue.vpd not in incidents_only]
+        reported = [issue for issue in current if issue.is_incident or issue.vpd in unserved]
         notifications.append(Notification("summary", reported, unread, day))
     if channel.quiet is not None and channel.quiet.contains(time):
         return DueNotifications(notifications)
@@ -106,7 +106,7 @@ def plan_notifications(
         for cause, issue in issues.items()
         if cause not in alerted
         and not (has_lost_access and is_lack_of_access(issue.issue))
-        and _raises_alert(channel, issue.issue, incidents_only)
+        and _raises_alert(channel, issue.issue)
         and (one_shot or _has_lasted(issue, now))
     ]
     resolved = [] if unread else [cause for cause in alerted if cause not in issues]
@@ -153,16 +153,12 @@ def _merge_refused_logins(issues: dict[IssueCause, TrackedIssue]) -> dict[IssueC
     return others | {SHARED_LOGIN: TrackedIssue(merged, min(entry.found_at for entry in refused))}
 
 
-def _raises_alert(channel: NotificationChannel, issue: Issue, incidents_only: Collection[str]) -> bool:
-    if is_lack_of_access(issue) and channel.alerts:
-        return True
-    if issue.vpd in incidents_only and channel.alerts == DEFAULT_ALERTS:
-        return issue.is_incident
-    if issue.what is IssueKind.WORK_STOPPED and IssueKind.FILE_STUCK in channel.alerts:
-        return True  # settings from before ``work-stopped`` cannot name it
-    if issue.what is IssueKind.RECORDS_FAILING and {IssueKind.WORK_STOPPED, IssueKind.FILE_STUCK} & {*channel.alerts}:
-        return True  # it was released as a code of ``work-stopped``
-    return issue.what in channel.alerts
+def _raises_alert(channel: NotificationChannel, issue: Issue) -> bool:
+    if is_lack_of_access(issue):
+        return channel.has_alerts
+    if channel.alerts is not None:
+        return issue.what in channel.alerts
+    return issue.is_incident and issue.what is not IssueKind.TRUST_PAUSED  # the summary is enough for a pause
 
 
 def _has_lasted(issue: TrackedIssue, now: datetime) -> bool:

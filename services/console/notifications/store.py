@@ -54,7 +54,6 @@ async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
     since = func.min(ISSUES.c.found_at)
     query = (
         select(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code, func.sum(ISSUES.c.number), since)
-        .where(ISSUES.c.what.in_(list_kinds()))  # during an upgrade a newer replica may store new kinds
         .group_by(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
         .order_by(since, ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
     )

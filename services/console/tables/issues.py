@@ -20,10 +20,7 @@ def acknowledgements(metadata: MetaData) -> Table:
 
 
 def night_issues(metadata: MetaData) -> Table:
-    """Define the table of issues seen each night.
-
-    It replaces ``nights``, because earlier releases fail if that table contains an unknown issue kind.
-    """
+    """Define the table of issues seen each night."""
     return Table(
         "night_issues",
         metadata,

@@ -32,19 +32,6 @@ def issues(metadata: MetaData) -> Table:
     )
 
 
-def nights(metadata: MetaData) -> Table:
-    """The issues of each night."""
-    return Table(
-        "nights",
-        metadata,
-        Column("vpd", Text, primary_key=True),
-        Column("day", Date, primary_key=True, comment="on which the night ended"),
-        Column("what", Text, primary_key=True, comment="empty: every service has told of the night"),
-        Column("code", Text, primary_key=True),
-        Column("number", Integer, nullable=False, comment="the most there were at once"),
-    )
-
-
 def notified(metadata: MetaData) -> Table:
     """The alerts that each channel has had for issues that are still open."""
     return Table(

@@ -8,10 +8,9 @@ from services.console.peers import SERVICES
 from services.console.tasks.rules import TaskSources
 from services.console.tasks.store import load_tasks
 from shared.config import TrustConfig
-from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES, OperatorTask, TaskCause
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.network.service_client import NotFoundError, ServiceClient, ServiceError
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.features.declaration import load_service
 from shared.platform.task_causes import find_causes
 
@@ -31,8 +30,7 @@ async def collect_tasks(
     services = [service for service in SERVICES if service not in report.unread]
     results = await asyncio.gather(*(_fetch_causes(client, service, trust.vpd) for service in services))
     unread = [service for service, result in zip(services, results, strict=True) if result is None]
-    known = set(list_kinds())  # during an upgrade, a service may know more
-    causes = [cause for result in results for cause in result or () if cause.what in known]
+    causes = [cause for result in results for cause in result or ()]
     now = work.clock.now()
     async with work.engine.begin() as connection:
         causes += await find_causes(load_service("console").task_causes, connection, trust, now)
@@ -45,7 +43,5 @@ async def collect_tasks(
 async def _fetch_causes(client: ServiceClient, service: str, vpd: str) -> list[TaskCause] | None:
     try:
         return await client.call(LIST_TASK_CAUSES.at(vpd).on(service))
-    except NotFoundError:  # an earlier release does not divide its issues
-        return []
     except ServiceError:
         return None

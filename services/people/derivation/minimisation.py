@@ -23,7 +23,7 @@ _SCOPE_COLUMNS: Final = {
     ),
 }  # fmt: skip
 _BLANKS: Final[dict[str, dict[str, str]]] = {"person": {"first_name": "", "last_name": ""}}
-"""Columns that every release requires in a stored fact."""
+"""Columns that a stored fact must have."""
 
 ENTITIES: Final = tuple(_SCOPE_COLUMNS)
 

@@ -20,6 +20,10 @@ TRUST_STREAM: Final = "trust"
 """The streams of files for ESR's people, and for those whom a trust adds itself."""
 
 
+SHORT_BREAK_DAYS: Final = 14
+"""A leaver whom ESR shows returning within this many days is not suspended."""
+
+
 @dataclass(frozen=True, slots=True)
 class DerivationRules:
     """A trust's settings that affect a person's derived state and published fields."""
@@ -31,7 +35,6 @@ class DerivationRules:
     """Whether someone whose details were removed stays out of scope. False gives their state in ESR."""
     short_break_days: int = 0
     """A return is published if it is at most this many days after the last day, or with 0 never."""
-    merges_returners: bool = False
 
 
 DEFAULT_RULES: Final = DerivationRules()

@@ -6,7 +6,7 @@ from datetime import date, datetime
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.derivation.result import DerivationRules, DerivedPerson
+from services.people.derivation.result import DerivedPerson
 from services.people.derivation.transitions import NON_STAFF, event_for_state
 from services.people.duplicates import detection
 from services.people.duplicates.pairs import Pair
@@ -19,20 +19,15 @@ from shared.platform.erasure import register
 
 
 async def add_links(
-    uow: UnitOfWork,
-    rules: Mapping[str, DerivationRules],
-    locked: LockedRecords,
-    derived: dict[RecordKey, DerivedPerson],
-    now: datetime,
+    uow: UnitOfWork, locked: LockedRecords, derived: dict[RecordKey, DerivedPerson], now: datetime
 ) -> list[Pair]:
     """Set ``links`` and ``same_as`` in ``derived``. Return the pairs within a trust whose agreement has changed."""
     connection = uow.connection
     changed_pairs = await detection.compare_pairs(connection, locked.to_compare, locked.identities)
     states = locked.pairs | {pair.key: pair.state for pair in changed_pairs}
-    for_the_rule = {key: state for key, state in states.items() if rules[key[0]].merges_returners}
-    if for_the_rule:
+    if states:
         expected = {key: _bring_forward(result) for key, result in derived.items()}
-        states |= await merge_returners(uow, for_the_rule, _list_records(locked, expected), now)
+        states |= await merge_returners(uow, states, _list_records(locked, expected), now)
     groups = within_trust.build_groups(within_trust.select_pairs(states, "same"))
     derived |= {key: _bring_forward(derived[key]) for key in groups}
     within_trust.mark_duplicates(derived, groups)

@@ -1,7 +1,6 @@
 """Keeps each trust's search index in memory, and checks it against the database on every search.
 
-The index needs no stored column, so it also covers rows that an earlier release writes. A row's ``xmin`` changes with
-each write, whichever replica made it, so only changed people are read again.
+A row's ``xmin`` changes with each write, whichever replica made it, so only changed people are read again.
 """
 
 import asyncio

@@ -39,11 +39,7 @@ class AcknowledgeRequest(IssueDecision):
 
     number: Annotated[
         int | None,
-        Field(
-            ge=0,
-            description="The count that was shown. Nothing is acknowledged if an issue has grown beyond it.",
-            exclude_if=lambda number: number is None,
-        ),
+        Field(ge=0, description="The count that was shown. Nothing is acknowledged if an issue has grown beyond it."),
     ] = None
 
 
@@ -106,8 +102,8 @@ class ExplainedIssue(ResponseModel):
     advice: str
     number: int
     code: str
-    category: str = ""
-    owner: str = ""
+    category: str
+    owner: str
 
 
 class AcknowledgedIssue(ExplainedIssue):
@@ -125,8 +121,8 @@ class TrustAttention(ResponseModel):
     needs_somebody: list[ExplainedIssue]
     acknowledged: list[AcknowledgedIssue]
     unread: list[str]
-    incidents_only: bool = False
-    outcomes: list[OutcomeFigures] = Field(default_factory=list)
+    is_served: bool = Field(description="False for the installation and for a removed, paused or refused trust.")
+    outcomes: list[OutcomeFigures]
 
 
 class Acknowledged(ResponseModel):

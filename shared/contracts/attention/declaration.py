@@ -45,13 +45,11 @@ _OWNER_LABELS: Final = {
 
 
 class Severity(Enum):
-    """How soon a kind of issue needs attention. From defaults 0.5, its category decides exit codes and alerts."""
+    """How soon a kind of issue needs attention. Its category decides exit codes and alerts."""
 
     URGENT = auto()
-    """It cannot wait until the next morning, so by default it raises a notification."""
+    """It cannot wait until the next morning, so it is listed first, and as a task it is due at once."""
     NORMAL = auto()
-    ADVANCE = auto()
-    """It gives notice of a later problem, or follows up a decision, so it does not change a command's exit code."""
 
 
 class Topic(StrEnum):

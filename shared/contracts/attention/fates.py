@@ -77,7 +77,7 @@ _ACHIEVEMENTS: Final[dict[str, _Meaning]] = {
 
 
 def describe_fates(counts: Mapping[str, int], *, of_passes: bool) -> list[FateCount]:
-    """Return counts by fate or rule in the order of a table. What this release does not know is not verified."""
+    """Return counts by fate or rule in the order of a table. A code that the table lacks is not verified."""
     meanings = _PASSES if of_passes else _ACHIEVEMENTS
     numbers = {code: counts.get(code, 0) for code in meanings}
     numbers[FateRule.UNKNOWN] += sum(number for code, number in counts.items() if code not in meanings)

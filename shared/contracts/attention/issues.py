@@ -8,24 +8,20 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from shared.contracts.attention.declaration import Category, Severity
-from shared.contracts.attention.issue_kinds import IssueKind, list_kinds
+from shared.contracts.attention.declaration import Category
+from shared.contracts.attention.issue_kinds import IssueKind
 from shared.errors import LmsUnavailableError
 from shared.esr.faults import FileCode
 
 __all__ = [
     "ACCEPTABLE_KINDS",
-    "URGENT_KINDS",
     "Issue",
     "IssueCause",
     "IssueKind",
     "end_grace_periods",
-    "is_advance_notice",
     "list_alarms",
     "merge_issues",
 ]
-
-URGENT_KINDS: Final = tuple(kind for kind in IssueKind if kind.is_urgent)
 
 
 ACCEPTABLE_KINDS: Final = frozenset(
@@ -116,11 +112,6 @@ def end_grace_periods(issues: Iterable[Issue]) -> list[Issue]:
 def list_alarms(trust: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Return the issues of a trust's status, given as JSON, that change the exit code."""
     issues = trust["needs_somebody"]
-    if trust.get("incidents_only"):
-        return [issue for issue in issues if issue["category"] == Category.INCIDENT]
-    return [issue for issue in issues if not is_advance_notice(issue["what"])]
-
-
-def is_advance_notice(what: object) -> bool:
-    """Return whether the kind with this name only gives notice. One from a later release is taken not to."""
-    return any(kind == what and kind.declaration.severity is Severity.ADVANCE for kind in list_kinds())
+    if not trust.get("is_served", True):  # there is no list of tasks, so they would go unnoticed
+        return list(issues)
+    return [issue for issue in issues if issue["category"] == Category.INCIDENT]

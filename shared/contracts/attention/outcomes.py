@@ -58,7 +58,7 @@ class MissReason(StrEnum):
 
 
 class MissDetail(StrEnum):
-    """The unusual state of a person who misses. A later release may add others."""
+    """The unusual state of a person who misses."""
 
     NOT_HIRED = "not-hired"
     """Their first day has come, and ESR still has them as an applicant."""
@@ -190,12 +190,9 @@ class OutcomeFigures(ResponseModel):
     weeks: list[OutcomeWeek] = Field(default_factory=list, description="Up to eight weeks, the oldest first.")
     records: int | None = Field(
         default=None,
-        description="With defaults 0.6, the employees' valid achievements in ESR, or all passes of staff in the LMS.",
-        exclude_if=lambda records: records is None,
+        description="For training, the employees' valid achievements in ESR, or all passes of staff in the LMS.",
     )
-    fates: list[FateCount] | None = Field(
-        default=None, description="They add up to records.", exclude_if=lambda fates: fates is None
-    )
+    fates: list[FateCount] | None = Field(default=None, description="They add up to records.")
 
 
 class OutcomeMiss(ResponseModel):

@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from datetime import date
-from operator import not_
 from typing import Annotated, Final, Literal
 
 from pydantic import Field, StringConstraints
@@ -116,11 +115,11 @@ class Headcount(ResponseModel):
     counted: int
     absent: int
     starters: int
-    without_requirements: int | None = Field(description="Null if an earlier release stored the month.")
+    without_requirements: int | None = Field(description="Null if the stored month lacks it.")
 
 
 class StarterMonth(ResponseModel):
-    """Those who started in a month up to ``day``. ``hours_saved`` can be null in a month closed before 0.5.0."""
+    """Those who started in a month up to ``day``. ``hours_saved`` is null if the stored month lacks it."""
 
     day: date
     starters: int
@@ -170,7 +169,6 @@ class ImportRow(RequestModel):
         max_length=500,
         pattern=STORABLE,
         description="Its sheet or column, if a row's number is not enough.",
-        exclude_if=not_,
     )
     month: date = Field(ge=EARLIEST_MONTH, description="Any day of the month.")
     percents: dict[_Heading, Annotated[float, Field(ge=0, le=100)]] = Field(max_length=MAX_IMPORTED_COLUMNS)

@@ -5,8 +5,7 @@ from typing import Final
 
 from pydantic import Field
 
-from shared.common.json_types import Json
-from shared.contracts.base import TRUST, Cursor, NoParameters, RequestModel, ResponseModel
+from shared.contracts.base import TRUST, NoParameters, RequestModel, ResponseModel
 from shared.contracts.operation import Operation
 from shared.contracts.reporting.starters import PeriodDay
 
@@ -15,20 +14,6 @@ class DayQuery(RequestModel):
     """A day in the UK."""
 
     day: PeriodDay
-
-
-class StaffQuery(DayQuery):
-    """A day, and the page to return."""
-
-    after: Cursor = ""
-
-
-class DayStaff(ResponseModel):
-    """A page of those who worked for the trust on a day. ``next`` is empty on the last page."""
-
-    people: list[Json] = Field(description="The posts of the events' `Person`, without names or contact details.")
-    estimated: int = Field(description="How many of them have later details, because ESR sent none for that day.")
-    next: str
 
 
 class FeedProgress(ResponseModel):
@@ -59,5 +44,4 @@ class Verification(ResponseModel):
 
 
 GET_FEED_PROGRESS: Final = Operation("ingest", "GET", f"{TRUST}/feed-progress", NoParameters, FeedProgress)
-LIST_STAFF: Final = Operation("people", "GET", f"{TRUST}/staff", StaffQuery, DayStaff, slow=True)
 GET_VERIFICATION: Final = Operation("outbound", "GET", f"{TRUST}/reconciliation/verification", DayQuery, Verification)

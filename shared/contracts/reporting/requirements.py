@@ -200,7 +200,9 @@ LIST_CHOICES: Final = Operation(
 PREVIEW_DRAFT: Final = Operation(
     "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
 )
-ACCEPT_CHANGES: Final = Operation("competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges)
+ACCEPT_CHANGES: Final = Operation(
+    "competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges, is_relayed_decision=True
+)
 SAVE_DRAFT: Final = Operation(
     "competency",
     "POST",

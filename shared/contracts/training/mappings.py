@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from datetime import date
-from operator import not_
 from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
@@ -45,7 +44,6 @@ class VersionRequest(Reason):
         Identifier | None,
         Field(
             description="The checksum that was shown. Nothing is done if anything has changed since.",
-            exclude_if=lambda checksum: checksum is None,
         ),
     ] = None
 
@@ -66,7 +64,6 @@ _SubjectsConfirmed = Annotated[
     bool,
     Field(
         description="Go ahead although a mapping joins different subjects, levels or topics. A refusal names it.",
-        exclude_if=not_,
     ),
 ]
 
@@ -128,9 +125,7 @@ class MappingQuestion(ResponseModel):
     at: Timestamp
 
 
-_Questions = Annotated[
-    Sequence[MappingQuestion], Field(description="Replaced mappings that need an answer, if any.", exclude_if=not_)
-]
+_Questions = Annotated[Sequence[MappingQuestion], Field(description="Replaced mappings that need an answer, if any.")]
 
 
 class PreviewQuery(RequestModel):
@@ -167,7 +162,7 @@ class Mappings(ResponseModel):
     questions: _Questions = ()
     changes: Annotated[
         Sequence[CatalogueChange],
-        Field(description="The changes of the LMS's catalogue that need an answer, if any.", exclude_if=not_),
+        Field(description="The changes of the LMS's catalogue that need an answer, if any."),
     ] = ()
 
 
@@ -216,9 +211,7 @@ class Certification(ResponseModel):
     id: int = Field(default=0, description="The LMS's own ID, or 0 if the driver gives none.")
     created: int = Field(default=0, description="When it was made, in epoch seconds, or 0.")
     is_hidden: bool = False
-    renamed_to: str = Field(
-        default="", description="Its ID number in the LMS, if that has been edited.", exclude_if=not_
-    )
+    renamed_to: str = Field(default="", description="Its ID number in the LMS, if that has been edited.")
     mapped: list[str]
 
 
@@ -335,7 +328,7 @@ class Preview(ResponseModel):
     changes: list[PreviewChange]
     declined: Annotated[
         Sequence[str],
-        Field(description="What the draft newly declines to map, and whom that affects.", exclude_if=not_),
+        Field(description="What the draft newly declines to map, and whom that affects."),
     ] = ()
     checksum: StateChecksum = ""
 

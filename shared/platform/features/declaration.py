@@ -51,7 +51,7 @@ class IssueQuery:
     sql: str
     """Selects ``vpd`` and ``number``, and perhaps ``code``, ``since`` and ``latest``.
 
-    It may use :vpds, :planning (the trusts in plan mode), :incidents_only (those with defaults 0.5), :now and :day.
+    It may use :vpds, :planning (the trusts in plan mode), :now and :day.
     """
     parameters: Callable[[Sequence[TrustConfig], datetime], Mapping[str, object]] | None = None
     """Returns the values of any further parameters."""

@@ -41,7 +41,7 @@ def create_token_guard(
             credential = VIA_CONSOLE if request.headers.get(RELAY_HEADER) == "console" else SHARED_TOKEN
             operation = get_operation(request)
             is_verified = is_same_token(request.headers.get(RELAY_KEY_HEADER, ""), relay_key)
-            if operation and operation.is_decision and not (is_verified or config.console.shared_token_may_decide):
+            if operation and operation.is_decision and not is_verified:
                 raise create_shared_token_error()
         else:
             owner = next((owner for known, owner in senders.items() if is_same_token(token, known)), None)
@@ -98,7 +98,7 @@ def create_unauthorized_error() -> HTTPException:
 
 
 def create_shared_token_error() -> HTTPException:
-    """Create the 403 error for a decision that the installation refuses to the shared token."""
+    """Create the 403 error for a decision that comes with the shared token."""
     return HTTPException(
         403, "the shared token cannot make decisions here. Use your own token and the console's address, or its pages"
     )

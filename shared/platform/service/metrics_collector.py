@@ -11,7 +11,6 @@ import structlog
 from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, CATEGORIES, COMPLETE_UP_TO, GaugeReading
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import Issue
 from shared.messaging.broker import Broker
 from shared.platform.progress.store import WorkReader
@@ -116,7 +115,7 @@ def build_issue_gauges(issues: Iterable[Issue], now: datetime) -> GaugeReading:
 
 
 def build_category_gauge(issues: Iterable[Issue], trusts: Sequence[TrustConfig], now: datetime) -> GaugeReading:
-    """Return the gauge by which alert rules tell incidents from the rest. Earlier defaults keep their alerts."""
-    vpds = {trust.vpd for trust in trusts if trust.has_default(INCIDENTS_ONLY)}
+    """Return the gauge by which alert rules tell incidents from the rest."""
+    vpds = {trust.vpd for trust in trusts}
     lasting = [issue for issue in issues if issue.vpd in vpds and not issue.is_transient(now)]
     return {CATEGORIES: {(*issue.cause, issue.category): issue.number for issue in lasting}}

@@ -16,7 +16,6 @@ trusts:
     profile: ours.yaml
     lms: {driver: sandbox, url: "http://127.0.0.1:1", token_file: secrets/lms}
 console:
-  shared_token_may_decide: false
   address: https://bridge.example
   sign_in: {issuer: "https://id.example", client_id: us, client_secret_file: secrets/sign-in}
 """
@@ -55,12 +54,6 @@ def test_valid_settings_pass(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_text(SETTINGS.replace("profile: ours.yaml", "name: First"))
     result = check(tmp_path)
     assert (result.exit_code, result.stdout) == (0, "trusts: 1, errors: 0\n")
-
-
-def test_a_shared_token_that_may_decide_is_a_warning(tmp_path: Path) -> None:
-    (tmp_path / "bridge.yaml").write_text("trusts: [{vpd: '991'}]")
-    result = check(tmp_path)
-    assert (result.exit_code, "warning: console.shared_token_may_decide" in result.stdout) == (0, True)
 
 
 PLUGIN = "{driver: totara-plugin, url: 'https://t.example', graphql: {client_id: us, client_secret_file: s}}"
@@ -118,9 +111,7 @@ def test_sites_and_agreements_that_do_not_fit_are_warnings(tmp_path, url, first,
         }
         for vpd, other, site, half in (("991", "992", SITE, first), ("992", "991", url, second))
     ]
-    (tmp_path / "bridge.yaml").write_text(
-        format_settings({"trusts": trusts, "console": {"shared_token_may_decide": False}})
-    )
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": trusts}))
     result = check(tmp_path, "--no-secrets")
     *warnings, totals = result.stdout.splitlines()
     assert (result.exit_code, totals) == (0, "trusts: 2, errors: 0" + f", warnings: {len(expected)}" * bool(expected))

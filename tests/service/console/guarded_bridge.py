@@ -69,13 +69,13 @@ class GuardedBridge:
 
 
 @asynccontextmanager
-async def open_guarded_bridge(folder, *, shared_token_may_decide=True, **trust_settings):
+async def open_guarded_bridge(folder, **trust_settings):
     tokens = []
     for role in ROLES:
         (folder / role).write_text(get_token(role), encoding="utf-8")
         grant = {"trust": "991", "roles": [role], "organisations": [WARD] if role == "manager" else []}
         tokens.append({"name": get_holder(role), "token_file": folder / role, "grants": [grant]})
-    console = {"tokens": tokens, "shared_token_may_decide": shared_token_may_decide}
+    console = {"tokens": tokens}
     config = build_bridge_config({"trusts": [{"vpd": "991"} | trust_settings, {"vpd": "992"}], "console": console})
     async with open_bridge(config, folder, FixedClock(NOON)) as bridge:
         guarded = GuardedBridge(bridge, {})

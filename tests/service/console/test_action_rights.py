@@ -56,7 +56,7 @@ def choose_role(operation):
 
 @pytest.fixture
 async def site(tmp_path):
-    async with open_guarded_bridge(tmp_path, shared_token_may_decide=False) as guarded:
+    async with open_guarded_bridge(tmp_path) as guarded:
         yield guarded
 
 

@@ -1,7 +1,4 @@
-"""Finds the charts that measure something else than they did the month before. No I/O.
-
-It needs only the counts and settings that every release has stored.
-"""
+"""Finds the charts that measure something else than they did the month before. No I/O."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence

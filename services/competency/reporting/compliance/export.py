@@ -113,7 +113,7 @@ def _drop_hidden(report: CompliancePeople | PeopleMatrix, columns: Sequence[str]
 
 
 def _pick(rows: Sequence[ResponseModel], columns: Sequence[str]) -> list[tuple[Any, ...]]:
-    """Return the rows' cells. A column that an older service does not send is empty."""
+    """Return the rows' cells. A column that the report leaves out is empty."""
     values = list(map(vars, rows))
 
     def read(column: str) -> Iterable[object]:  # a column at a time is several times faster

@@ -70,7 +70,6 @@ async def list_exemptions(connection: Connection, vpd: str, query: ExemptionQuer
     rows = await load_exemption_rows(connection, vpd, person, since)
     people = await load_individuals(connection, vpd, {row.person_id for row in rows})
     by_record = index_by_record(people)
-    # 0.3.0 does not know this table, so someone whom it erased may still have a row.
     known = [row for row in rows if row.person_id in by_record]
     return [_describe(row, by_record[row.person_id], today, reveal=query.reveal) for row in known]
 

@@ -98,7 +98,7 @@ class MonthCloser:
         return True
 
     async def _open_ended(self, run: StepRun) -> Mapping[str, int]:
-        """Open a month in which this release never ran, such as one that an earlier release had yet to store."""
+        """Open a month that has ended without being opened, as when the service did not run in it."""
         trust = self._config.trust(run.vpd)
         if trust and run.day == find_month_end(run.day):
             async with self._work.unit() as uow:

@@ -24,7 +24,6 @@ from services.competency.reporting.statistics.figures import Figures, add_counts
 from services.competency.training.mappings.catalogue_changes.store import has_open_change
 from shared.common.clock import find_day_end
 from shared.config import BridgeConfig
-from shared.config.defaults import EVERY_FATE
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import MonthStaffRequested, SourcesApplied
 from shared.events.month_ends import Source
@@ -58,7 +57,7 @@ class MonthStep:
         if applied is None or datetime.fromisoformat(applied.at).date() < self._now.date():
             return await self._wait([waits.NOT_REPORTED])
         if month.order is None:
-            is_stored = await open_months.is_decided(self._connection, month.vpd, month.day)  # by an earlier release
+            is_stored = await open_months.is_decided(self._connection, month.vpd, month.day)
             if is_stored or waits.is_before_feed(applied, month.day):
                 return await self._finish()
             if await was_planning(self._connection, month):
@@ -225,8 +224,7 @@ class MonthStep:
             return [waits.APPLYING]
         doubts = await watch.list_doubts(self._connection, month.vpd, month.day)
         gaps = [Gap("doubt", sentence) for sentence in doubts]
-        trust = self._config.last_said_of(month.vpd)
-        if trust and trust.has_default(EVERY_FATE) and await has_open_change(self._connection, month.vpd, month.day):
+        if await has_open_change(self._connection, month.vpd, month.day):
             gaps.append(waits.CATALOGUE_UNSETTLED)
         if gaps and not month.had_rule_doubt:
             await open_months.update_month(self._connection, month, had_rule_doubt=True)

@@ -66,13 +66,13 @@ async def _load_past_settings(connection: Connection, config: BridgeConfig, mont
     version = await load_version(connection, month.vpd, config, number)
     if month.settings is None:
         return version
-    configured = ComplianceSettings.model_validate(month.settings, extra="ignore")
+    configured = ComplianceSettings.model_validate(month.settings)
     return configured if number == BRIDGE_YAML else configured.with_requirements(version)
 
 
 async def _load_past_mappings(connection: Connection, config: BridgeConfig, month: OpenMonth) -> MappingSet:
     number = await MAPPINGS.find_past_version(connection, month.vpd, month.day)
     if number == BRIDGE_YAML and month.mappings is not None:
-        return mappings_from_json(month.mappings, stored=True)
+        return mappings_from_json(month.mappings)
     trust = config.last_said_of(month.vpd)
     return await load_mappings(connection, month.vpd, number, lambda: mappings_from_config(trust))

@@ -17,7 +17,6 @@ from services.competency.reporting.requirement_changes.empty_files import find_e
 from services.competency.reporting.requirement_changes.findings import allow_for_starters, update_findings
 from services.competency.versioning.store import REQUIREMENTS
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.defaults import STARTERS_NO_JUMP
 from shared.db.engine import Connection, autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 
@@ -60,7 +59,7 @@ class RequirementWatcher:
         inputs = f"{state.data_version}{self._checksums[vpd]}/{today}"
         now = self._work.clock.now().replace(microsecond=0)
         before = state.census
-        if before and trust.has_default(STARTERS_NO_JUMP):
+        if before:
             before = allow_for_starters(before, unapproved)
         if not (state.has_findings or update_findings([], before, unapproved, census, now)):
             async with autocommit(self._work.engine) as connection:

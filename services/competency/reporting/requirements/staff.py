@@ -32,7 +32,6 @@ class Staff(msgspec.Struct, frozen=True, gc=False):
     staff_group: str = ""
     position_name: str = ""
     state: str = ""
-    """Empty, like the fields below, in a row of an earlier release until the person is republished."""
     email: str = ""
     manager_person_id: str = ""
     job_role: str = ""

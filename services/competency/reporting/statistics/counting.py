@@ -132,9 +132,7 @@ def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements
         by_subject, by_level = _count_each(subjects, span), _count_each(levels, span)
         groups.append(Group(key.organisation_id, key.organisation_ids, key.staff_group, counts, by_subject, by_level))
     organisations = list_organisations(requirements.organisations, members)
-    return Figures(
-        extract_rules(requirements), groups, organisations, list_subject_titles(requirements), has_levels=True
-    )
+    return Figures(extract_rules(requirements), groups, organisations, list_subject_titles(requirements))
 
 
 def _fill_columns(members: Sequence[Member], expiries: ExpiryTable, day: date) -> dict[Requirement, bytes]:

@@ -5,7 +5,6 @@ end be stored in this form and then filtered and grouped like current figures.
 """
 
 from collections.abc import Iterable
-from datetime import date
 
 import msgspec
 
@@ -15,7 +14,6 @@ from services.competency.reporting.requirements.rule_warnings import find_unreso
 from services.competency.reporting.requirements.subject_targets import resolve_targets
 from services.competency.reporting.requirements.targets import split_level_key
 from services.competency.reporting.statistics.scope import ComplianceScope, Member
-from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 
@@ -115,12 +113,12 @@ class Figures(msgspec.Struct, frozen=True):
     organisations: list[Organisation]
     subject_titles: dict[str, str]
     """Of subjects and their levels."""
-    has_levels: bool = False
-    """False in a month end of release 0.2 or earlier, which also lacks the people without requirements."""
+    has_levels: bool = True
+    """False if a stored month has only whole subjects. It then also lacks the people without requirements."""
     estimated_people: int = 0
     """In a month end, the people for whom ESR's records begin only after that day."""
-    silent_since: date | None = None
-    """In a month of release 0.3, the date of ESR's last file if that is before the day."""
+    remarks: list[str] = []
+    """Caveats about how a stored month was counted."""
     lacks: list[str] = []
     """What was missing or in doubt when the month was counted."""
     had_holds: bool = False
@@ -132,15 +130,9 @@ class Figures(msgspec.Struct, frozen=True):
     post_gaps: Json = {}
     """A ``shared.contracts.staff.post_gaps.PostGaps``."""
 
-    def list_caveats(self, *, is_late: bool) -> list[str]:
+    def list_caveats(self) -> list[str]:
         """Return what a reader of a stored month end needs to know about it."""
-        caveats = list(self.lacks)
-        if not self.has_levels:
-            caveats.append("This month was stored before the bridge counted levels, so it shows whole subjects.")
-            if is_late:
-                caveats.append("It was counted from the staff of the day on which it was stored.")
-        if self.silent_since:
-            caveats.append(f"ESR's last file was dated {format_day(self.silent_since)}, so later changes are missing.")
+        caveats = [*self.lacks, *self.remarks]
         if self.estimated_people:
             people = format_count(self.estimated_people, "person", "people")
             caveats.append(f"For {people} in the trust, ESR's records begin after this day, so later ones were used.")

@@ -102,7 +102,7 @@ class FigureTables:
             gaps=self._gaps,
             stored_on=stored_on,
         )
-        self.caveats = figures.list_caveats(is_late=stored_on is not None and stored_on > scope.day)
+        self.caveats = figures.list_caveats()
         self.description.notes += self.caveats
         if self.description.requirements.warning:
             self.caveats.insert(0, self.description.requirements.warning)

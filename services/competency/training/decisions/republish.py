@@ -37,7 +37,7 @@ def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
 async def _publish_decisions(deriver: DecisionDeriver, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of decisions, ordered by person, source and key."""
     mappings = await deriver.lock_mappings(uow, [vpd])
-    withdraws = deriver.withdraws_removed(vpd, mappings[vpd])
+    withdraws = mappings[vpd].on_removal == "withdraw"
     last_key = after.split(_CURSOR_SEPARATOR) if after else []
     rows = await load_decision_page(uow.connection, vpd, last_key, limit)
     decisions = [(row, msgspec.convert(row.decision, Decision)) for row in rows]

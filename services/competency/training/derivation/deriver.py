@@ -45,7 +45,6 @@ from services.competency.training.translation.spelling import respell_certificat
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.defaults import EVERY_FATE, REMOVALS_WITHDRAWN, SHORT_RECORDS_END
 from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
@@ -74,10 +73,7 @@ class DecisionDeriver:
         self._config = config
         self._facts = facts
         self._clock = clock
-        self._ending_short_records = {trust.vpd for trust in config.trusts if trust.has_default(SHORT_RECORDS_END)}
-        self._withdrawing = {trust.vpd for trust in config.trusts if trust.has_default(REMOVALS_WITHDRAWN)}
-        self.with_fates = {trust.vpd for trust in config.trusts if trust.has_default(EVERY_FATE)}
-        """The trusts in which unmapped training is accounted for."""
+        self.vpds = {trust.vpd for trust in config.trusts}
         built_in = list_profiles()
         self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
         """The trusts whose ESR may not know our references, so that ``outbound`` needs to see its records."""
@@ -85,12 +81,6 @@ class DecisionDeriver:
     def summarise(self, vpd: str, active: Iterable[Decision], ever: Iterable[Decision]) -> TrainingHistory:
         """Return a person's training history. ``ever`` includes the removed decisions."""
         return summarise_history(active, list_sent_competences(ever) if vpd in self.with_own_profile else ())
-
-    def withdraws_removed(self, vpd: str, mappings: MappingSet) -> bool:
-        """Whether the LMS loses its copy of an achievement that ESR removes."""
-        if mappings.sets_on_removal:
-            return mappings.on_removal == "withdraw"
-        return vpd in self._withdrawing
 
     def is_planning(self, vpd: str) -> bool:
         """Whether the trust has yet to go live."""
@@ -112,7 +102,7 @@ class DecisionDeriver:
             if locked.configured is None:
                 mappings[vpd] = await self.load_mappings(uow, vpd, locked.version)
             else:
-                mappings[vpd] = mappings_from_json(locked.configured, stored=True)
+                mappings[vpd] = mappings_from_json(locked.configured)
         return mappings
 
     async def load_mappings(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
@@ -180,7 +170,7 @@ class DecisionDeriver:
                 continue
             # Long histories take seconds in all, during which calls to the broker would time out.
             await asyncio.sleep(0)
-            withdraws = self.withdraws_removed(vpd, mappings[vpd])
+            withdraws = mappings[vpd].on_removal == "withdraw"
             cause = _latest_cause(affected[key], person.facts)
             misread = list_removed_as_misread(person.facts)
             publisher = _Publisher(uow, key, cause, withdraws, misread, state.recalls, changes)
@@ -202,7 +192,6 @@ class DecisionDeriver:
             day=day,
             refusals=list_refusals(stored),
             confirmed=confirmed,
-            ends_short_records=person.vpd in self._ending_short_records,
             has_own_profile=person.vpd in self.with_own_profile,
         )
         decided = decide_person(person.facts, person.catalogue)
@@ -213,7 +202,7 @@ class DecisionDeriver:
         _apply_decisions(publisher, decided, stored)
         history = self.summarise(person.vpd, decided.values(), chain(earlier.values(), decided.values()))
         coverage = FULL_COVERAGE
-        if person.vpd in self.with_fates and person.state.state and not publisher.key[1].startswith(NON_STAFF_PREFIX):
+        if person.state.state and not publisher.key[1].startswith(NON_STAFF_PREFIX):
             coverage = build_coverage(person.state, person.facts, decided.values(), person.presumption, decide_person)
         published = self.summarise(person.vpd, active_decisions(stored).values(), earlier.values())
         if history != published or coverage != person.state.coverage:
@@ -278,7 +267,7 @@ class _Person:
 def _describe_source(
     key: PersonKey, person: _Person, decided: Dictionary[tuple[str, str], Decision], day: date
 ) -> TrainingSource:
-    facts = respell_certifications(person.facts, person.catalogue, decided)
+    facts = respell_certifications(person.facts, person.catalogue)
     completions = read_lms_records(facts, day).live
     return TrainingSource("-".join(key), list(decided.values()), completions, person.catalogue, person.state.recalls)
 

@@ -36,7 +36,7 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
         element = records.read(record, Element)
         if not (element.competence_id or element.competency_name):
             raise RecordError(RecordCode.R101, "competence_id or competency_name is mandatory")
-        data.setdefault("competency_name", "")  # the previous release cannot read a fact without it
+        data.setdefault("competency_name", "")  # a record without it equals one in which it is empty
         if element.achieved and not (element.person_id and element.date_from):
             raise RecordError(RecordCode.R101, "an achievement must include person_id and date_from")
         return Fact(vpd, record.entity, element.competency_element_id, "", element.person_id, record.version, data)

@@ -35,7 +35,7 @@ class ActiveMappings:
         findings = [finding for finding in check_names(self.catalogue, self.confirmed) if finding.needs_confirmation]
         if self.is_from_settings:
             return findings
-        # 0.3.0 asked about a draft's subjects too, but kept no record of the answer.
+        # Whoever applied the draft was asked about its subjects.
         return [finding for finding in findings if finding.code != MappingCode.MW10]
 
 
@@ -49,8 +49,8 @@ async def load_active(
         definitions = decode_definitions(row.definitions, frameworks[row.vpd])
         certifications = msgspec.convert(row.certifications or [], list[ListedCertification])
         listed = {certification.idnumber: certification for certification in certifications}
-        catalogue = Catalogue(definitions, mappings_from_json(row.content, stored=True), listed, frameworks[row.vpd])
-        confirmed = mappings_from_json({"mappings": row.confirmed}, stored=True).mappings
+        catalogue = Catalogue(definitions, mappings_from_json(row.content), listed, frameworks[row.vpd])
+        confirmed = mappings_from_json({"mappings": row.confirmed}).mappings
         loaded.append(ActiveMappings(row.vpd, row.version == BRIDGE_YAML, catalogue, confirmed))
     return loaded
 

@@ -85,13 +85,10 @@ class MappingCommands(VersionCommands[MappingSet]):
         from services.competency.training.mappings.catalogue_changes.views import load_open_changes  # noqa: PLC0415
 
         shown = await super().show(vpd)
-        if vpd in self._deriver.with_fates:
-            async with self._work.unit() as uow:
-                active = await self._load_active_catalogue(uow, vpd)
-                changes = await load_open_changes(uow.connection, vpd, active, self._work.clock.today())
-            shown.changes = changes.describe(
-                mappings_from_json(shown.draft.content if shown.draft else {}, stored=True)
-            )
+        async with self._work.unit() as uow:
+            active = await self._load_active_catalogue(uow, vpd)
+            changes = await load_open_changes(uow.connection, vpd, active, self._work.clock.today())
+        shown.changes = changes.describe(mappings_from_json(shown.draft.content if shown.draft else {}))
         return shown
 
     async def settle(self, vpd: str, request: SettleRequest) -> SavedDraft:
@@ -116,7 +113,7 @@ class MappingCommands(VersionCommands[MappingSet]):
     async def check_catalogues(self) -> int:
         """Compare the catalogue of each trust for which that is due, and return their number."""
         async with self._work.reading() as connection:
-            due = await catalogue_store.list_due(connection, self._deriver.with_fates, self._work.clock.today())
+            due = await catalogue_store.list_due(connection, self._deriver.vpds, self._work.clock.today())
         for vpd in due:
             async with self._work.unit() as uow:
                 status = await self.versions.lock_exclusive(uow.connection, vpd)
@@ -224,7 +221,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             found = await versions.load_stored_settings(connection, vpds)
         stored = {vpd: found.get(vpd, versions.StoredSettings()) for vpd in sorted(vpds)}
         changed = [vpd for vpd in stored if stored[vpd].mappings != mappings_to_json(configured[vpd])]
-        reframed = {vpd for vpd in stored if stored[vpd].framework != self._identify_reading(vpd)}
+        reframed = {vpd for vpd in stored if stored[vpd].framework != self.get_framework(vpd).checksum}
         self.with_refused_edit.difference_update(vpds)
         for vpd in changed:
             await self._store_configured(vpd, configured[vpd])
@@ -246,11 +243,6 @@ class MappingCommands(VersionCommands[MappingSet]):
                 await self.versions.update_version(uow.connection, vpd, status.version, content=self._to_json(after))
             await self._on_activated(uow, vpd, before, after)
 
-    def _identify_reading(self, vpd: str) -> str:
-        """Return a text that changes with the framework, and when a trust begins to account for unmapped training."""
-        checksum = self.get_framework(vpd).checksum
-        return f"{checksum}+fates" if vpd in self._deriver.with_fates else checksum
-
     async def _adopt_framework(self, vpd: str) -> None:
         """Derive everyone again, because any competence may now mean something else."""
         async with self._work.unit() as uow:
@@ -259,7 +251,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             names = list_references(catalogue.definitions.values())
             certifications = sorted({row.certification for row in catalogue.mapping_set.mappings})
             await queue.enqueue(uow.connection, vpd, names, certifications)
-            await versions.save_framework(uow.connection, vpd, self._identify_reading(vpd))
+            await versions.save_framework(uow.connection, vpd, self.get_framework(vpd).checksum)
         await self.draft_successors(vpd)
 
     async def _store_configured(self, vpd: str, configured: MappingSet) -> None:
@@ -359,7 +351,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         if before.dates.period != after.dates.period:  # also for competences that are not mapped
             names += list_references(item for item in catalogue.definitions.values() if item.earlier_periods)
         people = await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
-        if vpd in self._deriver.with_fates and before != after:
+        if before != after:
             await enqueue_concerned(uow.connection, vpd, before, catalogue, self._work.clock.today())
             await self._check_catalogue(uow, vpd, catalogue)
         return people

@@ -40,7 +40,7 @@ async def load_questions(connection: AsyncConnection, vpd: str) -> list[Question
     columns = MAPPING_VERSIONS.c
     query = select(MAPPING_VERSIONS).where(columns.vpd == vpd, columns.state == UNANSWERED).order_by(columns.version)
     return [
-        Question(row.version, ReplacedMapping(mappings_from_json(row.content, stored=True).mappings), row.at)
+        Question(row.version, ReplacedMapping(mappings_from_json(row.content).mappings), row.at)
         for row in await connection.execute(query)
     ]
 
@@ -92,7 +92,7 @@ class ChangedMappings(NamedTuple):
 async def lock_changed_mappings(connection: AsyncConnection) -> list[ChangedMappings]:
     """Return the trusts whose mappings, framework or competences have changed since their last list."""
     return [
-        ChangedMappings(row.vpd, mappings_from_json(row.content or {}, stored=True), row.basis)
+        ChangedMappings(row.vpd, mappings_from_json(row.content or {}), row.basis)
         for row in await connection.execute(_LOCK_CHANGED)
     ]
 
@@ -113,7 +113,6 @@ async def load_mapped_list(connection: AsyncConnection, vpd: str) -> MappedList 
     return MappedList(vpd, row.mapped, row.mapped_number, row.competences) if row else None
 
 
-# A decision that was stored without provenance shows its copy only by its verdict.
 _COPIED: Final = text("""
 SELECT d.source, c.competence_id, c.certification, CAST(c.day AS date), count(*) AS records
 FROM competency.decisions d CROSS JOIN LATERAL (

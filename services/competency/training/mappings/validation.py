@@ -61,7 +61,7 @@ def find_contradictions(catalogue: Catalogue) -> list[MappingFinding]:
 def find_obstacles(edited: Catalogue, active: MappingSet) -> list[MappingFinding]:
     """Return the contradictions and unconfirmed names that an edit of ``bridge.yaml`` adds to the active mappings.
 
-    ME04 and ME05 are only reported, because a file that has them worked in 0.3.0.
+    ME04 and ME05 are only reported, and do not keep an edit from taking effect.
     """
     known = {finding.message for finding in find_contradictions(Catalogue(edited.definitions, active))}
     rows = _number_rows(edited)

@@ -8,12 +8,11 @@ from typing import Literal
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry, choose_entries, compute_checksum
 from services.competency.training.recalls.opening import (
-    PEOPLE_PER_PAGE,
     find_competence_ids,
     save_recall,
     select_entries,
 )
-from services.competency.training.recalls.selection import CompletionKey, Criteria, is_still_mapped
+from services.competency.training.recalls.selection import Criteria, is_still_mapped
 from services.competency.training.store import queue
 from services.competency.training.store.definitions import load_catalogue, load_definitions
 from services.competency.training.store.mapping_versions import load_active_mappings
@@ -44,8 +43,6 @@ class RecallCommands:
         """Store the selected training, to wait for approval."""
         _check_selection(request)
         criteria = await self._resolve(vpd, request)
-        if criteria.files and criteria.files["lms"]:
-            criteria = replace(criteria, published_from=await self._fetch_publications(vpd))
         async with self._work.reading() as connection:
             entries = await select_entries(connection, vpd, criteria)
         if not entries:
@@ -130,16 +127,6 @@ class RecallCommands:
             numbers = await self._client.call(operation, name=name, since=selection.since, until=selection.until)
             criteria = replace(criteria, files={source: set(found) for source, found in numbers.items()})
         return criteria
-
-    async def _fetch_publications(self, vpd: str) -> dict[CompletionKey, int]:
-        async with self._work.reading() as connection:
-            people = await store.list_with_completions(connection, vpd)
-        published_from: dict[CompletionKey, int] = {}
-        for start in range(0, len(people), PEOPLE_PER_PAGE):
-            page = people[start : start + PEOPLE_PER_PAGE]
-            copies = await self._client.call(contract.LIST_COPIES.at(vpd), person_ids=page)
-            published_from |= {(copy.person_id, copy.key): copy.file_no for copy in copies.in_esr if copy.file_no}
-        return published_from
 
 
 def _check_selection(selection: Selection) -> None:

@@ -11,10 +11,8 @@ from typing import TYPE_CHECKING, Final
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry
 from services.competency.training.recalls.selection import Criteria, select_records, select_shared_copies
-from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Definition
 from services.competency.training.translation.decision import Decision
-from services.competency.training.translation.legacy import add_missing_provenance
 from services.competency.training.translation.recall_rulings import RecalledRecord
 from services.competency.versioning.store import MAPPINGS
 from shared.db.engine import Connection
@@ -63,8 +61,7 @@ async def _read_decisions(
     for start in range(0, len(people), PEOPLE_PER_PAGE):
         keys = [(vpd, person_id) for person_id in people[start : start + PEOPLE_PER_PAGE]]
         for (_, person_id), stored in (await load_decisions(connection, keys)).items():
-            decisions = {identity: stored[identity].decision for identity in sorted(stored)}
-            yield person_id, list(add_missing_provenance(decisions, PersonState(), ()).values())
+            yield person_id, [stored[identity].decision for identity in sorted(stored)]
 
 
 async def save_recall(

@@ -1,7 +1,7 @@
 """Picks the training that a recall covers from one person's decisions. No I/O."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import date
 
 from services.competency.training.translation.arrival import get_arrival, identify_origin
@@ -31,15 +31,13 @@ class Criteria:
     """The numbers of the files that brought it, by source."""
     sent: Collection[CompletionKey] | None = None
     """The contents of the file that took it to ESR."""
-    published_from: Mapping[CompletionKey, int] = field(default_factory=dict)
-    """The LMS file from which each completion was published. Release 0.3 kept no other trace of its arrival."""
     placements: Collection[str] = ()
     """The keys of other trusts' records that are linked for a placement."""
 
 
 def select_records(person_id: str, decisions: Sequence[Decision], criteria: Criteria) -> Iterator[RecalledRecord]:
     """Yield a record for each selected decision. ``decisions`` includes the removed ones."""
-    arrivals = _find_arrivals(person_id, decisions, criteria)
+    arrivals = _find_arrivals(decisions)
     for decision in decisions:
         if decision.why == RECALLED or criteria.origin not in ("", decision.source):
             continue
@@ -98,7 +96,7 @@ def _is_shared_as(origin: RecalledRecord, decision: Decision) -> bool:
     return origin.certification == decision.certification
 
 
-def _find_arrivals(person_id: str, decisions: Sequence[Decision], criteria: Criteria) -> dict[tuple[str, ...], int]:
+def _find_arrivals(decisions: Sequence[Decision]) -> dict[tuple[str, ...], int]:
     """Return the first file of each origin, so that a file which only repeats training does not select it."""
     arrivals: dict[tuple[str, ...], int] = {}
     for decision in decisions:
@@ -106,8 +104,7 @@ def _find_arrivals(person_id: str, decisions: Sequence[Decision], criteria: Crit
             continue
         origin = identify_origin(decision)
         arrival = get_arrival(decision)
-        published_from = criteria.published_from.get((person_id, decision.key), arrival)
-        arrivals[origin] = min(arrival, published_from, arrivals.get(origin, arrival))
+        arrivals[origin] = min(arrival, arrivals.get(origin, arrival))
     return arrivals
 
 

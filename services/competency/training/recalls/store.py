@@ -10,7 +10,7 @@ import msgspec
 from sqlalchemy import func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import DECISIONS, PEOPLE, RECALLED_RECORDS, RECALLS
+from services.competency.schema import PEOPLE, RECALLED_RECORDS, RECALLS
 from services.competency.training.translation.recall_rulings import RecalledRecord
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
 from shared.errors import DecisionError
@@ -92,12 +92,6 @@ async def set_state(
 async def list_candidates(connection: AsyncConnection, vpd: str, name: str) -> list[str]:
     """Return the people with training in this certification or course, or with any if it is empty."""
     return list(await connection.scalars(_CANDIDATES, {"vpd": vpd, "name": name}))
-
-
-async def list_with_completions(connection: AsyncConnection, vpd: str) -> list[str]:
-    """Return the people with a completion that was published for ESR."""
-    query = select(DECISIONS.c.person_id).where(DECISIONS.c.vpd == vpd, DECISIONS.c.verdict == "to_esr")
-    return list(await connection.scalars(query.distinct()))
 
 
 async def list_linked(connection: AsyncConnection, vpd: str) -> list[str]:

@@ -16,15 +16,8 @@ from shared.db.bulk import build_unnest, execute_bulk
 
 ConfirmationEvent = events.CompletionAnswer | events.ConfirmationOverdue
 
-LAST_SENT_FIRST: Final = """CASE WHEN a.file_number > 0 THEN a.file_number ELSE (
-    SELECT coalesce(max(e.file_number), 0) FROM competency.answers e
-    WHERE (e.vpd, e.person_id, e.key) = (a.vpd, a.person_id, a.key) AND e.sent_file < a.sent_file
-    AND e.heard_at <= a.heard_at) END DESC, a.sent_file DESC, a.position DESC"""
-"""SQL order of a completion's answers ``a``.
-
-Releases before 0.4.0 store no number, but their files' names sort. Such an answer follows a numbered one only if the
-installation went back to that release.
-"""
+LAST_SENT_FIRST: Final = "a.file_number DESC, a.sent_file DESC, a.position DESC"
+"""SQL order of a completion's answers ``a``. Files that have no number come first, in the order of their names."""
 
 
 def filter_confirmations(received: Iterable[events.Event]) -> list[ConfirmationEvent]:

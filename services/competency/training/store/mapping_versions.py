@@ -68,11 +68,11 @@ async def load_mappings(
     """
     if number == BRIDGE_YAML:
         stored = (await load_stored_settings(connection, [vpd])).get(vpd, StoredSettings())
-        return read_configured() if stored.mappings is None else mappings_from_json(stored.mappings, stored=True)
+        return read_configured() if stored.mappings is None else mappings_from_json(stored.mappings)
     row = await MAPPINGS.get_version(connection, vpd, number)
     if row is None:
         raise DecisionError(f"mappings version {number} does not exist")
-    return mappings_from_json(row.content, stored=True)
+    return mappings_from_json(row.content)
 
 
 _LOCK_SHARED: Final = text(f"""

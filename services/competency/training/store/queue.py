@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import REDERIVE_QUEUE, UNMAPPED_COMPETENCES
 from shared.db.bulk import build_bulk_insert
-from shared.db.conditions import any_of, has_rows
+from shared.db.conditions import has_rows
 
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import UnmappedTraining
@@ -58,7 +58,6 @@ async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey])
 
 async def enqueue_reviews(connection: AsyncConnection, day: date) -> None:
     """Queue the people whose decisions may have changed by ``day`` without a new fact."""
-    await connection.execute(_ENQUEUE_UPGRADED)
     keys = [(row.vpd, row.person_id) for row in await connection.execute(_DUE_REVIEWS, {"day": day})]
     if keys:
         await enqueue_people(connection, keys)
@@ -131,11 +130,6 @@ _ENQUEUE: Final = text(
 
 _ENQUEUE_PEOPLE: Final = build_bulk_insert(REDERIVE_QUEUE, ("vpd", "person_id"), on_conflict="ignore")
 
-_ENQUEUE_UPGRADED: Final = text(
-    "WITH taken AS (DELETE FROM competency.upgrade_queue RETURNING vpd, person_id) "
-    "INSERT INTO competency.again (vpd, person_id) SELECT * FROM taken ORDER BY 1, 2 ON CONFLICT DO NOTHING"
-)
-
 # The day is cleared when the person is derived, so that the queue is always locked before the people.
 _DUE_REVIEWS: Final = text("SELECT vpd, person_id FROM competency.people WHERE review_on <= :day")
 
@@ -162,4 +156,4 @@ _UNMAPPED: Final = text(
 
 HAS_QUEUED: Final = has_rows("competency.again")
 
-HAS_REVIEWS: Final = any_of(has_rows("competency.people", "review_on <= :today"), has_rows("competency.upgrade_queue"))
+HAS_REVIEWS: Final = has_rows("competency.people", "review_on <= :today")

@@ -49,7 +49,7 @@ def _is_same(record: LmsRecord, corrected: LmsRecord) -> bool:
 def _find_corrections(records: Sequence[LmsRecord], lineage: Lineage) -> Iterator[tuple[LmsRecord, LmsRecord]]:
     """Yield each completion with each later one that corrects it.
 
-    Completions that already count side by side stay: the reference is then not unique, or an earlier release read them.
+    Completions that already count side by side stay, because their reference may not be unique.
     """
     counting = lineage.counting & {record.completion.key for record in records}
     newest_first = sorted(records, key=lambda record: record.fact.version.order, reverse=True)

@@ -31,7 +31,6 @@ from services.competency.training.translation.decision import (
     PreviousDecisions,
 )
 from services.competency.training.translation.disagreements import flag_disagreements
-from services.competency.training.translation.legacy import add_missing_provenance
 from services.competency.training.translation.lineage import Lineage
 from services.competency.training.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
 from services.competency.training.translation.misread_elements import (
@@ -78,7 +77,6 @@ def decide(
     refusals: Mapping[str, str] | None = None,
     confirmed: Mapping[str, str] | None = None,
     *,
-    ends_short_records: bool = False,
     has_own_profile: bool = False,
 ) -> dict[tuple[str, str], Decision]:
     """Decide what each of one person's facts means.
@@ -86,11 +84,10 @@ def decide(
     ``known`` is the person's state from ``people``. ``before`` holds all earlier decisions, including removed ones. An
     achievement that expired before the business ``day`` is not written to the LMS as a certification. ``refusals``
     identifies, by decision key, the last item sent to ESR if ESR refused its content. ``confirmed`` has the day of
-    the training in each that ESR loaded. ``ends_short_records`` is the default ``SHORT_RECORDS_END``.
+    the training in each that ESR loaded.
     """
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
-    all_facts = respell_certifications(facts, catalogue, before)
-    before = add_missing_provenance(before, person, all_facts)
+    all_facts = respell_certifications(facts, catalogue)
     before = revive_completions(before, person.recalls)
     lineage = Lineage(before)
     lms = read_lms_records(all_facts, None if day == date.min else day)
@@ -100,7 +97,7 @@ def decide(
     imports = shared_imports.read_imports(all_facts, person, catalogue, before)
     shared_days = shared_imports.list_shared_days(imports, before)
     identities = lineage.assign_identities(lms.live)
-    lms_expiries = {record.certification_day: record.last_expiry for record in lms.live} if ends_short_records else {}
+    lms_expiries = {record.certification_day: record.last_expiry for record in lms.live}
     elements = mark_misread(list_elements(all_facts, catalogue, lineage), all_facts)
     if has_own_profile:
         elements = mark_miswritten(elements, catalogue, lineage)
@@ -160,7 +157,7 @@ def _decide_completions(
 ) -> Iterator[Decision]:
     """Yield the decisions on the LMS's live completions. ``copies`` has the keys of those that the bridge wrote."""
     for record in lms.live:
-        for decision in decide_completion(record, context, in_esr, before, is_copy=record.completion.key in copies):
+        for decision in decide_completion(record, context, in_esr, is_copy=record.completion.key in copies):
             yield apply_basis_rules(decision, context.catalogue.mapping_set.basis, before, confirmed)
 
 

@@ -40,8 +40,6 @@ class LmsRecord(msgspec.Struct, gc=False):
     """The days that it had before someone edited it, the latest first."""
     impossible_day: date | None = None
     """The day that someone has changed it to, if that cannot be right. The edit is then not applied."""
-    extended_to: date | None = None
-    """The later expiry that its current row has been given while the renewal window was open."""
     basis: str = ""
     """The last basis reported for its day. A row without one, or a completion file, takes nothing away."""
 
@@ -225,7 +223,6 @@ def _choose_expiries(by_key: dict[str, LmsRecord], rows: list[ReportRow]) -> Non
             continue
         if row.expires_on and row.status == "window-open":
             # The history has the expiry with which the window opened. A later one is only more time to retrain.
-            record.extended_to = row.expires_on if row.expires_on > expiry else None
             expiry = min(expiry, row.expires_on)
         elif row.expires_on and row is newest[row.user_idnumber, row.certification_idnumber]:
             expiry = row.expires_on

@@ -53,8 +53,6 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The completion's present key: account, certification and time."""
     day: str = ""
     lms_expiry: str = ""
-    ignores_extension: bool = False
-    """Whether the expiry for ESR leaves out any extension. Earlier releases sent them, and those are not taken back."""
     is_undated: bool = False
     """Whether it is known only from a report row that has lost its expiry, and so does not count for compliance."""
     completion_basis: str = ""
@@ -69,8 +67,6 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     is_left_over: bool = False
     """Whether it is a copy of training that ESR has since ended, corrected or removed."""
     is_mapped: bool = False
-    ignores_case: bool = False
-    """Whether an unmapped completion may take a mapping with other capitals. Those of earlier releases may not."""
     earlier_days: tuple[str, ...] = ()
     """The days under which it was sent to ESR before it was corrected."""
     earlier_competences: tuple[str, ...] = ()

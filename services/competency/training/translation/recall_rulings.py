@@ -6,7 +6,7 @@ from typing import Final, Literal
 import msgspec
 
 RECALLED: Final = "recalled"
-"""The ``why`` of a decision on recalled training. It is no verdict, because release 0.3 could not read a new one."""
+"""The ``why`` of a decision on recalled training."""
 
 
 class RecalledCopy(msgspec.Struct, frozen=True, order=True, gc=False):

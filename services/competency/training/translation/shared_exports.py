@@ -67,7 +67,7 @@ def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[Sha
             by_element[element] = SharedTraining(
                 source=source.key,
                 identity=element,
-                # Within a trust the ID is unique, and keeping it finds evidence that an earlier release wrote.
+                # Within a trust the ID is unique, and the evidence in the LMS is identified by it.
                 element_id=element if link.purpose == "duplicate" else make_element_id(source.key, element),
                 competence_id=decision.competence_id,
                 competence_name=decision.competence_name,

@@ -21,7 +21,6 @@ from services.competency.training.translation.decision import Decision, Previous
 from services.competency.training.translation.lms_records import LmsRecord
 from services.competency.training.translation.provenance import NO_PROVENANCE, Provenance
 from services.competency.training.translation.recall_rulings import RECALLED
-from services.competency.training.translation.spelling import keeps_spelling
 from services.competency.training.translation.validity import (
     EARLY_RENEWAL_DAYS,
     describe_mistyped_expiry,
@@ -58,7 +57,7 @@ _Target = tuple[MappingRow | None, Definition | None]
 
 
 def decide_completion(
-    record: LmsRecord, context: PersonContext, in_esr: EsrAchievements, before: PreviousDecisions, *, is_copy: bool
+    record: LmsRecord, context: PersonContext, in_esr: EsrAchievements, *, is_copy: bool
 ) -> list[Decision]:
     """Derive the decisions for an LMS completion."""
     completion, catalogue = record.completion, context.catalogue
@@ -75,7 +74,6 @@ def decide_completion(
         is_undated=record.is_undated,
         completion_basis="" if is_copy else context.lineage.find_basis(record),
         is_mapped=is_mapped,
-        ignores_case=not (is_mapped or keeps_spelling(identity, before)),
         conflict=None if is_copy else _describe_impossible_edit(record),
     )
     base = Decision("lms", identity, "not_staff", record.fact.version, certification=name, provenance=provenance)
@@ -184,7 +182,7 @@ def _decide_competence(
     sent = previous if previous is not None and previous.was_sent else None
     if sent is not None:
         days = {*sent.provenance.earlier_days, sent.achieved_on} - {base.provenance.day}
-        provenance = replace(base.provenance, is_mapped=True, ignores_case=False, earlier_days=tuple(sorted(days)))
+        provenance = replace(base.provenance, is_mapped=True, earlier_days=tuple(sorted(days)))
         base = replace(base, provenance=provenance)
     if definition is None:
         return replace(base, verdict="parked_competence", need=_name_missing_competence(row, previous))
@@ -199,11 +197,10 @@ def _decide_competence(
         course=completion.course_idnumber,
     )
     if row is None and sent is not None and sent.achieved_on == outgoing.achieved_on:
-        provenance = replace(outgoing.provenance, ignores_extension=sent.provenance.ignores_extension)
-        outgoing = replace(outgoing, expires_on=sent.expires_on, reason=sent.reason, provenance=provenance)
+        outgoing = replace(outgoing, expires_on=sent.expires_on, reason=sent.reason)
     else:
         rule = row or MappingRow(competence_id=definition.competence_id, certification=base.certification)
-        outgoing = _add_expiry(outgoing, record, rule, definition, sent, catalogue)
+        outgoing = _add_expiry(outgoing, record, rule, definition, catalogue)
     achievements = in_esr.get(version_family(definition), ())
     if sent is not None:  # ESR's record may be the one that we sent
         return check_esr_copy(track_versions(outgoing, sent, context), sent, achievements, context.day)
@@ -219,21 +216,11 @@ def _name_missing_competence(row: MappingRow | None, previous: Decision | None) 
 
 
 def _add_expiry(
-    outgoing: Decision,
-    record: LmsRecord,
-    row: MappingRow,
-    definition: Definition,
-    sent: Decision | None,
-    catalogue: Catalogue,
+    outgoing: Decision, record: LmsRecord, row: MappingRow, definition: Definition, catalogue: Catalogue
 ) -> Decision:
     """Return the decision with its mapping's expiry, and any doubts about that."""
     provenance = outgoing.provenance
-    extension = _find_sent_extension(record, sent)
-    if extension:
-        provenance = replace(provenance, lms_expiry=extension.isoformat())
-    else:
-        provenance = replace(provenance, ignores_extension=not provenance.is_copy)
-    expiry = catalogue.expiry(row, definition, record.day, extension or record.completion.expires_on)
+    expiry = catalogue.expiry(row, definition, record.day, record.completion.expires_on)
     warnings: tuple[str, ...] = ()
     if not provenance.is_copy:
         warnings = find_expiry_warnings(record.day, expiry, definition, row, catalogue, from_lms=True)
@@ -257,15 +244,6 @@ def _decide_unsent(outgoing: Decision, day: date, in_esr: Sequence[EsrAchievemen
     if reason:
         return replace(outgoing, verdict="held_by_esr", why=reason.code, reason=reason.sentence)
     return outgoing
-
-
-def _find_sent_extension(record: LmsRecord, sent: Decision | None) -> date | None:
-    """Return the extended expiry that an earlier release sent. It stays, so that an upgrade leaves ESR alone."""
-    if sent is None or sent.provenance.ignores_extension or record.extended_to is None:
-        return None
-    reported = sent.provenance.lms_expiry
-    is_extended = sent.achieved_on == record.day.isoformat() and reported > str(record.last_expiry)
-    return min(date.fromisoformat(reported), record.extended_to) if is_extended else None
 
 
 def check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchievement], today: date) -> Decision:

@@ -79,11 +79,11 @@ def _read_token(entry: ServiceToken) -> str:
     return token
 
 
-def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_may_decide: bool = True) -> Guard:
+def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
     """Return the authorisation dependency for every API route.
 
     ``bridge_token`` is shared by the services. Its holder can claim to act for anyone, so it is limited to
-    ``SHARED_TOKEN_RIGHTS``. A client with its own token acts under its own name.
+    ``SHARED_TOKEN_RIGHTS``, and makes no decision. A client with its own token acts under its own name.
     """
 
     async def check(request: Request, bearer: Bearer) -> AsyncIterator[None]:
@@ -105,7 +105,7 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_m
                 supplied |= _check_caller(caller, str(request.path_params.get("vpd", "")), right, operation, fields)
             elif right not in SHARED_TOKEN_RIGHTS:
                 raise _create_forbidden_error(right)
-        if caller is None and operation.is_decision and not shared_token_may_decide:
+        if caller is None and operation.is_decision:
             raise create_shared_token_error()
         credential = SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who
         with use_credential(credential), supply_fields(operation, supplied):

@@ -23,7 +23,7 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
     {
         "viewer": frozenset({Right.SEE, Right.REPORTS}),
         "learning manager": frozenset(
-            {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.NAMES, Right.MATCH, Right.DRAFT}
+            {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.MATCH, Right.DRAFT}
             | {Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS, Right.EXEMPT}
         ),
         "operator": frozenset(
@@ -66,7 +66,7 @@ class Caller:
     organisations: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The organisations that the role ``manager`` is limited to, by trust."""
     identity: Identity | None = None
-    """None for a token, a folder's user, and a session that began before release 0.4."""
+    """None for a token or a folder's user."""
 
     def rights(self, vpd: str) -> frozenset[Right]:
         """Return the caller's rights at a trust, or in part of it. A manager of no organisation has none."""

@@ -15,7 +15,7 @@ from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, SESSIONS, SIGN_INS
-from services.console.web.access.rights import ALL_ROLES, Caller, Identity
+from services.console.web.access.rights import Caller, Identity
 from shared.common.request_context import use_request
 from shared.config.console import SessionLimits
 
@@ -26,8 +26,6 @@ ATTEMPT_WINDOW: Final = timedelta(minutes=15)
 """The window in which sign-in attempts are counted."""
 ACTIVITY_UPDATE_INTERVAL: Final = timedelta(minutes=1)
 """How often a session's last activity is written, to avoid a write per request."""
-_FIRST_ROLES: Final = frozenset({"viewer", "learning manager", "operator", "approver", "auditor"})
-"""The roles in the column ``roles``. Earlier releases read only that column, and fail on a role they do not know."""
 
 Now = Callable[[], datetime]
 
@@ -79,7 +77,6 @@ class SessionStore:
                     id=hash_secret(cookie),
                     who=caller.who,
                     name=caller.name,
-                    roles={vpd: sorted(roles & _FIRST_ROLES) for vpd, roles in caller.roles.items()},
                     grants={
                         vpd: {"roles": sorted(roles), "organisations": list(caller.organisations.get(vpd, ()))}
                         for vpd, roles in caller.roles.items()
@@ -109,8 +106,8 @@ class SessionStore:
                 return None
             if by_hand and row.seen_at < now - ACTIVITY_UPDATE_INTERVAL:
                 await connection.execute(update(SESSIONS).where(condition).values(seen_at=now))
-        grants = row.grants or {vpd: {"roles": names, "organisations": []} for vpd, names in row.roles.items()}
-        roles = {vpd: frozenset(ALL_ROLES).intersection(grant["roles"]) for vpd, grant in grants.items()}
+        grants = row.grants
+        roles = {vpd: frozenset(grant["roles"]) for vpd, grant in grants.items()}
         organisations = {vpd: tuple(grant["organisations"]) for vpd, grant in grants.items() if grant["organisations"]}
         identity = Identity(**row.identity) if row.identity else None
         return Session(row.id, Caller(row.who, row.name, roles, organisations, identity), row.csrf)

@@ -79,21 +79,6 @@ DEAD_LETTERS: Final = Declaration(
     to see the causes, then [correct and replay the records](reference/dead-letters.md). Hold any that are waiting for
     someone else.
     """,
-    escalation=Alert(
-        "DeadLettersForgotten",
-        after="5m",
-        critical=True,
-        query=(
-            "max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200 "
-            'unless on (vpd) esrbridge_attention_acknowledged{what="dead-letters"}'
-        ),
-        summary="a dead letter has been open for more than 3 days",
-        advice="Fix the cause, then replay the record. Or put it on hold with a reason.",
-        runbook="""
-        A failed record has been open for three days, and a person is still without whatever it said. Give it an
-        owner with `esrbridge dead assign`, and [correct it](reference/dead-letters.md#correct-one-record).
-        """,
-    ),
 )
 
 REPLAYS: Final = Declaration(

@@ -244,7 +244,6 @@ RECORD_TYPE_UNKNOWN: Final = Declaration(
     "record-type-unknown",
     meaning="files from ESR have a record type that the profile does not know, so its lines are not loaded",
     advice="Add the record type to the profile, or list it under `kinds_records.ignore_silently`.",
-    severity=Severity.ADVANCE,
     page="files",
     section="files",
     command=NextCommand("files list"),

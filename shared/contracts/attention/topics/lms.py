@@ -284,7 +284,6 @@ UPCOMING_SUSPENSIONS: Final = Declaration(
     "upcoming-suspensions",
     meaning="the number of accounts to suspend on a coming day is over the trust's daily limit",
     advice="Check the leavers with HR, then approve or reject them in advance.",
-    severity=Severity.ADVANCE,
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=True,
@@ -303,7 +302,6 @@ ANNOUNCED_LEAVERS: Final = Declaration(
     "announced-leavers",
     meaning="many people leave on a coming day, and their accounts will be suspended unless someone objects",
     advice="If they are leaving, do nothing. Otherwise reject their suspensions, and have ESR corrected.",
-    severity=Severity.ADVANCE,
     page="guards",
     command=NextCommand("accounts upcoming"),
     needs_decision=False,
@@ -331,7 +329,6 @@ REJECTION_UNCORRECTED: Final = Declaration(
             "If they are staying, have the termination reversed in ESR. If they have left, approve the suspension."
         ),
     },
-    severity=Severity.ADVANCE,
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=False,

@@ -1,4 +1,4 @@
-"""Kinds of issue about the four outcomes. Only a trust with defaults 0.5 has them. A code is an outcome."""
+"""Kinds of issue about the four outcomes. A code is an outcome."""
 
 from typing import Final
 

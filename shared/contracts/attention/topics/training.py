@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
 
 NOTHING_MAPPED: Final = Declaration(
     "nothing-mapped",
@@ -84,8 +84,8 @@ UNEXPLAINED_IN_ESR: Final = Declaration(
     alert=Alert("UnexplainedCompletionsInEsr"),
     topic=Topic.TRAINING,
     runbook="""
-    They were sent before their basis was known, usually before an upgrade, and they still count.
-    [List them](hosting/upgrade-notes.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
+    They were sent before their basis was known, and they still count. The next command opens a
+    [recall](reference/recall.md) that lists them. Approve it for those that are false.
     """,
 )
 
@@ -444,7 +444,6 @@ TRAINING_ASSIGNS: Final = Declaration(
     "training-assigns",
     meaning="recording training still assigns people to its certification, so they must renew it in any job",
     advice="Set lms.plugin.assign to false to stop that, or to true to keep it.",
-    severity=Severity.ADVANCE,
     needs_decision=False,
     category=Category.NOTE,
     alert=Alert("TrainingAssigns"),

@@ -85,7 +85,7 @@ def describe_code(code: str) -> dict[str, str]:
     known = _CODES.get(code)
     description = {
         "code": code,
-        "meaning": known.meaning if known else "this release does not recognise the code",
+        "meaning": known.meaning if known else "the bridge does not recognise the code",
         "advice": OUTBOUND_ADVICE.get(code) or (known.advice if known else f"Ask ESR what the code means. {_CLASSIFY}"),
     }
     if isinstance(known, ConfirmationCode | CompletionCode):

@@ -178,4 +178,4 @@ _ROW_VERSIONS: Final = text(
         )
     )
 )
-"""A checksum of each row's transaction and position. Any write changes it, whichever process or release made it."""
+"""A checksum of each row's transaction and position. Any write changes it, whichever process made it."""

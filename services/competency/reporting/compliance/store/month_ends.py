@@ -30,8 +30,8 @@ class MonthEnd(NamedTuple):
         return _DECODER.decode(self.content)
 
     def decode_settings(self) -> ComplianceSettings:
-        """Return the settings that the figures follow, without any that a later release has added."""
-        return ComplianceSettings.model_validate_json(self.settings, extra="ignore")
+        """Return the settings that the figures follow."""
+        return ComplianceSettings.model_validate_json(self.settings)
 
 
 async def load_month_ends(connection: AsyncConnection, vpd: str, first: date, last: date) -> list[MonthEnd]:

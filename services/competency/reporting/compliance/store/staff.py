@@ -83,7 +83,7 @@ async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterab
 def _build_upsert(table: Table) -> TextClause:
     """Build an upsert in which the highest revision wins.
 
-    An equal revision is written too, so that a republished event fills columns that an upgrade has added.
+    An equal revision is written too, so that a republished event repairs a row.
     """
     names = [column.name for column in table.columns]
     return text(f"""

@@ -1,6 +1,6 @@
 """The ledger of each month. Entries are only added, and ``month_ends`` has the figures of the one in force.
 
-A month that closed by itself, or that an earlier release stored, gets its first entry when something else is added.
+A month that closed by itself gets its first entry when something else is added.
 """
 
 from datetime import date, datetime

@@ -125,7 +125,7 @@ async def _save_holds(connection: AsyncConnection, response: MonthHoldsListed) -
 async def _replace_people(
     connection: AsyncConnection, month: OpenMonth, snapshot: Snapshot, page: MonthStaffListed
 ) -> None:
-    if page.total != len(page.people) or snapshot.is_relisted:  # an earlier release lists everyone, in pages
+    if snapshot.is_relisted:
         return
     doubted = one_of(MONTH_PEOPLE.c.person_id, snapshot.doubted_people)
     await connection.execute(delete(MONTH_PEOPLE).filter_by(vpd=month.vpd, day=month.day).where(doubted))

@@ -99,7 +99,7 @@ async def recheck_requirements(connection: AsyncConnection, vpd: str) -> None:
 async def has_open_change(connection: AsyncConnection, vpd: str, day: date) -> bool:
     """Return whether a change that is still open affected people on a day, as seen by the second morning after it."""
     found_by = day + timedelta(days=2)
-    params = {"vpds": [vpd], "with_fates": [vpd], "day": day, "found_by": found_by.isoformat()}
+    params = {"vpds": [vpd], "day": day, "found_by": found_by.isoformat()}
     return bool(await connection.scalar(_UNSETTLED_SINCE, params))
 
 
@@ -222,8 +222,7 @@ SELECT vpd, COALESCE(e ->> 'change', '') AS change, e ->> 'since' AS since,
 FROM (SELECT c.vpd, e ->> 'key' AS entry, e FROM competency.catalogue_checks c, jsonb_array_elements(c.unsettled) e
     WHERE c.vpd = ANY(CAST(:vpds AS text[]))) unsettled
 FULL JOIN (SELECT DISTINCT vpd, entry, true AS has_gaps FROM ({_GAPS}) gaps) affected USING (vpd, entry)
-WHERE vpd = ANY(CAST(:with_fates AS text[]))
-    AND (e -> 'is_asked' IS NOT NULL OR has_gaps AND (e IS NOT NULL OR starts_with(entry, 'competence:')))"""
+WHERE e -> 'is_asked' IS NOT NULL OR has_gaps AND (e IS NOT NULL OR starts_with(entry, 'competence:'))"""
 """SQL for each entry that is asked about. ``views.list_changes`` finds the same."""
 
 _UNSETTLED_SINCE: Final = text(f"""

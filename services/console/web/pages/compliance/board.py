@@ -135,7 +135,6 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/imports/download"): Page(pack.download_import, Right.SETTINGS),
     ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.REPORTS),
-    ("POST", f"{_BASE_PATH}/people"): Page(people.reveal_names, Right.NAMES),
     ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/differences"): Page(differences.show, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/differences/download"): Page(differences.download, Right.REPORTS),

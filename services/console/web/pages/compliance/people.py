@@ -4,7 +4,7 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import PageError, PageRequest
+from services.console.web.context import PageRequest
 from services.console.web.page_helpers import form_reason, load_person_hasher
 from services.console.web.pages.compliance import exports
 from services.console.web.pages.compliance.query import (
@@ -36,17 +36,6 @@ async def download(context: PageRequest) -> Response:
     if problem:
         return await _render(context, query, problem)
     return await _download(context, query, context.query_param("format"))
-
-
-async def reveal_names(context: PageRequest) -> Response:
-    """Show or download the list for a form of an earlier release, and record the reason that it gives."""
-    query, problem = parse_query(lambda name: context.form.get(name, "").strip()[:300])
-    if not form_reason(context):
-        raise PageError(422, "Enter why you need to see the names, or open the list from the compliance page.")
-    requested_format = context.form.get("as", "")
-    if problem or requested_format not in ("csv", "xlsx"):
-        return await _render(context, query, problem)
-    return await _download(context, query, requested_format)
 
 
 async def audit_names(

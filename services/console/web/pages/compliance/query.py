@@ -181,7 +181,6 @@ async def fetch_compliance(
     """Return a report of the organisations for which the user has ``right``, or the page's right. Raises PageError."""
     within = join_organisations(context.organisations_for(right) if right else context.organisations)
     response = await fetch_optional(context, operation.at(context.vpd), within=within, **params)
-    # A service of an earlier release ignores ``within``, and sends no rules.
-    if response is None or (within is not None and response.rules is None):
+    if response is None:
         raise PageError(503, "The competency service did not respond. Try again in a moment.")
     return response

@@ -9,7 +9,6 @@ from typing import Any, Final, TypeVar
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.formatting import is_lms_batch
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
@@ -163,15 +162,13 @@ async def _turn_page(context: PageRequest, filters: dict[str, str | bool], after
 
 async def _fetch_batches(context: PageRequest) -> tuple[ingest.FileSummary | None, list[ingest.FileSummary]]:
     """Return the LMS's latest batch, and those that wait for an operator, which one line would hide."""
-    pages = await asyncio.gather(
+    latest, quarantined, held = await asyncio.gather(
         _fetch_page(context, {"folders": False}, 1),
         *(
             _fetch_page(context, {"folders": False, "status": status}, MAX_STOPPED_BATCHES)
             for status in ("quarantined", "held")
         ),
     )
-    # During an upgrade, an older ingest service ignores the filter.
-    latest, quarantined, held = ([file for file in page if is_lms_batch(file.name)] for page in pages)
     return next(iter(latest), None), quarantined + held
 
 

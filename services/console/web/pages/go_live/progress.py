@@ -11,7 +11,7 @@ from shared.network.service_client import RefusedError
 async def refresh_if_outdated(context: PageRequest, status: PlanStatus) -> PlanStatus:
     """Request a plan in place of an outdated one, if the user may make plans. Return the status with that request."""
     if status.needs_new_plan and context.may(REFRESH_PLAN.right):
-        with suppress(RefusedError):  # during an upgrade, the page says that the plan is out of date
+        with suppress(RefusedError):  # the page then says that the plan is out of date
             operation = REFRESH_PLAN.at(context.vpd)
             refreshed = await call_action(context, operation, who=context.caller.who, why="the plan was out of date")
             return status.model_copy(update={"request": refreshed.request})

@@ -2,7 +2,7 @@
 
 A section is *act* only if an issue needs attention, according to the same list that feeds notifications and metrics. It
 is *wait* while work continues automatically, and *good* if there is nothing to do. A section whose data cannot be read
-is also *act*, because its state is unknown. From defaults 0.5, one that has tasks and no incident is *task*.
+is also *act*, because its state is unknown. One that has tasks and no incident is *task*.
 """
 
 import re
@@ -77,7 +77,6 @@ class NightData:
     """Codes whose count is only a lower bound."""
     settings: Sequence[str] = ()
     """Validation errors in the trust's settings."""
-    incidents_only: bool = False
 
     def is_acknowledged(self, what: IssueKind) -> bool:
         """Return whether an issue of this kind has been acknowledged."""
@@ -87,7 +86,7 @@ class NightData:
         """Return a section's issues, except those that will resolve by themselves."""
         issues = [issue for issue in self.issues if issue.what.declaration.section == key]
         lasting = [issue for issue in issues if not issue.is_transient(self.now)]
-        return [issue for issue in lasting if not self.incidents_only or issue.category is not Category.NOTE]
+        return [issue for issue in lasting if issue.category is not Category.NOTE]
 
 
 def summarise_night(data: NightData) -> list[SummarySection]:
@@ -106,7 +105,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         *_part_if_needed("notifications", "Notifications", data, "settings"),
         *_summarise_settings_if_needed(data),
     ]
-    return [_mark_routine(part, data) for part in parts] if data.incidents_only else parts
+    return [_mark_routine(part, data) for part in parts]
 
 
 def _mark_routine(part: SummarySection, data: NightData) -> SummarySection:

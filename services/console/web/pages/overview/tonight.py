@@ -16,7 +16,7 @@ from services.console.issues.collection import (
     fetch_repairs,
     list_lasting,
     rank_issue,
-    select_alarms,
+    select_incidents,
 )
 from services.console.issues.history import Night
 from services.console.night_figures import SENT_PERIOD
@@ -38,7 +38,6 @@ from services.console.web.pages.overview.night_summary import (
     worst_state,
 )
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.outcomes import OutcomeFigures
 from shared.contracts.attention.task_wording import describe_totals
@@ -67,10 +66,10 @@ class TrustRow:
 
     @property
     def state(self) -> str:
-        """``act`` for an incident or an urgent issue, ``see`` for any other, or else ``good`` if verified."""
-        if not self.issues:
-            return "good" if _are_verified(self.figures.outcomes) else "unknown"
-        return "act" if self.issues[0].is_incident or self.issues[0].what.is_urgent else "see"
+        """``act`` for an incident, or else ``good`` if verified."""
+        if self.issues:
+            return "act"
+        return "good" if _are_verified(self.figures.outcomes) else "unknown"
 
     @property
     def page(self) -> str:
@@ -96,7 +95,7 @@ async def home(context: PageRequest) -> Response:
     lines = []
     for trust in trusts:
         lasting = list_lasting(needs.of(trust.vpd), now)
-        lines.append(TrustRow(trust, select_alarms(trust, lasting), nights[trust.vpd], figures[trust.vpd]))
+        lines.append(TrustRow(trust, select_incidents(lasting), nights[trust.vpd], figures[trust.vpd]))
     lines.sort(key=_rank_trust)
     return context.page(
         "overview/home.html",
@@ -143,7 +142,7 @@ async def tonight(context: PageRequest) -> Response:
         parts=sort_by_state(parts),
         problems=[part for part in parts if part.state == "act" and not data.of(part.key)],
         state=worst_state(parts),
-        issues=select_alarms(context.trust, list_lasting(data.issues, data.now)),
+        issues=select_incidents(list_lasting(data.issues, data.now)),
         acknowledged=data.acknowledged,
         nights=nights[context.vpd],
         now=data.now,
@@ -161,22 +160,20 @@ async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> d
         nights = await history.list_nights(connection, vpds, feed_days, context.site.clock.now())
     for trust in trusts:
         for night in nights[trust.vpd]:
-            night.issues = _select_night_issues(trust, night)
+            night.issues = _select_night_issues(night)
     return nights
 
 
-def _select_night_issues(trust: TrustConfig, night: Night) -> list[Issue]:
-    alarms = select_alarms(trust, night.issues)
-    if alarms or night.applied:
-        return alarms
+def _select_night_issues(night: Night) -> list[Issue]:
+    incidents = select_incidents(night.issues)
+    if incidents or night.applied:
+        return incidents
     # A late file is only a task, but without it the night would look like one on which no file was due.
     return [issue for issue in night.issues if issue.what is IssueKind.FILE_LATE]
 
 
 async def _describe_tasks(context: PageRequest, needs: AttentionReport) -> str:
-    """Return a sentence about the tasks. It is empty before defaults 0.5, when they are shown as issues."""
-    if not context.trust.has_default(INCIDENTS_ONLY):
-        return ""
+    """Return a sentence about the tasks."""
     report = await collect_tasks(context.site.client, context.site.work, context.trust, needs)
     return describe_totals(count_tasks(report.tasks, context.site.clock.today()).to_json())
 
@@ -208,7 +205,6 @@ async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> Nig
         letters=letters,
         uncounted=uncounted,
         settings=context.settings_faults,
-        incidents_only=context.trust.has_default(INCIDENTS_ONLY),
     )
 
 
