@@ -56,7 +56,6 @@ OTHER_GROUPS: Final = {
     "requirements exemptions": "Exempt people from required training.",
     "admin nights": "Show which scheduled steps have run or are due or late, and rerun a step.",
     "admin notify": "Test the notification channels.",
-    "withdrawals": "Approve or reject withdrawals by their number. 'approvals' does it by checksum.",
 }
 
 _LISTED_FIRST: Final = {

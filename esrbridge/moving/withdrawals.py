@@ -39,7 +39,7 @@ async def keep_withdrawals(
         await completion_store.start_rollback(connection, vpd)
 
 
-_IS_REJECTED: Final = f"""EXISTS (SELECT FROM outbound.held_surges h WHERE h.state = 'rejected'
+_IS_REJECTED: Final = f"""EXISTS (SELECT FROM outbound.held_changes h WHERE h.state = 'rejected'
     AND (h.vpd, h.kind, h.key) = (c.vpd, '{HoldKind.ESR_COMPLETIONS}', c.person_id || '/' || c.key))"""
 _LAST_CHANGE: Final = """(SELECT i.change FROM outbound.items i
     WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key) AND i.state <> 'rejected'

@@ -101,11 +101,7 @@ async def _check(channel: Channel) -> Sequence[Finding]:
 
 def _report_plugin(plugin: PluginDescription, mapped: set[str]) -> Iterator[ConnectionCheck]:
     """``mapped`` is from bridge.yaml. An applied version of the mappings is stored state, and may name others."""
-    if plugin.limits:
-        remedy = "Install the plugin from this release."
-        yield report_warning("lms.plugin", f"{plugin.version}, {plugin.limits}", remedy)
-    else:
-        yield report_success("lms.plugin", plugin.version)
+    yield report_success("lms.plugin", plugin.version)
     for warning in plugin.warnings:
         yield report_warning(f"lms.{warning.name}", warning.sentence, warning.remedy)
     for problem in plugin.problems:

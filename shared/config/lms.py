@@ -129,11 +129,6 @@ class LmsSettings(_ProductSettings, _DriverChoice):
         return any(Capability.LINKS in get_driver(name).capabilities for name in self.drivers)
 
     @property
-    def is_assigning_unset(self) -> bool:
-        """Whether the trust can choose if recording training assigns people, and has not."""
-        return get_driver(self.learning_driver).is_assigning_unset(self)
-
-    @property
     def learning_capabilities(self) -> Capability:
         """The capabilities of the learning driver."""
         return get_driver(self.learning_driver).capabilities

@@ -115,7 +115,6 @@ STOP_STATES = {
     "surge: of certifications": "lms-completions",
     "assignment: the bridge's own, offered for removal or not removed": "assignment-removals",
     "assignment: the bridge's own, in use by a learner": "retried",  # offered when they have finished or given up
-    "trust: assigns people as before 0.4, and has not chosen": "training-assigns",
     "hold: rejected": "policy",  # an operator's decision
     "hold: rejected, and its source still has the training or the leaver": "rejection-uncorrected",
     "month: still provisional": "month-not-closed",

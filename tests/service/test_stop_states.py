@@ -275,16 +275,16 @@ EXAMPLES = {
     "outcome: missed by unusually many people": [
         [("outbound.outcome_checks", {"figures": [{"outcome": "starters-ready", "failing": 3}]})]
     ],
-    "surge: of completions": [[("outbound.held_surges", {"kind": "esr-completions", "state": "held"})]],
-    "surge: of account updates": [[("outbound.held_surges", {"kind": "account-updates", "state": "held"})]],
-    "surge: of job updates": [[("outbound.held_surges", {"kind": "job-updates", "state": "held"})]],
-    "surge: of certifications": [[("outbound.held_surges", {"kind": "lms-completions", "state": "held"})]],
+    "surge: of completions": [[("outbound.held_changes", {"kind": "esr-completions", "state": "held"})]],
+    "surge: of account updates": [[("outbound.held_changes", {"kind": "account-updates", "state": "held"})]],
+    "surge: of job updates": [[("outbound.held_changes", {"kind": "job-updates", "state": "held"})]],
+    "surge: of certifications": [[("outbound.held_changes", {"kind": "lms-completions", "state": "held"})]],
     "assignment: the bridge's own, offered for removal or not removed": [
-        [("outbound.held_surges", {"kind": "assignment-removals", "state": "held"})]
+        [("outbound.held_changes", {"kind": "assignment-removals", "state": "held"})]
     ],
     "hold: rejected": [
         [("outbound.held_changes", {"kind": "repairs", "state": "rejected"})],
-        [("outbound.held_surges", {"kind": "esr-completions", "state": "rejected"})],
+        [("outbound.held_changes", {"kind": "esr-completions", "state": "rejected"})],
     ],
     "month: still provisional": [[("competency.open_months", {"day": date(2026, 1, 31)})]],
     "month: changed by a recall": [[("competency.month_entries", {"day": date(2026, 1, 31), "action": "recounted"})]],

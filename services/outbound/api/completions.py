@@ -7,7 +7,6 @@ from services.outbound.store.to_esr import case_store, worklist_store
 from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import BridgeConfig
-from shared.config.defaults import RETURNERS
 from shared.contracts.completions import outbound as contract
 from shared.contracts.training import recalls
 from shared.db.engine import TrustReader
@@ -24,10 +23,8 @@ def make_router(
     @handle(router, contract.GET_SUMMARY)
     async def get_summary(vpd: Vpd) -> contract.OutboundSummary:
         """Count accounts, certifications, evidence items and completions by state."""
-        trust = config.trust(vpd)
-        with_undecided = trust is not None and trust.has_default(RETURNERS)
         async with reader.trust(vpd) as connection:
-            counts = await report_store.count_by_state(connection, vpd, with_undecided=with_undecided)
+            counts = await report_store.count_by_state(connection, vpd)
         return contract.OutboundSummary(**counts)
 
     @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)

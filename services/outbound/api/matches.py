@@ -29,7 +29,6 @@ from shared.contracts.lms.plan import MASK
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.formats.names import normalise_name
 from shared.identity import Evidence
 from shared.lms.writer_port import Candidate
 from shared.platform.service.routing import Vpd, handle
@@ -150,29 +149,20 @@ def _describe_question(
         person_id=match.person_id,
         reason=match.reason,
         person=_mask({name: person.get(name, "") for name in names}, reveal=reveal),
-        candidates=[_describe_candidate(match, person, account, reveal=reveal) for account in match.options],
+        candidates=[_describe_candidate(match, account, reveal=reveal) for account in match.options],
         excluded=list(match.excluded),
         since=since,
     )
 
 
-def _describe_candidate(
-    match: StoredMatch, person: Json, account: Candidate, *, reveal: bool
-) -> contract.CandidateAccount:
-    evidence = match.evidence.get(account.lms_id) or _compare_plainly(person, account)
+def _describe_candidate(match: StoredMatch, account: Candidate, *, reveal: bool) -> contract.CandidateAccount:
+    evidence = match.evidence.get(account.lms_id, Evidence())
     return contract.CandidateAccount(
         **vars(_describe_account(account, reveal=reveal)),
         agrees=list(evidence.agrees),
         similar=list(evidence.similar),
         differs=list(evidence.differs),
     )
-
-
-def _compare_plainly(person: Json, account: Candidate) -> Evidence:
-    """Return the evidence for a question that an earlier release stored without any."""
-    names = ("first_name", "last_name", "email")
-    ours = {name: normalise_name(person.get(name, "")) for name in names}
-    return Evidence(tuple(name for name in names if ours[name] == normalise_name(getattr(account, name)) != ""))
 
 
 def _describe_account(account: Candidate, *, reveal: bool) -> contract.ExistingAccount:

@@ -20,10 +20,8 @@ from services.outbound.store.reconciliation import difference_store, run_store
 from services.outbound.store.reports import entry_store, view_store
 from services.outbound.store.reports.reconciliation_report import describe_run
 from services.outbound.store.to_lms import site_store
-from shared.common.clock import LONDON, find_day_end
 from shared.contracts.base import Counts
 from shared.contracts.lms import reconciliation as contract
-from shared.contracts.reporting import month_ends
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -62,21 +60,9 @@ def make_reconciliation_router(
     @handle(router, contract.GET_RECONCILIATION)
     async def get_reconciliation(vpd: Vpd) -> contract.ReconciliationStatus:
         """Show the latest reconciliation, and what is waiting for an operator."""
-        await TrustHolds(work, get_trust(vpd)).show(HoldKind.REPAIRS)  # a decision by count refers to this list
+        await TrustHolds(work, get_trust(vpd)).show(HoldKind.REPAIRS)  # brings the hold up to date
         async with reader.trust(vpd) as connection:
             return await _describe_status(connection, vpd, work.clock.now())
-
-    @handle(router, month_ends.GET_VERIFICATION)
-    async def get_verification(vpd: Vpd, query: month_ends.DayQuery) -> month_ends.Verification:
-        """Show when, up to the end of a day, the LMS was last checked and last found to agree with ESR."""
-        async with reader.trust(vpd) as connection:
-            last_check, last_agreement = [
-                _describe_check(
-                    await run_store.get_last_complete(connection, vpd, find_day_end(query.day), agreed=agreed)
-                )
-                for agreed in (False, True)
-            ]
-        return month_ends.Verification(last_check=last_check, last_agreement=last_agreement)
 
     @handle(router, contract.START_RUN)
     async def start_run(vpd: Vpd, body: contract.RunOrder) -> contract.ReconciliationRun:
@@ -202,15 +188,4 @@ def _describe_entry(row: entry_store.EntryRow) -> contract.DifferenceEntry:
         advice="" if row.view == "accepted" else advice,
         can_repair=entry_store.can_repair(row),
         cursor=f"{row.person_id}/{row.id}",
-    )
-
-
-def _describe_check(run: Run | None) -> month_ends.LmsCheck | None:
-    if run is None or run.finished_at is None:
-        return None
-    return month_ends.LmsCheck(
-        day=run.finished_at.astimezone(LONDON).date(),
-        accounts=run.result.accounts or 0,
-        training_records=run.result.training or 0,
-        differences=run.result.outstanding,
     )

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
-from services.outbound.store.conditions import build_worklist_parameters
 from services.outbound.store.reports import backlogs, cause_store, issue_store
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles, load_trust_profile
@@ -75,18 +74,12 @@ FEATURE: Final = Feature(
     steps=(NightlyStep(schedule_cut_off, _build_cut_off),),
     task_causes=(cause_store.COMPLETIONS, cause_store.WORKLIST),
     issues=(
-        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS, build_worklist_parameters),
-        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST, build_worklist_parameters),
+        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS),
+        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST),
     ),
     backlogs=(backlogs.UNSENT_FILES,),
     add_routes=_add_routes,
     personal_data=(
-        PersonalDataTable(
-            schema.SUSPECTED_ECHOES,
-            "training that may have been sent back to ESR in error",
-            KEPT_INDEFINITELY,
-            by_person(schema.SUSPECTED_ECHOES),
-        ),
         PersonalDataTable(
             schema.COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(schema.COMPLETIONS)
         ),

@@ -22,14 +22,14 @@ async def _count_questions(request: StatusRequest) -> Json:
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
-    from services.outbound.api.counted_holds import make_counted_router
     from services.outbound.api.holds import make_holds_router
+    from services.outbound.api.limits import make_limits_router
     from services.outbound.api.plans import make_plan_router
     from shared.platform.service.routing import require_trust
 
     get_trust = partial(require_trust, context.config)
     router.routes += make_holds_router(context.work, get_trust).routes
-    router.routes += make_counted_router(context.work, context.reader, get_trust).routes
+    router.routes += make_limits_router(context.work, context.reader, get_trust).routes
     router.routes += make_plan_router(context.work, context.reader, get_trust).routes
 
 
@@ -38,7 +38,6 @@ FEATURE: Final = Feature(
     issues=(
         IssueCheck(issue_store.find_upcoming_holds),
         IssueQuery(None, issue_store.HELD_CHANGES),
-        IssueQuery(None, issue_store.HELD_SURGES),
         IssueQuery(IssueKind.REJECTION_UNCORRECTED, rejection_store.UNCORRECTED),
     ),
     status=(StatusPart(_count_questions, report_store.HAS_QUESTIONS, {"operator": {"matches": 0, "suspensions": 0}}),),
@@ -52,19 +51,7 @@ FEATURE: Final = Feature(
             ("before",),
         ),
         PersonalDataTable(
-            schema.SUSPENSION_APPROVALS,
-            "the leaving date for which the account's suspension was approved in advance",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.SUSPENSION_APPROVALS),
-        ),
-        PersonalDataTable(
             schema.HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT, by_person(schema.HELD_CHANGES)
-        ),
-        PersonalDataTable(
-            schema.HELD_SURGES,
-            "updates, completions and removals that wait for approval",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.HELD_SURGES),
         ),
     ),
 )

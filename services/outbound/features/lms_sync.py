@@ -12,7 +12,6 @@ from services.outbound.store.reports import backlogs, issue_store
 from services.outbound.store.to_lms import site_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.config.defaults import RETURNERS
 from shared.db.engine import autocommit
 from shared.platform.features.declaration import Erasure, Feature, IssueCheck, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -40,7 +39,6 @@ def build_syncs(context: Context) -> SyncScheduler:
     from services.outbound.modes.all_trusts import SyncScheduler
     from services.outbound.modes.night import TrustSync
     from services.outbound.store.to_lms.site_store import DriverStore
-    from services.outbound.sync.assignments import apply_earlier_default
 
     # A session outlives reloads, so it must not keep the context, which has everyone's old settings.
     work = context.work
@@ -49,8 +47,7 @@ def build_syncs(context: Context) -> SyncScheduler:
     site = context.share(get_driver_factory)
 
     async def open_site(trust: TrustConfig) -> LmsDrivers:
-        settings = await apply_earlier_default(work.engine, trust)
-        return await site(settings, files, clock, DriverStore(work.engine, trust.vpd))
+        return await site(trust, files, clock, DriverStore(work.engine, trust.vpd))
 
     syncs = []
     for trust in context.config.trusts:
@@ -99,8 +96,7 @@ async def _end_backoff(context: Context) -> int:
 async def _count_by_state(request: StatusRequest) -> Json:
     from services.outbound.store.reports import report_store
 
-    with_undecided = request.trust.has_default(RETURNERS)
-    counts = await report_store.count_by_state(request.connection, request.vpd, with_undecided=with_undecided)
+    counts = await report_store.count_by_state(request.connection, request.vpd)
     return {
         "accounts": counts["accounts"],
         "certifications": counts["certification"],

@@ -1,13 +1,10 @@
 """ESR's training on its way into the LMS."""
 
-from collections.abc import Sequence
-from datetime import datetime
 from functools import partial
 from typing import Final
 
 from services.outbound.store import schema
 from services.outbound.store.reports import cause_store, issue_store
-from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -30,17 +27,10 @@ def _make_feeds_due(context: Context) -> None:
             reset()
 
 
-def _list_assigning_unset(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
-    return {"assigning_unset": [trust.vpd for trust in trusts if trust.lms.is_assigning_unset]}
-
-
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     task_causes=(cause_store.TRAINING,),
-    issues=(
-        IssueQuery(IssueKind.LEARNING_REFUSED, issue_store.LEARNING_REFUSED),
-        IssueQuery(IssueKind.TRAINING_ASSIGNS, issue_store.TRAINING_ASSIGNS, _list_assigning_unset),
-    ),
+    issues=(IssueQuery(IssueKind.LEARNING_REFUSED, issue_store.LEARNING_REFUSED),),
     personal_data=(
         PersonalDataTable(
             schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(schema.DELIVERIES)

@@ -13,7 +13,7 @@ from services.outbound.holds.kinds.leavers import Erasures, Suspensions
 from services.outbound.holds.kinds.repairs import PurgedTraining, Repairs
 from services.outbound.holds.kinds.training import EsrCompletions, EsrWithdrawals, LmsWithdrawals
 from services.outbound.holds.kinds.updates import AccountUpdates, JobUpdates
-from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, HoldState
+from services.outbound.model.holds import WAITING_STATES, HeldChange, HoldKind, HoldState
 from services.outbound.rules.holds.admission import apply_decisions
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
@@ -95,8 +95,6 @@ class OpenHold:
             await source.forget([self._stored[key] for key in gone])
         if updated or gone:
             announce_corrected(source.uow, source.vpd, source.kind, self._list_outdated(), source.now.isoformat())
-            hold = Hold(source.kind, self.list_changes(*WAITING_STATES))
-            await hold_store.save_list(source.connection, source.vpd, hold, is_shown=False)
 
     async def announce(self) -> None:
         """Report the changes that need a decision."""

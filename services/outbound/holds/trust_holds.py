@@ -15,7 +15,6 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.holds import hold_store, suspension_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.contracts.base import Reason
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -76,11 +75,11 @@ class TrustHolds:
                 await hold.save()
                 await hold.announce()
 
-    async def show(self, hold_id: str, *, includes_new: bool = False, is_shown: bool = True) -> Hold:
+    async def show(self, hold_id: str, *, includes_new: bool = False) -> Hold:
         """Return a hold, which may be empty. ``includes_new`` adds the changes that the limit has not sorted yet."""
         async with self._work.unit() as uow:
             hold = await self._load(uow, hold_id, includes_new=includes_new)
-            await hold_store.save_list(uow.connection, self._trust.vpd, hold, is_shown=is_shown)
+            await hold_store.save_list(uow.connection, self._trust.vpd, hold)
         return hold
 
     async def show_all(self) -> list[Hold]:
@@ -99,30 +98,25 @@ class TrustHolds:
         verdict: Verdict,
         reason: Reason,
         *,
-        checksum: str = "",
+        checksum: str,
         only: Collection[str] = (),
-        expected: int = 0,
     ) -> DecisionCounts:
-        """Decide the changes shown with a ``checksum``, or else an ``expected`` number. Raises DecisionError."""
+        """Decide the changes that were shown with a ``checksum``. Raises DecisionError."""
         vpd = self._trust.vpd
         async with self._work.unit() as uow:
-            hold = await self._load(uow, hold_id, includes_new=bool(expected) and hold_id == HoldKind.SUSPENSIONS)
-            shown = await self._load_shown(uow, hold, checksum, expected)
-            if expected and not hold.undecided:  # the count can only mean them, as released commands have promised
-                only = [change.key for change in hold.changes]
+            hold = await self._load(uow, hold_id)
+            shown = await self._load_shown(uow, hold, checksum)
             chosen = choose_changes(hold, shown, verdict, only)
             decided = apply_verdict(hold, chosen, verdict)
             if verdict == "reject" and hold.day and await self._goes_ahead_unasked(uow, hold.day):
                 decided = [change for change in decided if change.state == "rejected"]
             kind = HoldKind.SUSPENSIONS if hold.day else hold.kind
-            await hold_store.close_lists(uow.connection, vpd, hold.id)
             await hold_store.save_changes(uow.connection, vpd, kind, decided)
             await self._get_source(uow, kind).follow_decision(verdict, decided)
             details: Json = {hold.noun: len(chosen)}
             if hold.day:
                 details["day"] = hold.day.isoformat()
-            if checksum:
-                details["checksum"] = checksum
+            details["checksum"] = checksum
             await self._log(uow, kind, _LOGGED_VERDICTS.get((hold.kind, verdict), verdict), reason, details)
             remaining = await self._load(uow, hold_id)
             event = HoldDecided(vpd=vpd, cause=NO_CAUSE, hold=hold.id, verdict=verdict, held_on=find_first_day(chosen))
@@ -136,17 +130,13 @@ class TrustHolds:
             keys = [change.key for change in scheduled]
             if not keys:
                 raise DecisionError(f"no approved suspensions are waiting for {day}. Check the day")
-            withheld = []
-            if self._trust.has_default(ANNOUNCED_LEAVERS):  # or they would go ahead all the same
-                withheld = [replace(change, state="withheld") for change in scheduled]
-            await hold_store.save_changes(uow.connection, self._trust.vpd, HoldKind.SUSPENSIONS, withheld, keys)
+            withheld = [replace(change, state="withheld") for change in scheduled]  # or they would go ahead unasked
+            await hold_store.save_changes(uow.connection, self._trust.vpd, HoldKind.SUSPENSIONS, withheld)
             await self._log(uow, HoldKind.SUSPENSIONS, "revoke", reason, {"suspensions": len(keys), "day": str(day)})
         return len(keys)
 
     async def _goes_ahead_unasked(self, uow: UnitOfWork, day: date) -> bool:
         """Whether a coming day needs no approval, so that an objection concerns only the people whom it names."""
-        if not self._trust.has_default(ANNOUNCED_LEAVERS):
-            return False
         today = self._work.clock.today()
         held = await suspension_store.find_days_to_be_held(uow.connection, [self._trust], today, (day - today).days)
         return all(other.day != day for other in held)
@@ -180,20 +170,13 @@ class TrustHolds:
         days = await suspension_store.load_upcoming(uow.connection, self._trust, self._work.clock.today(), day, day)
         return days.get(day, [])
 
-    async def _load_shown(self, uow: UnitOfWork, hold: Hold, checksum: str, expected: int) -> set[str]:
-        """A count identifies the whole list or nothing. A checksum also identifies what is left of an earlier list."""
-        vpd = self._trust.vpd
-        await hold_store.save_list(uow.connection, vpd, hold, is_shown=False)
-        if not expected:
-            shown = await hold_store.load_list(uow.connection, vpd, hold.id, checksum)
-            if not shown:
-                raise DecisionError("this hold has had no such checksum. Copy it from 'esrbridge approvals list'")
-            return shown
-        _check_count(hold, expected)
-        shown = await hold_store.load_list(uow.connection, vpd, hold.id, checksum, len(hold.changes))
-        if any(change.digest not in shown for change in hold.changes):
-            advice = f"Check them again with 'esrbridge approvals show TARGET {hold.id}' before you decide"
-            raise DecisionError(f"other {hold.noun} have taken the place of those that were shown. {advice}")
+    async def _load_shown(self, uow: UnitOfWork, hold: Hold, checksum: str) -> set[str]:
+        """A checksum identifies the present list, or what is left of an earlier one."""
+        if hold.changes and checksum == hold.checksum:
+            return {change.digest for change in hold.changes}
+        shown = await hold_store.load_list(uow.connection, self._trust.vpd, hold.id, checksum)
+        if not shown:
+            raise DecisionError("this hold has had no such checksum. Copy it from 'esrbridge approvals list'")
         return shown
 
     async def _log(self, uow: UnitOfWork, kind: HoldKind, verb: str, reason: Reason, details: Json) -> None:
@@ -210,15 +193,3 @@ def _parse_coming_day(hold_id: str, today: date) -> date:
         advice = "Suspensions that are already on hold have the ID 'suspensions' in 'esrbridge approvals list'"
         raise DecisionError(f"only a day after today can be approved in advance. {advice}")
     return day
-
-
-def _check_count(hold: Hold, expected: int) -> None:
-    """A list of holds counts the rejected changes, and the status does not. Either count will do."""
-    if hold.day and not hold.changes:
-        raise DecisionError(
-            f"no suspensions on {hold.day} need approval. Use the day of the suspension, as 'esrbridge accounts "
-            "upcoming' shows it, not the last day at work"
-        )
-    if expected not in (len(hold.changes), len(hold.undecided)):
-        what = f"unapproved {hold.noun} on {hold.day}" if hold.day else f"{hold.noun} on hold"
-        raise DecisionError(f"the number of {what} is not {expected}. Check them again before you decide")

@@ -8,7 +8,6 @@ from typing import Any, Protocol
 
 from shared.common.clock import Clock
 from shared.config import TrustConfig
-from shared.config.defaults import LINKED_CATALOGUE, SITE_IDNUMBERS, TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
 from shared.lms.contexts import WriterContext, WriterRecords
 from shared.lms.linking_port import SupportsLoginMessages
@@ -120,9 +119,7 @@ async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records:
         open_secret=partial(open_checked_secret, trust.vpd),
         transport=transport,
         syncs_jobs=trust.syncs_jobs,
-        renews=trust.has_default(TOTARA_RENEWALS),
-        links_listed_accounts=trust.has_default(SITE_IDNUMBERS),
-        load_links=records.load_links if trust.has_default(LINKED_CATALOGUE) else None,
+        load_links=records.load_links,
     )
     # Settings validation has already checked that each driver supports its assigned role.
     writers: dict[str, Any] = {name: await get_driver(name).create_writer(context) for name in sorted(lms.drivers)}

@@ -175,7 +175,7 @@ def explain_candidates(
 def review_link(
     row: AccountRow, account: Candidate, earlier: Evidence | None, settings: LinkSettings
 ) -> Evidence | None:
-    """Return the evidence for a link that an earlier release made, if it is now in doubt.
+    """Return the evidence for an unchecked link, if it is in doubt.
 
     Only first names and addresses are compared again. The rest is as it was found then, because people change their
     last names and numbers.

@@ -129,4 +129,4 @@ class EarlierValue(msgspec.Struct, frozen=True, omit_defaults=True):
     drift: Drift | None = None
     overwritten_on: date | None = None
     position: int = 0
-    """Orders a person's overwritten values. It is 0 in those that an earlier release stored."""
+    """Orders a person's overwritten values. It is 0 if the order is unknown."""

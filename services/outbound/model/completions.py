@@ -176,7 +176,6 @@ class CompletionCase:
     code: str
     is_rolling_back: bool = False
     """Whether it must leave ESR because the completions stage is being rolled back."""
-    fault_column: str = ""
     waits_for: str = ""
     known: EsrKnowledge = NO_KNOWLEDGE
     hold_state: str = ""

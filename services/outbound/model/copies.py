@@ -63,27 +63,11 @@ def list_days(copies: Copies, certification: str) -> tuple[str, ...]:
     return tuple(sorted(copy.completed_on for copy in copies if copy.certification == certification))
 
 
-def upgrade_delivery(delivery: Delivery, copy: TrainingCopy, *, is_in_lms: bool) -> Delivery:
-    """Fill in the copies of a row that an earlier release stored. ``copy`` is that of the row's content."""
-    if delivery.state in ("withdrawing", "held") and not delivery.withdrawals:
-        written = delivery.written | {copy}
-        return replace(
-            delivery, ended="withdrawn", written=written, retired=delivery.retired | written, withdrawals=written
-        )
-    if delivery.ended and (
-        delivery.state in ("wanted", "refused") or (delivery.state == "delivered" and not delivery.code)
-    ):
-        delivery = replace(delivery, ended="")
-    if not delivery.written and (is_in_lms or delivery.state == "delivered"):
-        return replace(delivery, written=frozenset({copy}))
-    return delivery
-
-
 def apply_event(stored: Delivery | None, event: DeliveryEvent, *, may_be_written: bool) -> Delivery:
     """Return the delivery after a newer event. Each event lists all retired copies, so older ones can be skipped.
 
     With ``may_be_written``, a retired copy is withdrawn even if no write is recorded, because the response may have
-    been lost, or an earlier release may have written it.
+    been lost.
     """
     old = stored or Delivery(0, "certification", "withdrawn")
     new = replace(old, revision=event.revision, code="")

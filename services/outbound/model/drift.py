@@ -126,7 +126,7 @@ class DifferenceCode(StrEnum):
     ECHOED_TO_ESR = (
         "echoed-to-esr",
         "ask",
-        "an earlier release may have sent training back to ESR that came from there",
+        "training that came from ESR may have been sent back to it",
         (
             "It looks like the bridge's own copy of an ESR record that was corrected later. If so, remove it in the "
             "LMS; ESR then gets a withdrawal."

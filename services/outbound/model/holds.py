@@ -81,8 +81,6 @@ class HoldKind(StrEnum):
 
 UPDATE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES)
 SURGE_KINDS: Final = (*UPDATE_KINDS, HoldKind.ESR_COMPLETIONS, HoldKind.LMS_COMPLETIONS)
-KINDS_SINCE_0_4: Final = (*SURGE_KINDS, HoldKind.ASSIGNMENT_REMOVALS)
-"""These are stored apart, because 0.3 fails on a kind that it does not know."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -62,7 +62,7 @@ RELINK_REASONS: Final = (OWN_ACCOUNT, WRONG_LINK, "decided")
 """Why an operator replaces an account: it is the person's own too, it is someone else's, or they have not said."""
 
 DOUBTFUL_LINK: Final = "doubtful-link"
-"""The reason of a link that an earlier release made, and that today's rules would ask about."""
+"""The reason of a link that exists, but whose evidence is not enough for a rule to make it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -155,11 +155,8 @@ class SiteFacts:
     """The employees' accounts that were already open on a day before that read."""
     for_esr: Set[str] = frozenset()
     """The certifications whose completions go to ESR."""
-    lists_leavers: bool = False
-    """Whether the worklist takes the training that ESR rejects because the person was not employed."""
     withholds_leavers: bool = False
     """Whether the trust sends ESR no training of people who have left."""
-    counts_fates: bool = False
     has_catalogue_misses: bool = False
     """Whether the last judgement found people who miss because of a change in the catalogue."""
     has_lost_accounts: bool = False

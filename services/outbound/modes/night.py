@@ -341,13 +341,6 @@ async def list_problems(
     """
     plugins = await describe_plugins(channels)
     problems = [problem for plugin in plugins for problem in plugin.problems]
-    problems += [
-        SiteProblem(
-            "plugin-old", f"The site has {plugin.version}, {plugin.limits}. Install the plugin from this release."
-        )
-        for plugin in plugins
-        if plugin.limits
-    ]
     used = {"", *(mapping.certification for mapping in trust.mappings)}
     others = sorted({problem.certification for problem in problems} - used)
     if others:

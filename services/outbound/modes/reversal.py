@@ -113,7 +113,7 @@ class Reverter(SyncWorker):
     async def _find_unrecorded_takeovers(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
         """Add the accounts that have a person's key as their idnumber although no write is recorded.
 
-        An earlier release forgot the account as soon as a link was undone, and a process may have died after a write.
+        A process may have died after the write.
         """
         keys = {row.person_id: make_idnumber(self._vpd, row.person_id) for row in rows if row.seen is None}
         observed = await self._context.read_accounts(list(keys.values()))
@@ -130,7 +130,7 @@ class Reverter(SyncWorker):
         value = find_earlier_account(earlier[row.person_id])
         if value is not None:
             return value.account
-        candidate = match.candidate(match.lms_id)  # all that an earlier release stored
+        candidate = match.candidate(match.lms_id)  # no values were kept, so the match is all that is known
         return build_linked_account(self._trust, row, candidate, self._work.clock.today()) if candidate else None
 
     async def _remove_links(

@@ -3,17 +3,14 @@
 Nothing is sent until its source file is complete and fully received, nor in plan mode before its stage is approved.
 """
 
-from collections.abc import Sequence
-from datetime import datetime
 from typing import Final
 
 from sqlalchemy import TextClause, text
 
+from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import NO_MAIL_DOMAIN
 from services.outbound.model.plans import Stage
-from shared.config import TrustConfig
-from shared.config.defaults import LEAVERS_WORKLIST
 
 FILE_BARRIER: Final = (
     "{row}.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = {row}.vpd AND g.stream = 'feed'), 0)"
@@ -49,7 +46,7 @@ def build_kept_edits(kind: str) -> str:
 def build_held_updates(kind: HoldKind, *, only_rejected: bool = False) -> str:
     """Return an object with the fingerprints of the updates to the account ``a`` that are on hold, by key."""
     state = "= 'rejected'" if only_rejected else "<> 'approved'"
-    return f"""COALESCE((SELECT jsonb_object_agg(h.key, h.fingerprint) FROM (SELECT * FROM outbound.held_surges h
+    return f"""COALESCE((SELECT jsonb_object_agg(h.key, h.fingerprint) FROM (SELECT * FROM outbound.held_changes h
             WHERE (h.vpd, h.person_id) = (a.vpd, a.person_id) OFFSET 0) h
         WHERE h.kind = '{kind}' AND h.state {state}), '{{}}')"""
 
@@ -76,20 +73,16 @@ AWAITS_ADMISSION: Final = (
 """SQL condition: account ``a`` is due to be suspended, and that has not been admitted."""
 
 NEEDS_APPROVAL: Final = (
-    "(d.state = 'withdrawing' AND (d.ended = 'withdrawn' AND d.there OR d.withdrawals = '[]') "
-    "AND d.approved_revision < d.revision)"
+    "(d.state = 'withdrawing' AND d.ended = 'withdrawn' AND d.there AND d.approved_revision < d.revision)"
 )
-"""SQL condition: delivery ``d`` would withdraw a record that ESR removed, and that has not been admitted.
-
-Earlier releases stored no ``withdrawals``.
-"""
+"""SQL condition: delivery ``d`` would withdraw a record that ESR removed, and that has not been admitted."""
 
 TRAINING_FINGERPRINT: Final = (
     "concat(d.content->>'certification', ' ', d.content->>'achieved_on', ' ', d.content->>'expires_on')"
 )
 """SQL: what delivery ``d`` would certify. An admission or a decision lasts while this stays the same."""
 
-IS_TRAINING_HELD: Final = f"""EXISTS (SELECT FROM outbound.held_surges h
+IS_TRAINING_HELD: Final = f"""EXISTS (SELECT FROM outbound.held_changes h
     WHERE (h.vpd, h.kind, h.key) = (d.vpd, '{HoldKind.LMS_COMPLETIONS}', d.person_id || '/' || d.key)
         AND d.state = 'wanted' AND h.state <> 'approved' AND h.fingerprint = {TRAINING_FINGERPRINT} OFFSET 0)"""
 """SQL condition: the write of delivery ``d`` is held or rejected."""
@@ -117,19 +110,10 @@ LACKS_HISTORY: Final = """NOT COALESCE((
 IS_AWAITING_HISTORY: Final = f"({{row}}.awaited_until IS NOT NULL AND {{row}}.awaited_until > :now AND {LACKS_HISTORY})"
 """SQL condition: the account has completions that ``competency`` does not know yet, so its deliveries wait."""
 
-IS_LIVE: Final = (
-    "({row}.state IN ('wanted', 'refused') OR {row}.state = 'delivered' "
-    "AND ({row}.code = '' OR {row}.ended = '' AND ({row}.code <> 'cannot-withdraw' OR {row}.retired <> '[]')))"
-)
-"""Condition: the LMS should hold the row's content.
+IS_LIVE: Final = "({row}.state IN ('wanted', 'refused', 'delivered') AND {row}.ended = '')"
+"""Condition: the LMS should hold the row's content. A refused withdrawal is also ``delivered``, but has ended."""
 
-A refused withdrawal is also ``delivered``, but has a code. So has a row that an earlier release sent to the sandbox.
-"""
-
-UNWANTED_COPIES: Final = """CASE WHEN d.state = 'withdrawn' OR d.retired = '[]'
-    THEN COALESCE(NULLIF(d.written, '[]'), jsonb_build_array(jsonb_build_object(
-        'certification', CASE WHEN d.kind = 'certification' THEN COALESCE(d.content->>'certification', '') ELSE '' END,
-        'completed_on', COALESCE(d.content->>'achieved_on', ''))))
+UNWANTED_COPIES: Final = """CASE WHEN d.state = 'withdrawn' THEN d.written
     ELSE (SELECT COALESCE(jsonb_agg(c), '[]') FROM jsonb_array_elements(d.written) c
         WHERE d.retired @> jsonb_build_array(c)) END"""
 """The copies that row ``d`` has left in the LMS, if it meets ``schema.UNWANTED_IN_LMS``."""
@@ -143,6 +127,14 @@ IS_UNDECIDED: Final = "state = 'held'"
 IS_REJECTED_REPAIR: Final = """({row}.state = 'held' AND EXISTS (SELECT FROM outbound.held_changes h
     WHERE (h.vpd, h.kind, h.key, h.state) = ({row}.vpd, 'repairs', {row}.id, 'rejected')))"""
 """SQL condition: an operator has rejected the repair of this difference."""
+
+IS_ECHO: Final = f"d.code = '{DifferenceCode.ECHOED_TO_ESR}'"
+"""SQL condition: difference ``d`` is about what ESR has been sent, so a check of the LMS neither finds nor ends it."""
+
+IS_ENDED_ECHO: Final = f"""({IS_ECHO} AND NOT EXISTS (SELECT FROM outbound.completions c
+    WHERE (c.vpd, c.person_id, c.key) = (d.vpd, d.person_id, d.change->>'source_key')
+        AND NOT (c.withdrawn OR c.barred) AND c.content->>'achieved_on' = d.change->>'completed_on'))"""
+"""SQL condition: its completion has been withdrawn or re-dated."""
 
 
 def build_retry(table: str, key: str, code: str, where: str, change: str) -> TextClause:
@@ -176,7 +168,7 @@ IS_ON_ANOTHER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts own
 REJECTED_FOR_LEAVERS: Final = f"""
 SELECT c.vpd, c.person_id, c.key, c.code, c.content, r.reference, loaded.content AS held, loaded.esr_record_id
 FROM (SELECT vpd, person_id, key, code, max(reference) AS reference FROM outbound.items
-    WHERE vpd = ANY(CAST(:listing_leavers AS text[])) AND state = 'rejected' AND code IN {NOT_EMPLOYED_CODES}
+    WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'rejected' AND code IN {NOT_EMPLOYED_CODES}
     GROUP BY 1, 2, 3, 4) r
 JOIN outbound.completions c USING (vpd, person_id, key, code)
 LEFT JOIN LATERAL (SELECT i.change, i.content, i.esr_record_id FROM outbound.items i
@@ -195,17 +187,8 @@ WHERE c.state = 'rejected' AND NOT (c.withdrawn OR c.barred OR c.asked)
 If it was a correction, ``held`` is the wrong record that ESR still has.
 """
 
-IS_FOR_WORKLIST: Final = f"""(c.vpd = ANY(CAST(:listing_leavers AS text[])) AND c.code IN {NOT_EMPLOYED_CODES}
-    AND NOT (c.withdrawn OR c.barred))"""
+IS_FOR_WORKLIST: Final = f"(c.code IN {NOT_EMPLOYED_CODES} AND NOT (c.withdrawn OR c.barred))"
 """SQL condition: the rejection of completion ``c`` has one remedy, so it needs no decision."""
-
-
-def build_worklist_parameters(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
-    """Return the parameters of ``REJECTED_FOR_LEAVERS``."""
-    return {
-        "listing_leavers": [trust.vpd for trust in trusts if trust.has_default(LEAVERS_WORKLIST)],
-        "day": now.date(),
-    }
 
 
 def build_deletion_condition(certification: str) -> str:

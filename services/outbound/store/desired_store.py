@@ -28,15 +28,12 @@ from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINI
 from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
-from shared.config.defaults import FIRST_VERSION
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, execute_in_key_order, to_json
 from shared.db.engine import autocommit
 from shared.events import Person, PersonEvent
 from shared.lms.writer_port import Account
 
 Policies = Mapping[str, AccountPolicy]
-RULES_VERSION: Final = 1
-"""Raise it when the rules become stricter."""
 
 
 _REVIEW_PAGE_SIZE: Final = 2_000
@@ -206,20 +203,20 @@ async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: dat
     """Requeue all of a trust's accounts if its policy has changed, and return whether it has.
 
     No event announces a changed ``bridge.yaml``, so a fingerprint of the settings is stored and compared at every
-    start. The trust's links are reviewed too if the matching rules have changed.
+    start. The trust's links are compared with their people too if they are marked as unchecked.
     """
-    values = {"fingerprint": _fingerprint(trust), "link_rules": RULES_VERSION}
+    values = {"fingerprint": _fingerprint(trust), "has_unchecked_links": False}
     async with autocommit(engine) as connection:
         stored = (await connection.execute(select(POLICIES).where(POLICIES.c.vpd == trust.vpd))).first()
     has_changed = stored is None or stored.fingerprint != values["fingerprint"]
-    has_new_rules = stored is None or stored.link_rules < RULES_VERSION
-    if not (has_changed or has_new_rules):
+    has_unchecked_links = stored is not None and stored.has_unchecked_links
+    if not (has_changed or has_unchecked_links):
         return False
     async with engine.begin() as connection:
         if has_changed:
             await _requeue_all(connection, trust)
             await mark_outdated(connection, trust.vpd)
-        if has_new_rules:
+        if has_unchecked_links:
             await _review_links(connection, trust, now)
         row = insert(POLICIES).values(vpd=trust.vpd, **values)
         await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
@@ -228,8 +225,6 @@ async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: dat
 
 def _fingerprint(trust: TrustConfig) -> str:
     settings = [trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url]
-    if trust.defaults != FIRST_VERSION:  # so that an upgrade queues nobody
-        settings.append(trust.defaults)
     return hashlib.sha256("\n".join(settings).encode()).hexdigest()
 
 

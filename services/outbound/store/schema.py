@@ -350,13 +350,6 @@ GUARDS: Final = _define_table(
     Column("released_at", DateTime(timezone=True)),
 )
 
-SUSPENSION_APPROVALS: Final = _define_table(
-    "suspension_approvals",
-    *_text_keys("person_id"),
-    Column("last_day", Text, nullable=False, comment="the termination date that was approved; empty if ESR has none"),
-    Column("day", Date, nullable=False, comment="the day of the suspension, as forecast then"),
-)
-"""Only the previous release uses it. Its rows were copied to ``held_changes``."""
 
 ERASED_SUSPENSIONS: Final = _define_table("erased_suspensions", *_text_keys("person_id"))
 """Erased people whose accounts the bridge suspended. Otherwise a rehire would take that for an administrator's."""
@@ -368,32 +361,22 @@ HELD_CHANGES: Final = _define_table(
     *(_defaulted(name, Text, "") for name in ("before", "after")),
     Column("state", Text, nullable=False, comment="held, rejected, approved, scheduled or withheld"),
     Column("since", DateTime(timezone=True)),
+    Index("held_changes_of_people", "vpd", "person_id"),
 )
 
-HELD_SURGES: Final = _define_table(
-    "held_surges",
-    *_text_keys("kind", "key"),
-    *(_defaulted(name, Text, "") for name in ("person_id", "fingerprint", "subject", "before", "after")),
-    Column("state", Text, nullable=False, comment="held, rejected or approved"),
-    Column("since", DateTime(timezone=True)),
-    Index("held_surges_of_people", "vpd", "person_id"),
-)
-"""The changes of ``SURGE_KINDS``. Release 0.3 fails on a kind in ``held_changes`` that it does not know."""
 
 HOLD_LISTS: Final = _define_table(
     "hold_lists",
     *_text_keys("hold", "checksum"),
     Column("digests", ARRAY(Text), nullable=False),
-    Column("created_at", DateTime(timezone=True), nullable=False),
-    Column("shown_at", DateTime(timezone=True)),
-    _flag("is_decided", comment="a later decision has been made"),
+    Column("shown_at", DateTime(timezone=True), nullable=False),
 )
 """The lists that a hold has had, so that a decision covers the changes that were shown and no others."""
 
 POLICIES: Final = _define_table(
     "policies",
     Column("fingerprint", Text, nullable=False, comment="of the settings accounts were last derived by"),
-    _defaulted("link_rules", Integer, "0", comment="version that its links were checked by"),
+    _flag("has_unchecked_links", comment="whether its links rest on enough evidence is unknown"),
     Column("idnumber_convention", JSONB),
 )
 
@@ -511,10 +494,6 @@ OUTCOME_CHECKS: Final = _define_table(
 With ``has_news``, they are judged again after ``rests_until``, which is by the database's clock.
 """
 
-SUSPECTED_ECHOES: Final = _define_table(
-    "suspected_echoes", *_text_keys("person_id", "key"), Column("achieved_on", Text, nullable=False)
-)
-"""Completions that an earlier release may have sent to ESR although they came from there. Filled once, on upgrade."""
 
 IS_QUESTION: Final = "(state = 'asked' OR state = 'linked' AND reason = 'doubtful-link')"
 

@@ -29,7 +29,6 @@ from services.outbound.sync.second_accounts import SecondAccountFinder
 from services.outbound.sync.takeover import TakeoverOutcome
 from shared import events
 from shared.common.json_types import Json
-from shared.config.defaults import TRAINING_LIMIT
 from shared.db.unit_of_work import UnitOfWork
 from shared.events.terms import NO_CAUSE
 from shared.lms.writer_port import OperationResult
@@ -86,10 +85,9 @@ class AccountRecorder(SyncWorker):
     async def _save(self, uow: UnitOfWork, rows: Sequence[AccountRow], results: Sequence[AccountResult]) -> None:
         await account_store.save_results(uow.connection, self._vpd, results)
         await account_store.restore_erased_suspensions(uow.connection, self._trust, rows, self._work.clock.today())
-        if self._trust.has_default(TRAINING_LIMIT):
-            written = {result.person_id for result in results if result.account}
-            new = [row.person_id for row in rows if row.seen is None and row.person_id in written]
-            await certification_store.admit_for_new_accounts(uow.connection, self._vpd, new)
+        written = {result.person_id for result in results if result.account}
+        new = [row.person_id for row in rows if row.seen is None and row.person_id in written]
+        await certification_store.admit_for_new_accounts(uow.connection, self._vpd, new)
 
     async def _refer_conflicts(self, failed: Sequence[AccountOutcome]) -> set[str]:
         """Ask about the accounts that hold a refused user name or address, and return the people dealt with."""

@@ -26,7 +26,6 @@ from services.outbound.sync.idnumbers import IdnumberWriter
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.takeover import AccountTakeover
-from shared.config.defaults import SITE_IDNUMBERS
 from shared.db.engine import autocommit
 
 Decisions = dict[str, AccountDecision]
@@ -96,7 +95,7 @@ class AccountSync(SyncWorker):
 
     async def _find_convention_first(self, rows: Sequence[AccountRow]) -> bool:
         """Look for the site's convention before the first starter, who cannot wait for the nightly check to find it."""
-        if self._is_convention_known or not (self._trust.has_default(SITE_IDNUMBERS) and self._trust.lms.stores_links):
+        if self._is_convention_known or not self._trust.lms.stores_links:
             return False
         if not any(row.seen is None and row.convention is None for row in rows):
             return False

@@ -1,10 +1,9 @@
-"""Lets a trust keep assigning people as it did before 0.4, and offers to remove those assignments once it stops."""
+"""Offers to remove the assignments that recording training has made, unless the trust has chosen to go on assigning."""
 
 from datetime import date
 from typing import Final
 
 import structlog
-from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import make_idnumber
@@ -14,25 +13,13 @@ from services.outbound.store.holds.assignment_store import OfferState
 from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import execute_known
-from shared.config import TrustConfig
 from shared.db.engine import autocommit
 from shared.lms.assignment_port import ReadsOwnAssignments
-from shared.lms.registry import get_driver
 
 REMOVALS_PER_PASS: Final = 1_000
 """News from ESR goes first in each pass, so it waits for no more than these."""
 
 log = structlog.get_logger(__name__)
-
-
-async def apply_earlier_default(engine: AsyncEngine, trust: TrustConfig) -> TrustConfig:
-    """Return the settings for a trust's drivers: one that assigned people before 0.4 goes on until it chooses."""
-    async with autocommit(engine) as connection:
-        has_assigned = await assignment_store.settle_assigned_before(connection, trust)
-    if not (has_assigned and trust.lms.is_assigning_unset):
-        return trust
-    lms = get_driver(trust.lms.learning_driver).enable_assigning(trust.lms)
-    return trust.model_copy(update={"lms": lms})
 
 
 class AssignmentRemover(SyncWorker):

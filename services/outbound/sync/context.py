@@ -15,7 +15,6 @@ from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.store.accounts import handover_store
 from services.outbound.store.holds import suspension_store
 from shared.config import TrustConfig
-from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.linking_port import ExistingJob, ReadsJobs, ReadsLinks
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
@@ -48,7 +47,7 @@ class SyncContext:
     async def note_leaving_dates(self, rows: Sequence[AccountRow]) -> None:
         """Store the leaving dates that these people have in good time."""
         people = [row.person_id for row in rows if row.has_notice or row.person.leaving or row.person.termination_date]
-        if people and self.trust.has_default(ANNOUNCED_LEAVERS):
+        if people:
             async with self.work.engine.begin() as connection:
                 await suspension_store.save_notices(connection, self.trust, self.work.clock.today(), people)
 

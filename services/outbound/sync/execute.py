@@ -159,7 +159,7 @@ async def _call_driver(  # noqa: C901, PLR0911, PLR0912 - one case for each oper
 
 
 async def _set_idnumbers(driver: SupportsLinks, changes: Sequence[Change[IdnumberChange]]) -> list[OperationResult]:
-    """An account from an earlier release may be known by its idnumber alone, so it is linked before it loses that."""
+    """An account that an import created may be known by its idnumber alone, so it is linked before it loses that."""
     links = [AccountLink(change.key, change.after.lms_id) for change in changes if change.key]
     results = dict(zip((link.lms_id for link in links), await driver.link_accounts(links), strict=True))
     unlinked = {lms_id for lms_id, result in results.items() if not result.is_successful}

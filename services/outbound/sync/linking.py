@@ -36,7 +36,6 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute
 from services.outbound.sync.survey import SiteSurvey, build_criteria, publish_match
-from shared.config.defaults import DORMANT_NAMESAKES
 from shared.errors import LmsUnavailableError
 from shared.identity import Evidence, list_to_confirm
 from shared.lms.writer_port import Candidate
@@ -208,8 +207,7 @@ class AccountLinker(SyncWorker):
         if row.is_leaver(today) and not (is_leaver and match.verdict == "link"):
             match = Match("new", "no-candidate")
         candidates = [survey.accounts[lms_id] for lms_id in (match.lms_id, *match.among) if lms_id]
-        may_pass_over = self._trust.has_default(DORMANT_NAMESAKES)
-        if may_pass_over and has_only_dormant_namesakes(row.person, match, candidates, today):
+        if has_only_dormant_namesakes(row.person, match, candidates, today):
             match = replace(match, verdict="new", reason=DORMANT_NAMESAKE)
         return MatchAttempt(row.person_id, row.revision, match, candidates)
 

@@ -15,7 +15,6 @@ from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import has_unconfirmed
 from services.outbound.sync.survey import SiteSurvey
 from shared.config import TrustConfig
-from shared.config.defaults import MOVED_NUMBERS
 from shared.identity import Evidence, list_to_confirm
 from shared.lms.writer_port import Candidate
 
@@ -34,7 +33,7 @@ def is_own_account(trust: TrustConfig, row: AccountRow, match: StoredMatch, next
         return match.reason == OWN_ACCOUNT
     if not match.lms_id:
         return True  # the bridge created it
-    if match.reason != "decided" or next_account is None or not trust.has_default(MOVED_NUMBERS):
+    if match.reason != "decided" or next_account is None:
         return False
     # The operator has been quicker than the nightly question, and gets the same result.
     has_moved = next_account.lms_idnumber.lower() in list_numbers(trust.vpd, row)

@@ -14,7 +14,6 @@ from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.to_lms import pending
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.survey import publish_match
-from shared.config.defaults import MOVED_NUMBERS
 from shared.db.conditions import check_conditions
 from shared.lms.linking_port import SupportsSiteListing
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
@@ -56,7 +55,9 @@ class SecondAccountFinder(SyncWorker):
         async with self._work.reading() as connection:
             if holds is None:
                 holds = await check_conditions(connection, CONDITIONS, self._work.clock.now(), self._vpd)
-            if not holds[pending.HAS_WRITTEN_ACCOUNTS if self._follows_numbers else pending.HAS_CREATED_ACCOUNTS]:
+            if not holds[
+                pending.HAS_WRITTEN_ACCOUNTS if self._trust.lms.stores_links else pending.HAS_CREATED_ACCOUNTS
+            ]:
                 return
             if holds[pending.HAS_QUESTIONS]:
                 asked = set(await match_store.list_asked(connection, self._vpd, (SECOND_ACCOUNT, NUMBER_MOVED)))
@@ -67,10 +68,6 @@ class SecondAccountFinder(SyncWorker):
             if index.strays or asked:
                 async for rows in people_store.iter_accounts(self._work, self._trust):
                     await self._save(rows, index, asked & {row.person_id for row in rows})
-
-    @property
-    def _follows_numbers(self) -> bool:
-        return self._trust.has_default(MOVED_NUMBERS) and self._trust.lms.stores_links
 
     def _list_owners(self, rows: Sequence[AccountRow]) -> list[AccountOwner]:
         """Return the people whose account the bridge created."""
@@ -86,7 +83,7 @@ class SecondAccountFinder(SyncWorker):
         vpd = self._vpd
         rows = [row for row in rows if row.seen is not None]
         owners = {owner.row.person_id: owner for owner in self._list_owners(rows)}
-        holders = {row.person_id: index.list_holders(vpd, row) if self._follows_numbers else [] for row in rows}
+        holders = {row.person_id: index.list_holders(vpd, row) if self._trust.lms.stores_links else [] for row in rows}
         found = holders | {
             person_id: list({item.lms_id: item for item in (*index.list_accounts(owner), *holders[person_id])}.values())
             for person_id, owner in owners.items()

@@ -21,7 +21,6 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.reader import AccountReader
 from shared import events
 from shared.common.json_types import Json
-from shared.config.defaults import RETURNERS
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Person
 from shared.events.terms import NO_CAUSE
@@ -127,7 +126,7 @@ class SiteSurvey(SyncWorker):
                 row.person,
                 row.directory_name,
                 _to_result_key(row, stored)[2],
-                self._list_merged(row.person, everyone),
+                _list_merged(row.person, everyone),
             )
             for row in rows
         ]
@@ -141,12 +140,6 @@ class SiteSurvey(SyncWorker):
         }
         if is_listed:
             await self._save_unmatched(accounts, results, holders)
-
-    def _list_merged(self, person: Person, everyone: Mapping[str, AccountRow]) -> tuple[Person, ...]:
-        if not self._trust.has_default(RETURNERS):
-            return ()
-        merged = [link.person_id for link in person.links if (link.purpose, link.state) == ("duplicate", "active")]
-        return tuple(everyone[person_id].person for person_id in merged if person_id in everyone)
 
     def _hide_reconsidered_link(self, account: Candidate) -> Candidate:
         if account.idnumber in self._reconsidered_keys:
@@ -196,3 +189,8 @@ def publish_match(uow: UnitOfWork, vpd: str, match: StoredMatch) -> None:
         uow.emit(question, match.person_id, match.revision, match.reason)
     elif match.state == "chosen":
         uow.emit(events.PersonLinked(**about, decided_by=match.reason), match.person_id, match.revision)
+
+
+def _list_merged(person: Person, everyone: Mapping[str, AccountRow]) -> tuple[Person, ...]:
+    merged = [link.person_id for link in person.links if (link.purpose, link.state) == ("duplicate", "active")]
+    return tuple(everyone[person_id].person for person_id in merged if person_id in everyone)

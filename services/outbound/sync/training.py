@@ -38,7 +38,6 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute, require_known
 from services.outbound.sync.existing_training import read_new_accounts, read_own_completions
 from shared import events
-from shared.config.defaults import TRAINING_LIMIT
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import TrainingCopy
 from shared.events.terms import NO_CAUSE
@@ -70,7 +69,7 @@ class TrainingSync(SyncWorker):
     def __init__(self, context: SyncContext) -> None:
         super().__init__(context)
         self._retrier = RefusalRetrier(self._vpd, "learning", self._site.learning)
-        self._must_note_first_load = self._trust.has_default(TRAINING_LIMIT)
+        self._must_note_first_load = True
         self._is_uploaded = Capability.MANUAL_UPLOAD in self._trust.lms.learning_capabilities
         """Only then does ``competency`` follow up what was delivered."""
 

@@ -183,7 +183,7 @@ class CompletionFileService:
 
 
 def _hash_policy(trust: TrustConfig, profile: Profile) -> int:
-    """The built-in interface adds nothing, so that the previous release computes the same hash."""
+    """The hash is stored, and another value requeues completions. The built-in interface adds nothing to it."""
     esr = describe_interface(profile)
     limits = "" if esr == BUILT_IN_INTERFACE else repr(esr)
     return zlib.crc32((trust.completions.model_dump_json() + limits).encode())

@@ -219,7 +219,7 @@ class CompletionFileBuilder:
         name = WITHDRAWAL if record.change == "withdrawal" else COMPLETION
         line = spell_record(self._profile, self._kind, name, facts)
         unfit = {fault.column for fault in line.faults if fault.column in FREE_TEXT_COLUMNS}
-        if unfit and not _awaits_resend(case):  # the achievement matters more than its course or method
+        if unfit:  # the achievement matters more than its course or method
             facts = {fact: value for fact, value in facts.items() if fact not in unfit}
             line = spell_record(self._profile, self._kind, name, facts)
         if record.content.method == ASSUMED_METHOD and not case.may_be_e_learning:
@@ -249,11 +249,6 @@ def _concerns_others(case: CompletionCase, step: NextStep) -> bool:
     """Whether ESR's records have changed, which may overwrite or make room for another completion of the competence."""
     is_answered = case.waits_for in ("answer", "operator", "administrator") and step.waits_for != case.waits_for
     return bool(case.items) and (is_answered or step.amendments != case.known.amendments)
-
-
-def _awaits_resend(case: CompletionCase) -> bool:
-    """Whether an earlier release refused the completion for its course or method. An upgrade must not send it."""
-    return case.state == "unsendable" and case.fault_column in FREE_TEXT_COLUMNS and not case.desired.resend_requested
 
 
 def next_window_end(last: datetime | None, now: datetime) -> datetime:

@@ -60,7 +60,7 @@ MATCH_REASONS: Final = {
         "so when you link, and its training is withdrawn from ESR."
     ),
     "doubtful-link": (
-        "An earlier release linked this account, and it may be a relative's. It stays linked until you decide. Link "
+        "A rule linked this account, but it may be a relative's. It stays linked until you decide. Link "
         "it again to keep it."
     ),
     "undone": "A previous link was undone.",
@@ -80,7 +80,6 @@ class MatchDecision(StrictReason):
         default=None,
         description="Whose the account is that the link replaces. 'own': the person's, so their training follows them "
         "and ESR keeps it. 'wrong': someone else's, so its completions are withdrawn from ESR.",
-        exclude_if=lambda value: value is None,  # an earlier release rejects a field that it does not know
     )
 
 
@@ -106,12 +105,6 @@ class UnmatchedQuery(RevealQuery):
 
     after: Identifier = ""
     limit: Limit = MAX_ROWS
-
-
-class SuspensionDecision(StrictReason):
-    """A decision on held suspensions. ``expected`` is the number that the operator reviewed."""
-
-    expected: int = Field(ge=1)
 
 
 class SuspensionQuery(RequestModel):
@@ -236,18 +229,6 @@ class PendingSuspensions(ResponseModel):
     people: list[PendingSuspension]
 
 
-class ReleasedSuspensions(ResponseModel):
-    """The number of suspensions released."""
-
-    released: int
-
-
-class RefusedSuspensions(ResponseModel):
-    """The number of suspensions that remain held."""
-
-    refused: int
-
-
 class Account(ResponseModel):
     """The status of a person's account. Values from the LMS are null until the account is created."""
 
@@ -295,8 +276,6 @@ class LmsRetry(ResponseModel):
     vpd: str
 
 
-_SUSPENSIONS: Final = f"{TRUST}/guards/suspensions"
-
 LIST_MATCHES: Final = Operation(
     "outbound",
     "GET",
@@ -340,25 +319,7 @@ LIST_DECISIONS: Final = Operation(
 )
 LIST_GUARD_DAYS: Final = Operation("outbound", "GET", f"{TRUST}/guards", NoParameters, list[GuardDay], right=Right.SEE)
 GET_SUSPENSIONS: Final = Operation(
-    "outbound", "GET", _SUSPENSIONS, SuspensionQuery, PendingSuspensions, right=Right.SEE
-)
-RELEASE_SUSPENSIONS: Final = Operation(
-    "outbound",
-    "POST",
-    f"{_SUSPENSIONS}/release",
-    SuspensionDecision,
-    ReleasedSuspensions,
-    Audit("guards: release", "suspensions"),
-    right=Right.RELEASE,
-)
-REFUSE_SUSPENSIONS: Final = Operation(
-    "outbound",
-    "POST",
-    f"{_SUSPENSIONS}/refuse",
-    SuspensionDecision,
-    RefusedSuspensions,
-    Audit("guards: refuse", "suspensions"),
-    right=Right.RELEASE,
+    "outbound", "GET", f"{TRUST}/guards/suspensions", SuspensionQuery, PendingSuspensions, right=Right.SEE
 )
 LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{TRUST}/accounts", AccountQuery, list[Account], right=Right.SEE)
 GET_ACCOUNT: Final = Operation(
@@ -386,7 +347,6 @@ _ACCOUNT_NOTES: Final = (
     "[Refused by the LMS: {refused}. ][Job refused: {jobs_refused}. ][Warnings: {warnings}. ]"
     "[Not cleared in the LMS: {uncleared}. ][May be person {may_be_same_as}. ][Access ends: {closes_on}.]"
 )
-_EXPECTED: Final = Option("expected", "Number of suspensions you saw on hold.")
 
 COMMANDS: Final = (
     Command(
@@ -529,27 +489,5 @@ COMMANDS: Final = (
             "The daily limit is {allowed:,}, and {closed_today:account was/accounts were} suspended today.",
             Table({"Person": "{person_id}", "State": "{state}", "Due": "{closes_on}"}, of="people"),
         ),
-    ),
-    Command(
-        "accounts refuse",
-        REFUSE_SUSPENSIONS,
-        """Reject the suspensions on hold. The accounts and their jobs stay open.
-
-        They can still be released later.
-        """,
-        (_EXPECTED,),
-        text="Rejected {refused:suspension}.",
-        hidden=True,
-    ),
-    Command(
-        "accounts release",
-        RELEASE_SUSPENSIONS,
-        """Approve the suspensions on hold.
-
-        Nothing is released if their number differs from --expected.
-        """,
-        (_EXPECTED,),
-        text="Approved {released:suspension}.",
-        hidden=True,
     ),
 )

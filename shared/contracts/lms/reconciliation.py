@@ -37,12 +37,6 @@ class RunOrder(StrictReason):
     dry_run: bool = False
 
 
-class RepairDecision(StrictReason):
-    """A decision on held repairs. ``expected`` is the number that the operator reviewed."""
-
-    expected: int = Field(ge=1)
-
-
 class DifferenceQuery(RequestModel):
     """Query parameters for a page of differences."""
 
@@ -134,19 +128,6 @@ class ReconciliationStatus(ResponseModel):
     needs_attention: Counts
 
 
-class ApprovedRepairs(ResponseModel):
-    """The number of repairs approved, and the run that makes them."""
-
-    approved: int
-    run: int
-
-
-class RejectedRepairs(ResponseModel):
-    """The number of repairs that remain held."""
-
-    rejected: int
-
-
 class DifferenceEntry(ResponseModel):
     """A difference in an account or a training record.
 
@@ -216,24 +197,6 @@ START_RUN: Final = Operation(
 GET_RUN: Final = Operation(
     "outbound", "GET", f"{_BASE}/runs/{{number}}", NoParameters, ReconciliationRun, right=Right.SEE
 )
-APPROVE_REPAIRS: Final = Operation(
-    "outbound",
-    "POST",
-    f"{_BASE}/repairs/approve",
-    RepairDecision,
-    ApprovedRepairs,
-    Audit("reconciliation: approve", "repairs"),
-    right=Right.RELEASE,
-)
-REJECT_REPAIRS: Final = Operation(
-    "outbound",
-    "POST",
-    f"{_BASE}/repairs/reject",
-    RepairDecision,
-    RejectedRepairs,
-    Audit("reconciliation: reject", "repairs"),
-    right=Right.RELEASE,
-)
 LIST_DIFFERENCES: Final = Operation(
     "outbound", "GET", f"{_BASE}/differences", DifferenceQuery, list[DifferenceEntry], right=Right.SEE
 )
@@ -266,7 +229,6 @@ UNDO_REPAIRS: Final = Operation(
     right=Right.RESOLVE,
 )
 
-_EXPECTED: Final = Option("expected", "Number of repairs you saw on hold.")
 _DIFFERENCES: Final = (
     Argument("id", "The difference's ID from 'list', or its start.", name="[ID]"),
     Option("code", "Decide on all differences with this code instead."),
@@ -311,25 +273,6 @@ COMMANDS: Final = (
             empty="There are no differences in the view '{request.view}'.",
             more="--after '{cursor}'",
         ),
-    ),
-    Command(
-        "reconciliation approve",
-        APPROVE_REPAIRS,
-        """Approve the repairs on hold.
-
-        Starts a run that makes them. Nothing is approved if their number differs from --expected.
-        """,
-        (_EXPECTED,),
-        text="Approved {approved:repair}, for run {run}.",
-        hidden=True,
-    ),
-    Command(
-        "reconciliation reject",
-        REJECT_REPAIRS,
-        "Reject the repairs on hold. The LMS stays as it is.",
-        (_EXPECTED,),
-        text="Rejected {rejected:repair}.",
-        hidden=True,
     ),
     Command(
         "reconciliation accept",

@@ -27,13 +27,6 @@ class ApprovalRevocation(StrictReason):
     day: date
 
 
-class AdvanceApproval(StrictReason):
-    """An approval of a day's suspensions. ``expected`` is the number of unapproved ones that the operator reviewed."""
-
-    day: date
-    expected: int = Field(ge=1)
-
-
 class UpcomingSuspension(ResponseModel):
     """A person whose account will be suspended. ``last_day`` is empty if ESR has no termination date."""
 
@@ -59,13 +52,6 @@ class UpcomingDay(ResponseModel):
     people: list[UpcomingSuspension]
 
 
-class ApprovedSuspensions(ResponseModel):
-    """The number of suspensions approved."""
-
-    day: date
-    approved: int
-
-
 class RevokedSuspensions(ResponseModel):
     """The number of suspensions that are no longer approved."""
 
@@ -76,15 +62,6 @@ class RevokedSuspensions(ResponseModel):
 _UPCOMING: Final = f"{TRUST}/guards/upcoming-suspensions"
 
 LIST_UPCOMING: Final = Operation("outbound", "GET", _UPCOMING, UpcomingQuery, list[UpcomingDay], right=Right.SEE)
-APPROVE_UPCOMING: Final = Operation(
-    "outbound",
-    "POST",
-    f"{_UPCOMING}/approve",
-    AdvanceApproval,
-    ApprovedSuspensions,
-    Audit("guards: approve in advance", "suspensions on {day}"),
-    right=Right.RELEASE,
-)
 REVOKE_UPCOMING: Final = Operation(
     "outbound",
     "POST",
@@ -114,17 +91,6 @@ COMMANDS: Final = (
             Each("  person {person_id}, {state}[, last day {last_day}][, approved{approved!x}]", of="people"),
             empty="No suspensions are coming up.",
         ),
-    ),
-    Command(
-        "accounts approve",
-        APPROVE_UPCOMING,
-        """Approve a coming day's suspensions in advance. People added later are not covered.
-
-        Nothing is approved if their number differs from --expected.
-        """,
-        (_DAY, Option("expected", "Number of unapproved suspensions you saw for that day.")),
-        text="Approved {approved:suspension} for {day}.",
-        hidden=True,
     ),
     Command(
         "accounts revoke",

@@ -232,10 +232,6 @@ FORMS_ABOUT_A_PERSON = {
 }
 """These pages stop before the action if there is no such person or change. Their own tests check the audit entry."""
 WITHOUT_A_PAGE = {
-    # The pages decide these holds by checksum.
-    *("accounts.RELEASE_SUSPENSIONS", "accounts.REFUSE_SUSPENSIONS", "suspensions.APPROVE_UPCOMING"),
-    *("reconciliation.APPROVE_REPAIRS", "reconciliation.REJECT_REPAIRS"),
-    *("withdrawals.APPROVE_WITHDRAWALS", "withdrawals.REJECT_WITHDRAWALS"),
     *("console.TEST_NOTIFICATIONS", "console.RUN_STEP_EVERYWHERE", "mergers.IMPORT_NUMBERS"),
     *("outbound.SET_LAST_FILE", "people.APPLY_RESTRICTION", "reconciliation.UNDO_REPAIRS"),
     "ingest.REREAD_FILES",  # a changed profile starts it

@@ -1,6 +1,6 @@
 """A test bench for ``outbound`` with a real database and a sandbox LMS, fed events directly without a broker."""
 
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -161,9 +161,11 @@ class OutboundBench:
     def holds(self) -> TrustHolds:
         return TrustHolds(self.work, self.trust)
 
-    async def decide_hold(self, hold: str, verdict: str, expected: int = 0, why: str = "agreed", **choice: Any) -> int:
-        """Decide a hold by its count or by ``checksum``, and return the number of changes decided."""
-        return (await self.holds.decide(hold, verdict, Reason(who="a.nother", why=why), expected=expected, **choice))[0]
+    async def decide_hold(self, hold: str, verdict: str, why: str = "agreed", only: Collection[str] = ()) -> int:
+        """Decide a hold as it is now, and return the number of changes decided."""
+        checksum = (await self.holds.show(hold)).checksum
+        reason = Reason(who="a.nother", why=why)
+        return (await self.holds.decide(hold, verdict, reason, checksum=checksum, only=only)).decided
 
     @property
     def commands(self) -> AccountCommands:

@@ -46,11 +46,6 @@ async def test_suspensions_in_ordinary_parts_wait_from_twice_the_limit_until_the
         assert await list_held_days(outbound, HoldKind.SUSPENSIONS, small_parts | {17: 2}) == [8, 9, 10]
 
 
-async def test_earlier_defaults_count_one_day_and_everything_held(bench):
-    async with bench(defaults="0.4", **LIMITS_OF_8) as outbound:
-        assert await list_held_days(outbound, HoldKind.REPAIRS, {0: 8, 1: 8, 2: 9, 100: 1}) == [2, 100]
-
-
 async def test_change_that_is_held_again_with_another_value_keeps_its_age(bench):
     async with bench() as outbound:
         start = outbound.clock.today()

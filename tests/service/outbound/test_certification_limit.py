@@ -5,7 +5,6 @@ from itertools import count
 
 import pytest
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store import counter_store
 from services.outbound.store.reports import report_store
 from shared import events
@@ -158,20 +157,6 @@ async def test_stage_covers_its_plan_but_not_what_is_on_hold(open_trust):
         planned = [item.after for item in await make_plan(outbound) if item.kind == "certification"]
         assert planned == ["waits for approval"] * 6
         assert list_certified(outbound, OLD) == STAFF
-
-
-async def test_earlier_defaults_have_no_limit(open_trust):
-    async with open_trust(defaults="0.4") as outbound:
-        await run_night(outbound, train(STAFF, RECENT))
-        assert list_certified(outbound, RECENT) == STAFF
-
-
-async def test_lowering_the_defaults_leaves_no_hold_that_the_last_release_cannot_read(open_trust):
-    async with open_trust() as outbound:
-        await run_night(outbound, train(STAFF, RECENT))
-        lowered = outbound.trust.model_copy(update={"defaults": "0.4"})
-        assert await TrustHolds(outbound.work, lowered).show_all() == []
-        assert await count_issues(outbound) == {}
 
 
 async def test_late_entry_passes_a_load_that_waits(open_trust):

@@ -3,7 +3,6 @@
 import pytest
 
 from shared import events
-from shared.errors import DecisionError
 from shared.events import TrainingCopy
 from tests.service.outbound.bench import VPD, OutboundBench
 from tests.service.outbound.conftest import BenchFactory
@@ -37,7 +36,7 @@ async def count_held(outbound: OutboundBench) -> int:
 
 
 async def decide(outbound: OutboundBench, verdict: str, expected: int) -> None:
-    await outbound.decide_hold("lms-withdrawals", verdict, expected, "checked")
+    assert await outbound.decide_hold("lms-withdrawals", verdict, "checked") == expected
     await outbound.reconcile()
 
 
@@ -47,8 +46,6 @@ async def test_withdrawals_over_the_limit_wait_while_other_training_is_written(b
         await sync_all(outbound, [*delete(range(LIMIT + 1)), achieved(1, LATE, key="new")])
         outbound.advance_clock(days=1)
         await sync_all(outbound, [evidence(3, WRONG, key="0")])  # ESR has this one again
-        with pytest.raises(DecisionError):
-            await decide(outbound, "approve", LIMIT + 1)
         assert (len(list_copies(outbound)), await count_held(outbound)) == (LIMIT + 2, LIMIT)
         await decide(outbound, "approve", LIMIT)
         assert (list_copies(outbound), await count_held(outbound)) == ([("", WRONG), ("FIRE", LATE)], 0)

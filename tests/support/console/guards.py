@@ -24,7 +24,7 @@ SUSPENSION = {
     "state": "held",
 }
 TRAINING = SUSPENSION | {"person_id": "9000002", "subject": "Fire <Safety>", "before": "2026-03-01"}
-NO_WITHDRAWALS = {"withdrawals": 0, "records": 4000, "allowed": 80, "items": []}
+WITHDRAWAL_LIMIT = {"records": 4000, "allowed": 80}
 
 
 def stub_hold(hold_id: str, count: int, change: dict[str, str] = TRAINING, **values: object) -> dict[str, Any]:
@@ -56,7 +56,7 @@ RESPONSES: dict[str, Any] = {
     **stub_hold("suspensions", 212, SUSPENSION, since="2026-03-01T06:00:00+00:00"),
     **list_holds("suspensions"),
     "POST outbound/guards/upcoming-suspensions/revoke": {"day": "2026-08-05", "revoked": 100},
-    "outbound/guards/withdrawals": {"esr": NO_WITHDRAWALS, "lms": NO_WITHDRAWALS},
+    "outbound/guards/withdrawals": {"esr": WITHDRAWAL_LIMIT, "lms": WITHDRAWAL_LIMIT},
     "ingest/files": [HELD_FILE],
     f"ingest/files/{FILE}": [HELD_FILE | {"offers": ["release", "discard"], "confirmations": []}],
     "outbound/guards": [

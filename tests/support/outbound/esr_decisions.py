@@ -2,7 +2,7 @@
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store.go_live import stage_store
-from shared.contracts.lms.withdrawals import WithdrawalDecision
+from shared.contracts.base import Reason
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench
 
 
@@ -12,5 +12,7 @@ async def approve(bench, organisations=None):
 
 
 async def decide(bench: CompletionBench, verdict: str, expected: int) -> None:
-    request = WithdrawalDecision(who="a.nother", why="checked", system="esr", expected=expected)
-    await TrustHolds(bench.work, bench.trust).decide("esr-withdrawals", verdict, request, expected=expected)
+    holds = TrustHolds(bench.work, bench.trust)
+    checksum = (await holds.show("esr-withdrawals")).checksum
+    counts = await holds.decide("esr-withdrawals", verdict, Reason(who="a.nother", why="checked"), checksum=checksum)
+    assert counts.decided == expected

@@ -8,7 +8,6 @@ from services.outbound.rules.holds.admission import apply_limits, count_by_group
 from services.outbound.rules.holds.batches import Allowance, compute_limits_after, count_recently_held, list_todays
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
-from shared.config.defaults import SEPARATE_BATCHES
 from shared.db.unit_of_work import UnitOfWork
 
 
@@ -47,9 +46,6 @@ class HoldSource:
     async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:
         """Return the new changes, each approved or held. ``limit`` takes the place of the kind's own limits."""
         used = await hold_store.count_admitted(self.connection, self.vpd, self.kind, self.today)
-        if not self.trust.has_default(SEPARATE_BATCHES):
-            limits = await self._choose_limits(used + count_by_group(undecided), limit)
-            return apply_limits(undecided, limits, used)
         todays = list_todays(undecided, self.today)
         allowances = await self.compute_allowances(used + count_by_group(todays), limit)
         admitted = await hold_store.count_by_day(self.connection, self.vpd, self.kind, self.today)
@@ -60,18 +56,12 @@ class HoldSource:
         """Count the changes that have gone ahead without approval."""
         counts = count_by_group(changes)
         await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, counts)
-        if self.trust.has_default(SEPARATE_BATCHES):
-            await hold_store.add_to_weeks(self.connection, self.vpd, self.kind, self.today, counts)
+        await hold_store.add_to_weeks(self.connection, self.vpd, self.kind, self.today, counts)
 
     async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
         """Return each group's allowance. By default, it follows from the daily limit."""
-        limits = await self._choose_limits(wanted, limit)
+        limits = await self.compute_limits(wanted) if limit is None else {ALL_GROUPS: limit}
         return {group: Allowance.from_limit(daily) for group, daily in limits.items()}
-
-    async def _choose_limits(self, wanted: Mapping[str, int], limit: int | None) -> Limits:
-        if limit is not None:
-            return {ALL_GROUPS: limit}
-        return await self.compute_limits(wanted)
 
     async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
         """Return how many changes a day need no approval. ``wanted`` is what each group would come to today."""

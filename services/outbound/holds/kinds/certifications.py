@@ -13,7 +13,6 @@ from services.outbound.rules.holds.certification_limits import (
     judge_certifications,
 )
 from services.outbound.store.holds import certification_store
-from shared.config.defaults import TRAINING_LIMIT
 
 
 class LmsCompletions(HoldSource):
@@ -24,13 +23,10 @@ class LmsCompletions(HoldSource):
     _flows: Mapping[str, Flow]
 
     async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
-        if self.trust.has_default(TRAINING_LIMIT):
-            self._pending = await certification_store.load_unadmitted(self.connection, self.trust, self.today)
+        self._pending = await certification_store.load_unadmitted(self.connection, self.trust, self.today)
         return [item.change for item in self._pending]
 
     async def find_unreleased(self, changes: Sequence[HeldChange]) -> Mapping[str, HoldState]:
-        if not self.trust.has_default(TRAINING_LIMIT):
-            return {}
         return await certification_store.find_unreleased(self.connection, self.vpd, changes, self.today)
 
     async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:

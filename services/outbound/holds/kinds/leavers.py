@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from services.outbound.holds.kinds.base import HoldSource
-from services.outbound.model.holds import ALL_GROUPS, SUSPENDED, HeldChange, HoldState, Limits, Verdict
+from services.outbound.model.holds import SUSPENDED, HeldChange, HoldState, Verdict
 from services.outbound.rules.holds.admission import ALL_PERCENT, compute_suspension_limit
 from services.outbound.rules.holds.announced_leavers import ANNOUNCED, UNANNOUNCED, compute_leaver_allowances
 from services.outbound.rules.holds.batches import Allowance
@@ -13,7 +13,6 @@ from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.decision_store import AuditedDecision, record_decision
 from services.outbound.store.holds import hold_store, suspension_store
 from shared import events
-from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.events.terms import NO_CAUSE
 
 
@@ -33,8 +32,6 @@ class Suspensions(HoldSource):
         return states
 
     async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:
-        if not self.trust.has_default(ANNOUNCED_LEAVERS):
-            return await super().judge(undecided, limit)
         people = [change.person_id for change in undecided]
         announced = await suspension_store.list_announced(self.connection, self.vpd, self.today, people)
         grouped = []
@@ -45,7 +42,7 @@ class Suspensions(HoldSource):
 
     async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
         if self.trust.accounts.max_suspensions_percent >= ALL_PERCENT:
-            return {}
+            return {}  # an account that is suspended twice in a day counts twice
         accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.today)
         if limit is None:
             limit = compute_suspension_limit(self.trust.accounts, accounts)
@@ -58,12 +55,6 @@ class Suspensions(HoldSource):
             why = "announced in good time, and nobody objected"
             decision = AuditedDecision(self.kind.value, "release", "rule", why, {"suspensions": announced})
             await record_decision(self.connection, self.vpd, decision, self.now)
-
-    async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
-        if self.trust.accounts.max_suspensions_percent >= ALL_PERCENT:
-            return {}  # an account that is suspended twice in a day counts twice
-        accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.today)
-        return {ALL_GROUPS: compute_suspension_limit(self.trust.accounts, accounts)}
 
     async def release(self, changes: Sequence[HeldChange]) -> None:
         people = [change.person_id for change in changes]

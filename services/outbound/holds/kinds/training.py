@@ -13,7 +13,6 @@ from services.outbound.rules.holds.batches import Allowance
 from services.outbound.rules.holds.dependencies import find_esr_hold
 from services.outbound.rules.holds.surges import (
     compute_completion_allowances,
-    compute_completion_limits,
     describe_completion,
     lower_policy,
 )
@@ -47,15 +46,9 @@ class EsrCompletions(HoldSource):
                 proposed.append(replace(proposal, state="upcoming"))
         return proposed
 
-    async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
-        if wanted.get(ALL_GROUPS, 0) <= self.trust.surges.max_completions_always:
-            return {}  # the history is slow to count
-        history = await surge_store.load_history(self.connection, self.vpd, self.today)
-        return compute_completion_limits(self.trust.surges, wanted, history, self.today)
-
     async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
         if wanted.get(ALL_GROUPS, 0) <= lower_policy(self.trust.surges).max_completions_always:
-            return {}
+            return {}  # the history is slow to count
         history = await surge_store.load_history(self.connection, self.vpd, self.today)
         return compute_completion_allowances(self.trust.surges, wanted, history, self.today)
 

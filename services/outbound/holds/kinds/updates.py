@@ -10,7 +10,7 @@ from services.outbound.model.changes import Change, SiteAbilities
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits, Verdict
 from services.outbound.model.jobs import JobMove, JobsRow
 from services.outbound.rules.accounts.account_changes import decide_account
-from services.outbound.rules.accounts.idnumbers import decide_idnumber
+from services.outbound.rules.accounts.idnumbers import propose_idnumber
 from services.outbound.rules.holds.dependencies import is_reviewed
 from services.outbound.rules.holds.job_questions import QUESTION_GROUPS, is_still_asked, list_waiting_removals
 from services.outbound.rules.holds.updates import compute_update_limit
@@ -63,7 +63,7 @@ class AccountUpdates(Updates):
         for row in await people_store.load_accounts(self.connection, self.vpd, people):
             unheld = replace(row, held_updates={}, reviewed_until=None)
             steps += decide_account(self.trust, unheld, SiteAbilities(), self.today).steps
-            renumbering = decide_idnumber(self.trust, unheld, self.today)
+            renumbering = propose_idnumber(self.trust, row, self.today)
             if renumbering:
                 steps.append(renumbering)
         return steps

@@ -21,7 +21,6 @@ from services.outbound.rules.holds.updates import NO_NAME, keep_held_account_val
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from shared.codes import AccountCode
 from shared.config import TrustConfig
-from shared.config.defaults import RETURNERS, SITE_IDNUMBERS
 from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
@@ -48,7 +47,7 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
     is_name_unusable = desired.username != source.username
     if row.seen is not None:
         current = row.seen
-        owned = list_owned_by_lms(trust, row) - _list_provisional_parts(trust, row, current)
+        owned = list_owned_by_lms(trust, row) - _list_provisional_parts(row, current)
         if "email" not in owned and current.email.lower() in row.borrowed_emails:
             # It is not kept as the better address, because after an undo it is someone else's.
             current = replace(current, email="", has_work_email=False)
@@ -60,7 +59,7 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
             desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
     desired = keep_working_login(trust, row, desired, directory_name, is_name_unusable=is_name_unusable)
     desired = keep_held_account_values(row, desired)
-    if awaits_idnumber(trust, row):
+    if awaits_idnumber(row):
         desired = replace(desired, awaits_idnumber=True)
     if row.seen is not None:
         desired = mark_cleared_account(desired, row.seen)
@@ -73,14 +72,14 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
 
 def is_suspended_by_lms(trust: TrustConfig, row: AccountRow, day: date) -> bool:
     """Whether the account is suspended, and only the LMS may reactivate it."""
-    if row.suspension is Suspension.BRIDGE or _was_closed_on_leaving(trust, row, day):
+    if row.suspension is Suspension.BRIDGE or _was_closed_on_leaving(row, day):
         return "suspended" in list_owned_by_lms(trust, row)
     return row.suspension is not Suspension.NONE
 
 
-def _was_closed_on_leaving(trust: TrustConfig, row: AccountRow, day: date) -> bool:
+def _was_closed_on_leaving(row: AccountRow, day: date) -> bool:
     """A returner's suspension would be the bridge's, had it linked the account while they were a leaver."""
-    if row.suspension is not Suspension.BEFORE_LINK or not trust.has_default(RETURNERS):
+    if row.suspension is not Suspension.BEFORE_LINK:
         return False
     return is_starter(row.person, day) and any(record.state == "leaver" for record in row.merged_records)
 
@@ -111,7 +110,7 @@ def build_first_written(trust: TrustConfig, row: AccountRow, linked: Account, da
     ``agreed`` is the idnumber that the operator who linked it agreed to replace, if any.
     """
     linked = replace(linked, replaceable_idnumber=agreed)
-    if not linked.lms_idnumber and trust.has_default(SITE_IDNUMBERS):
+    if not linked.lms_idnumber:
         linked = replace(linked, awaits_idnumber=True)
     return forget_unknown_values(linked, desired_account(trust.vpd, row.person, trust.accounts, day))
 
@@ -201,17 +200,17 @@ def keep_working_login(
             desired = replace(desired, username=current.username, auth=current.auth)
         elif lacks_directory_name and not row.is_linked:
             desired = replace(desired, auth=_choose_interim_auth(trust, current))
-        elif current is not None and current.auth and trust.has_default(SITE_IDNUMBERS):
+        elif current is not None and current.auth:
             desired = replace(desired, auth=current.auth)  # the staff's method may not know the key
     if current is not None and Capability.KEEPS_AUTH in trust.lms.accounts_capabilities:
         return replace(desired, auth=current.auth)
     return desired
 
 
-def _list_provisional_parts(trust: TrustConfig, row: AccountRow, current: Account) -> set[Part]:
+def _list_provisional_parts(row: AccountRow, current: Account) -> set[Part]:
     """Return what the bridge has yet to fill in for a starter. No upload or directory can find the account before."""
     parts: set[Part] = set()
-    if row.is_linked or current.is_imported or not trust.has_default(SITE_IDNUMBERS):
+    if row.is_linked or current.is_imported:
         return parts
     if current.username == current.idnumber.lower():
         parts.add("username")

@@ -13,7 +13,6 @@ from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.accounts.ownership import is_working_address, keeps_idnumber, list_lms_owned
 from services.outbound.rules.holds.updates import describe_renumbering, is_on_hold
 from shared.config import TrustConfig
-from shared.config.defaults import LINK_RENUMBERS, RETURNERS, SITE_IDNUMBERS
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
@@ -23,6 +22,14 @@ _NUMBERED_STATES: Final = ("applicant", "employee")
 
 def decide_idnumber(trust: TrustConfig, row: AccountRow, day: date) -> Change[IdnumberChange] | None:
     """Return the change that an account's idnumber needs, unless it is on hold."""
+    change = propose_idnumber(trust, row, day)
+    if change and any(is_on_hold(item.change, row.held_updates) for item in change.depends_on):
+        return None
+    return change
+
+
+def propose_idnumber(trust: TrustConfig, row: AccountRow, day: date) -> Change[IdnumberChange] | None:
+    """Return the change that an account's idnumber needs, even if it is on hold."""
     current = row.seen
     if current is None:
         return None
@@ -59,7 +66,7 @@ def describe_new_idnumber(trust: TrustConfig, row: AccountRow, account: Candidat
     convention = row.convention
     if convention is None or not (convention.is_general and trust.lms.stores_links):
         return ""
-    if not trust.has_default(LINK_RENUMBERS) or row.person.state not in _NUMBERED_STATES:
+    if row.person.state not in _NUMBERED_STATES:
         return ""
     return convention.pattern.describe().rstrip(",")
 
@@ -71,9 +78,9 @@ def build_site_idnumber(trust: TrustConfig, row: AccountRow) -> str:
     return row.convention.pattern.build_idnumber(row.person)
 
 
-def awaits_idnumber(trust: TrustConfig, row: AccountRow) -> bool:
+def awaits_idnumber(row: AccountRow) -> bool:
     """Whether this is a starter's account that has yet to be given the site's idnumber."""
-    return _is_starter(trust, row) and not (row.seen and row.seen.own_idnumber)
+    return _is_starter(row) and not (row.seen and row.seen.own_idnumber)
 
 
 def get_site_idnumber(row: AccountRow) -> str | None:
@@ -89,9 +96,6 @@ def find_idnumber_edit(trust: TrustConfig, row: AccountRow, observed: Candidate)
         return None
     if may_keep(trust, row, observed.own_idnumber, is_imported=False):
         return None
-    was_never_repaired = row.is_linked or Capability.ALWAYS_LINKED in trust.lms.accounts_capabilities
-    if was_never_repaired and not trust.has_default(SITE_IDNUMBERS):
-        return None
     return _describe_edit(row.person_id, observed, row.seen.idnumber)
 
 
@@ -100,15 +104,13 @@ def observe_idnumber(trust: TrustConfig, row: AccountRow, observed: Candidate | 
     last = row.seen
     if last is None or observed is None:
         return row
-    # Without the flag, the bridge starts to write what it has left alone. That must not follow from an upgrade.
-    is_imported = observed.is_imported or (last.is_imported and not trust.has_default(SITE_IDNUMBERS))
     has_same_idnumber = observed.own_idnumber == last.own_idnumber
-    if has_same_idnumber and (is_imported == last.is_imported or last.own_idnumber is None):
+    if has_same_idnumber and (observed.is_imported == last.is_imported or last.own_idnumber is None):
         return row
     was_imported = last.is_imported and last.own_idnumber is not None
     if not may_keep(trust, row, observed.lms_idnumber, is_imported=was_imported):
         return row
-    seen = replace(last, own_idnumber=observed.own_idnumber, is_imported=is_imported)
+    seen = replace(last, own_idnumber=observed.own_idnumber, is_imported=observed.is_imported)
     # A restore brings back the key, and a merge in the LMS moves the link to an account that may have no idnumber.
     is_merged = observed.lms_id != last.lms_id and not observed.lms_idnumber
     is_restored = observed.own_idnumber is None and not row.drift
@@ -123,7 +125,7 @@ def is_renamed_by_import(trust: TrustConfig, row: AccountRow, observed: Candidat
         return False
     is_imports = observed.is_imported and "username" in list_lms_owned(trust, row.seen, is_linked=False)
     can_be_told = observed.auth == "manual" and is_working_address(observed.email) and not observed.suspended
-    return is_imports and can_be_told and trust.has_default(SITE_IDNUMBERS)
+    return is_imports and can_be_told
 
 
 def may_keep(trust: TrustConfig, row: AccountRow, idnumber: str, *, is_imported: bool) -> bool:
@@ -135,7 +137,7 @@ def _plan_takeover(trust: TrustConfig, row: AccountRow, current: Account) -> Idn
     if current.own_idnumber is None:
         return None
     writes_by_import = Capability.IMPORTS in trust.lms.accounts_capabilities
-    is_stand_in = current.own_idnumber == make_unlinked_idnumber(current) and trust.has_default(SITE_IDNUMBERS)
+    is_stand_in = current.own_idnumber == make_unlinked_idnumber(current)
     if is_stand_in or not may_keep(trust, row, current.own_idnumber, is_imported=current.is_imported):
         return IdnumberChange(current.lms_id, current.idnumber, writes_by_import)
     if writes_by_import and not (current.is_imported and current.own_idnumber):  # or the import would skip it
@@ -153,9 +155,13 @@ def _follow_convention(trust: TrustConfig, row: AccountRow, current: Account) ->
     change = IdnumberChange(current.lms_id, idnumber, is_imported, offers_to_import=offers)
     for_starter = Change(row.person_id, "set_idnumbers", change, NoLimit.STARTER, current, key=current.idnumber)
     if current.own_idnumber == idnumber:
-        is_due = offers and current.account_type == "TEMP" and not row.is_linked and _is_starter(trust, row)
+        is_due = offers and current.account_type == "TEMP" and not row.is_linked and _is_starter(row)
         return for_starter if is_due else None
-    if awaits_idnumber(trust, row) or _has_earlier_records_idnumber(trust, row, current):
+    # What an operator has been asked about, or has rejected, stays theirs to decide.
+    is_asked = is_on_hold(describe_renumbering(row.person_id, current.lms_idnumber, idnumber), row.held_updates)
+    if (awaits_idnumber(row) or _has_earlier_records_idnumber(row, current)) and (
+        current.awaits_idnumber or not is_asked
+    ):
         return for_starter
     # An import cannot reopen a returner's account until it matches it.
     if current.suspended and "suspended" not in list_lms_owned(trust, current, is_linked=row.is_linked):
@@ -163,9 +169,9 @@ def _follow_convention(trust: TrustConfig, row: AccountRow, current: Account) ->
     return _propose_correction(row, current, change)
 
 
-def _has_earlier_records_idnumber(trust: TrustConfig, row: AccountRow, current: Account) -> bool:
+def _has_earlier_records_idnumber(row: AccountRow, current: Account) -> bool:
     """The site's imports know a returner only by the number of their new record."""
-    if row.convention is None or not current.own_idnumber or not trust.has_default(RETURNERS):
+    if row.convention is None or not current.own_idnumber:
         return False
     pattern = row.convention.pattern
     return any(pattern.build_idnumber(record) == current.own_idnumber for record in row.merged_records)
@@ -180,8 +186,6 @@ def _propose_correction(row: AccountRow, current: Account, change: IdnumberChang
     limit: Limit = (Dependency(HoldKind.ACCOUNT_UPDATES, update),)
     if current.own_idnumber == current.replaceable_idnumber != "":
         limit = NoLimit.LINK
-    elif is_on_hold(update, row.held_updates):
-        return None
     return Change(
         row.person_id,
         "set_idnumbers",
@@ -193,9 +197,9 @@ def _propose_correction(row: AccountRow, current: Account, change: IdnumberChang
     )
 
 
-def _is_starter(trust: TrustConfig, row: AccountRow) -> bool:
-    """Whether the account is new, newly linked, an applicant's or a returner's, in a trust that numbers those."""
-    if row.convention is None or not trust.has_default(SITE_IDNUMBERS):
+def _is_starter(row: AccountRow) -> bool:
+    """Whether the account is new, newly linked, an applicant's or a returner's, on a site with a convention."""
+    if row.convention is None:
         return False
     current = row.seen
     if current is None or current.account_type == "TEMP":

@@ -13,7 +13,6 @@ from services.outbound.rules.accounts.ownership import is_working_address
 from services.outbound.rules.holds.dependencies import is_reviewed
 from services.outbound.rules.holds.surges import is_starter
 from shared.config import TrustConfig
-from shared.config.defaults import NEW_INVITATIONS
 from shared.lms.writer_port import Account, Candidate
 
 
@@ -38,7 +37,7 @@ def list_emails(trust: TrustConfig, row: AccountRow, after: Account, day: date) 
 def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate, day: date) -> bool:
     """Whether the LMS has given a starter's unused account another address, to which no password has been sent.
 
-    Other staff are left out, or raising the defaults would replace the password of every old account with such an edit.
+    Other staff are left out, because an edit made long ago must not replace their password.
     """
     if row.seen is None or row.is_linked or not _may_invite_again(trust, row, day):
         return False
@@ -85,4 +84,4 @@ def keeps_edited_address(trust: TrustConfig, row: AccountRow) -> bool:
 def _may_invite_again(trust: TrustConfig, row: AccountRow, day: date) -> bool:
     """Only a plugin can, and it skips an account that has been used. Linking an account leaves its password alone."""
     is_takeover = row.is_linked and is_reviewed(row.reviewed_until, day)
-    return trust.has_default(NEW_INVITATIONS) and trust.lms.stores_links and not is_takeover
+    return trust.lms.stores_links and not is_takeover

@@ -8,7 +8,6 @@ from typing import Literal
 
 from services.outbound.model.keys import is_retired, is_stand_in_address
 from shared.config import TrustConfig
-from shared.config.defaults import SITE_IDNUMBERS
 from shared.lms.account_limits import is_email
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
@@ -38,7 +37,7 @@ def keeps_idnumber(trust: TrustConfig, *, is_imported: bool) -> bool:
     owner = trust.accounts.owners.idnumber
     if owner != "auto":
         return owner == "lms"
-    return is_imported or (trust.has_default(SITE_IDNUMBERS) and trust.lms.stores_links)
+    return is_imported or trust.lms.stores_links
 
 
 def keep_lms_values(desired: Account, current: Account, owned: frozenset[Part], *, is_linked: bool) -> Account:

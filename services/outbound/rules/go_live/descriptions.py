@@ -14,7 +14,6 @@ from services.outbound.rules.holds.job_questions import show_value
 from services.outbound.rules.to_lms.training import TrainingChange, get_written_kind
 from shared.codes import AccountCode
 from shared.config import TrustConfig
-from shared.config.defaults import SITE_IDNUMBERS
 from shared.lms.linking_port import CompletionPreview, ExistingJob
 from shared.lms.product import Capability
 from shared.lms.writer_port import Certification, HierarchyItem, JobAssignment
@@ -54,7 +53,7 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
 
 def describe_convention(trust: TrustConfig, tally: IdnumberTally) -> str:
     """Return what a plan says about the site's idnumbers, if the trust follows them."""
-    if not (tally.accounts and trust.has_default(SITE_IDNUMBERS) and SITE_IDNUMBERS.concerns(trust)):
+    if not (tally.accounts and trust.lms.stores_links and trust.accounts.owners.idnumber != "bridge"):
         return ""
     key_prefix = make_idnumber(trust.vpd, "")
     convention = tally.find_convention(key_prefix)

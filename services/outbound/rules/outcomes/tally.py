@@ -31,7 +31,6 @@ from services.outbound.rules.outcomes.judge import judge_person
 from services.outbound.rules.outcomes.weeks import add_week
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.config.defaults import EVERY_FATE, LEAVERS_WORKLIST
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import Outcome
 from shared.lms.product import Capability
@@ -137,7 +136,7 @@ class OutcomeTally:
             return Figures(outcome, unreadable=unreadable[outcome])
         judged = [verdict for verdict in verdicts if verdict.is_judged]
         figures = count_verdicts(outcome, judged, self._site.day, memory.baseline_on)
-        if not (self._site.counts_fates and outcome.is_about_training):
+        if not outcome.is_about_training:
             return figures
         fates: Counter[str] = Counter()
         for verdict in verdicts:
@@ -197,9 +196,7 @@ def _describe_site(
         assigned=assigned,
         settled=settled,
         for_esr=stored.for_esr | configured,
-        lists_leavers=trust.has_default(LEAVERS_WORKLIST),
         withholds_leavers=trust.completions.leavers == "withhold",
-        counts_fates=trust.has_default(EVERY_FATE),
         has_catalogue_misses=any(miss.cause == IssueKind.CATALOGUE_CHANGED for miss in stored.misses),
         has_lost_accounts=any(repair.code == DifferenceCode.ACCOUNT_MISSING for repair in stored.repairs),
     )

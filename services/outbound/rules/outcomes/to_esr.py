@@ -1,6 +1,6 @@
 """Whether ESR has confirmed what a person passed in the LMS."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from datetime import date
 from typing import Final
 
@@ -40,10 +40,8 @@ def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     gaps = [gap for gap in facts.records.coverage.gaps if gap.is_for_esr and site.is_valid(gap.until)]
     unmapped = [_describe_gap(gap, facts, site) for gap in gaps if not gap.is_doubtful and _is_staff(facts.row.person)]
     unlinked = list(_find_unlinked(facts, site))
-    fates: Mapping[str, int] = {}
-    if site.counts_fates:
-        missed = {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped, *unlinked)}
-        fates = count_passes(facts, site, missed)
+    missed = {(miss.subject, miss.due.isoformat()) for miss in (*misses, *unmapped, *unlinked)}
+    fates = count_passes(facts, site, missed)
     waiting = [*_find_uncounted(facts, site), *unmapped, *unlinked]
     if misses or waiting:
         # Training that has failed to arrive may make an incident, so what only waits neither hides nor re-dates it.
@@ -65,7 +63,7 @@ def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss
 
 def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:
     miss = _build_unsent(facts, site, completion.certification, completion.achieved_on)
-    miss = replace(miss, cause=_name_cause(completion, site))
+    miss = replace(miss, cause=_name_cause(completion))
     if completion.is_outranked:
         return _describe_outranked(miss, facts)
     if completion.state == "rejected" or completion.code.startswith("B"):
@@ -108,13 +106,13 @@ def _describe_outranked(miss: Miss, facts: PersonFacts) -> Miss:
     return replace(miss, reason=MissReason.REJECTED, cause=cause, is_ordinary=True, detail=MissDetail.FUTURE_RECORD)
 
 
-def _name_cause(completion: CompletionProgress, site: SiteFacts) -> str:
+def _name_cause(completion: CompletionProgress) -> str:
     is_not_employed = completion.state == "rejected" and completion.code in _NOT_EMPLOYED_CODES
-    if completion.is_on_worklist or (is_not_employed and site.lists_leavers):
+    if completion.is_on_worklist or is_not_employed:
         return IssueKind.ESR_WORKLIST
     if completion.waits_for == "approval":
         return IssueKind.ESR_COMPLETIONS
-    if completion.is_case or is_not_employed:
+    if completion.is_case:
         return IssueKind.COMPLETIONS
     if completion.state == "overdue":
         return IssueKind.ANSWERS_OVERDUE
@@ -172,7 +170,7 @@ def _find_uncounted(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:
     if not records.uncounted or not _is_staff(person) or is_withheld:
         return
     for work in records.uncounted:
-        # An earlier release, if one ran meanwhile, has stored the renewal without clearing the work.
+        # A renewal since then leaves nothing to decide.
         if any(own.certification == work.certification and own.completed_on >= work.day for own in records.completions):
             continue
         miss = _build_unsent(facts, site, work.certification, date.fromisoformat(work.day))

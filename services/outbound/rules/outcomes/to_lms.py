@@ -55,7 +55,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
         misses.setdefault(fault.certification, miss)
     misses = _find_repeats(facts, site) | misses
-    fates = count_achievements(facts, site, misses) if site.counts_fates else {}
+    fates = count_achievements(facts, site, misses)
     is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
     is_verified &= not any(gap.is_doubtful for gap in _list_gaps(facts, site))
     is_judged = bool(valid or misses) or not is_verified
@@ -74,10 +74,8 @@ def _judge_unlinked(facts: PersonFacts, unlinked: UnlinkedAccounts, site: SiteFa
     # A successor's passes are not listed while it has no ID number.
     is_unread = unlinked.has_unread_training or (unlinked.is_in_use and site.has_catalogue_misses)
     misses = [] if is_unread else [miss for miss in verdict.misses if not _may_have_other_course(miss, records)]
-    fates: Counter[str] = Counter()
-    if site.counts_fates:
-        fates = count_achievements(facts, site, {miss.subject for miss in misses})
-        fates += Counter({FateRule.UNKNOWN: fates.pop(Fate.COUNTS, 0)})
+    fates = count_achievements(facts, site, {miss.subject for miss in misses})
+    fates += Counter({FateRule.UNKNOWN: fates.pop(Fate.COUNTS, 0)})
     return replace(verdict, misses=misses, is_verified=False, fates=fates)
 
 

@@ -117,7 +117,7 @@ def _rebase_job_undo(before: Difference | None, change: Drift) -> Difference | N
 def _is_edited_again(accepted: Drift, change: Drift) -> bool:
     """Whether the LMS holds a value that the acceptance was not about."""
     if not accepted.values:
-        return False  # release 0.2 stored none, and an upgrade must not ask again
+        return False  # which values were accepted is unknown, so those of this check take their place
     if accepted.values_in_lms == {"idnumber": ""} and not accepted.has_link:
         return False  # the undo had to write a stand-in
     return not change.values_in_lms.items() <= accepted.values_in_lms.items()

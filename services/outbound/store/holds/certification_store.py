@@ -154,7 +154,7 @@ _IS_UNADMITTED: Final = f"""d.state = 'wanted' AND {_IS_ADMITTED} IS NOT TRUE
     AND (d.kind = 'certification' OR {_REPLACES_CERTIFICATION})"""
 _IS_WRITABLE: Final = f"""{HAS_ACCOUNT.format(row="a")} AND {FILE_BARRIER.format(row="d")}
     AND {build_write_condition("training", "a")}"""
-_IS_STORED: Final = f"""EXISTS (SELECT FROM outbound.held_surges h WHERE h.fingerprint = {TRAINING_FINGERPRINT}
+_IS_STORED: Final = f"""EXISTS (SELECT FROM outbound.held_changes h WHERE h.fingerprint = {TRAINING_FINGERPRINT}
     AND (h.vpd, h.kind, h.key) = (d.vpd, '{HoldKind.LMS_COMPLETIONS}', d.person_id || '/' || d.key) OFFSET 0)"""
 
 _UNADMITTED: Final = text(f"""

@@ -6,14 +6,14 @@ from datetime import date, datetime
 from operator import attrgetter
 from typing import Final
 
-from sqlalchemy import ColumnElement, Table, select, text
+from sqlalchemy import ColumnElement, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.holds import KINDS_SINCE_0_4, HeldChange, Hold, HoldKind
+from services.outbound.model.holds import HeldChange, Hold, HoldKind
 from services.outbound.rules.holds.batches import FOUR_WEEKS
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_UNDECIDED
-from services.outbound.store.schema import GUARDS, HELD_CHANGES, HELD_SURGES, HOLD_LISTS
+from services.outbound.store.schema import GUARDS, HELD_CHANGES
 from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.conditions import one_of
 from shared.db.locks import lock_for_transaction, make_outbound_key
@@ -28,7 +28,7 @@ async def lock_changes(
 ) -> dict[str, HeldChange]:
     """Serialise the work on one kind until the transaction ends, and return its changes, or some people's, by key."""
     await lock_for_transaction(connection, make_outbound_key(f"hold {kind}", vpd))
-    columns = _get_table(kind).c
+    columns = HELD_CHANGES.c
     query = select(*(columns[name] for name in _COLUMNS)).where(_is_of_kind(vpd, kind))
     if people is not None:
         query = query.where(one_of(columns.person_id, people))
@@ -39,11 +39,10 @@ async def save_changes(
     connection: AsyncConnection, vpd: str, kind: HoldKind, changes: Sequence[HeldChange], gone: Collection[str] = ()
 ) -> None:
     """Store changes, and delete those with a key in ``gone``."""
-    table = _get_table(kind)
     if gone:
-        await connection.execute(table.delete().where(_is_of_kind(vpd, kind), one_of(table.c.key, gone)))
+        await connection.execute(HELD_CHANGES.delete().where(_is_of_kind(vpd, kind), one_of(HELD_CHANGES.c.key, gone)))
     rows = list(map(attrgetter(*_COLUMNS), changes))
-    await execute_bulk(connection, _UPSERTS[table], _COLUMNS, rows, vpd=vpd, kind=kind.value)
+    await execute_bulk(connection, _UPSERT, _COLUMNS, rows, vpd=vpd, kind=kind.value)
 
 
 async def list_kinds(connection: AsyncConnection, vpd: str) -> list[HoldKind]:
@@ -53,7 +52,7 @@ async def list_kinds(connection: AsyncConnection, vpd: str) -> list[HoldKind]:
 
 async def list_waiting_keys(connection: AsyncConnection, vpd: str, kind: HoldKind) -> set[str]:
     """Return the keys of the changes that need a decision."""
-    query = select(_get_table(kind).c.key).where(_is_of_kind(vpd, kind), text(IS_UNDECIDED))
+    query = select(HELD_CHANGES.c.key).where(_is_of_kind(vpd, kind), text(IS_UNDECIDED))
     return set(await connection.scalars(query))
 
 
@@ -99,26 +98,17 @@ async def _load_weeks(connection: AsyncConnection, vpd: str, kind: HoldKind, day
     return Counter({name: count for name, count in counters.items() if name.partition(" ")[0] > before})
 
 
-async def save_list(connection: AsyncConnection, vpd: str, hold: Hold, *, is_shown: bool) -> None:
+async def save_list(connection: AsyncConnection, vpd: str, hold: Hold) -> None:
     """Remember which changes a hold has under its present checksum."""
     if hold.changes:
-        params = {"vpd": vpd, "hold": hold.id, "checksum": hold.checksum, "is_shown": is_shown}
+        params = {"vpd": vpd, "hold": hold.id, "checksum": hold.checksum}
         await connection.execute(_SAVE_LIST, params | {"digests": [change.digest for change in hold.changes]})
 
 
-async def load_list(connection: AsyncConnection, vpd: str, hold_id: str, checksum: str, count: int = 0) -> set[str]:
-    """Return the digests of the list with this checksum, or of the one that an operator saw with this count.
-
-    That is the last one shown. If none was shown, the count came from a report, so it is the first.
-    """
-    params = {"vpd": vpd, "hold": hold_id, "checksum": checksum, "count": count}
+async def load_list(connection: AsyncConnection, vpd: str, hold_id: str, checksum: str) -> set[str]:
+    """Return the digests of the list with this checksum."""
+    params = {"vpd": vpd, "hold": hold_id, "checksum": checksum}
     return set(await connection.scalar(_LOAD_LIST, params) or ())
-
-
-async def close_lists(connection: AsyncConnection, vpd: str, hold_id: str) -> None:
-    """Record a decision, after which a count no longer refers to the earlier lists."""
-    lists = HOLD_LISTS.c
-    await connection.execute(HOLD_LISTS.update().where(lists.vpd == vpd, lists.hold == hold_id).values(is_decided=True))
 
 
 async def record_guard_day(connection: AsyncConnection, vpd: str, now: datetime, waiting: int, accounts: int) -> bool:
@@ -133,12 +123,8 @@ async def close_guard_days(connection: AsyncConnection, vpd: str, now: datetime)
     await connection.execute(query.values(released_at=now))
 
 
-def _get_table(kind: HoldKind) -> Table:
-    return HELD_SURGES if kind in KINDS_SINCE_0_4 else HELD_CHANGES
-
-
 def _is_of_kind(vpd: str, kind: HoldKind) -> ColumnElement[bool]:
-    columns = _get_table(kind).c
+    columns = HELD_CHANGES.c
     return (columns.vpd == vpd) & (columns.kind == kind.value)
 
 
@@ -146,26 +132,18 @@ def _name_counters(kind: HoldKind) -> str:
     return kind.replace("-", "_")
 
 
-_UPSERTS: Final = {
-    table: build_bulk_insert(table, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
-    for table in (HELD_CHANGES, HELD_SURGES)
-}
+_UPSERT: Final = build_bulk_insert(HELD_CHANGES, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
 
-_KINDS: Final = text("""
-SELECT kind FROM outbound.held_changes WHERE vpd = :vpd UNION SELECT kind FROM outbound.held_surges WHERE vpd = :vpd
-""")
+_KINDS: Final = text("SELECT DISTINCT kind FROM outbound.held_changes WHERE vpd = :vpd")
 
 _SAVE_LIST: Final = text("""
-INSERT INTO outbound.hold_lists AS held (vpd, hold, checksum, digests, created_at, shown_at)
-VALUES (:vpd, :hold, :checksum, :digests, clock_timestamp(), CASE WHEN :is_shown THEN clock_timestamp() END)
-ON CONFLICT (vpd, hold, checksum) DO UPDATE SET shown_at = COALESCE(excluded.shown_at, held.shown_at),
-    is_decided = false
+INSERT INTO outbound.hold_lists (vpd, hold, checksum, digests, shown_at)
+VALUES (:vpd, :hold, :checksum, :digests, clock_timestamp())
+ON CONFLICT (vpd, hold, checksum) DO UPDATE SET shown_at = excluded.shown_at
 """)
-_LOAD_LIST: Final = text("""
-SELECT digests FROM outbound.hold_lists WHERE vpd = :vpd AND hold = :hold
-    AND (checksum = :checksum OR cardinality(digests) = :count AND NOT is_decided)
-ORDER BY shown_at DESC NULLS LAST, created_at LIMIT 1
-""")
+_LOAD_LIST: Final = text(
+    "SELECT digests FROM outbound.hold_lists WHERE (vpd, hold, checksum) = (:vpd, :hold, :checksum)"
+)
 _RECORD_DAY: Final = text("""
 INSERT INTO outbound.guards (vpd, day, suspensions, accounts, held_at) VALUES (:vpd, :day, :waiting, :accounts, :now)
 ON CONFLICT (vpd, day) DO UPDATE SET suspensions = :waiting, accounts = :accounts, released_at = NULL

@@ -8,7 +8,7 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.holds import HeldChange, HoldKind
-from services.outbound.store.schema import ACCOUNTS, HELD_SURGES
+from services.outbound.store.schema import ACCOUNTS, HELD_CHANGES
 from shared.common.basis import DOUBTS
 from shared.db.bulk import build_unnest, execute_bulk
 from shared.db.conditions import one_of
@@ -76,7 +76,7 @@ async def load_kept(connection: AsyncConnection, vpd: str, day: str) -> list[Tra
 
 async def load_rejected_completions(connection: AsyncConnection, vpd: str, keys: Collection[str]) -> list[HeldChange]:
     """Return those of these changes that were rejected in the hold of completions for ESR."""
-    held = HELD_SURGES.c
+    held = HELD_CHANGES.c
     query = select(held.key, held.person_id, held.fingerprint, held.state, held.since)
     query = query.filter_by(vpd=vpd, kind=HoldKind.ESR_COMPLETIONS.value, state="rejected")
     rows = await connection.execute(query.where(one_of(held.key, keys)).order_by(held.key))

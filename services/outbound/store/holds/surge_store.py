@@ -63,9 +63,9 @@ async def load_history(connection: AsyncConnection, vpd: str, today: date) -> Co
 
 
 _IS_UNADMITTED: Final = "NOT c.withdrawn AND NOT c.barred AND c.approved_revision < c.revision"
-_HELD_KEYS: Final = f"""SELECT person_id, substr(key, length(person_id) + 2) AS key FROM outbound.held_surges
+_HELD_KEYS: Final = f"""SELECT person_id, substr(key, length(person_id) + 2) AS key FROM outbound.held_changes
     WHERE vpd = :vpd AND kind = '{HoldKind.ESR_COMPLETIONS}'"""
-_IS_HELD: Final = f"""EXISTS (SELECT FROM outbound.held_surges h
+_IS_HELD: Final = f"""EXISTS (SELECT FROM outbound.held_changes h
     WHERE (h.vpd, h.kind, h.key) = (c.vpd, '{HoldKind.ESR_COMPLETIONS}', c.person_id || '/' || c.key))"""
 
 _UNADMITTED: Final = text(f"""

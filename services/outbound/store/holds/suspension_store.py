@@ -24,7 +24,6 @@ from services.outbound.store.conditions import ACCOUNT_BARRIER, AWAITS_ADMISSION
 from services.outbound.store.holds import hold_store
 from services.outbound.store.schema import HAS_LEAVING_DATE
 from shared.config import TrustConfig
-from shared.config.defaults import ANNOUNCED_LEAVERS, SEPARATE_BATCHES
 from shared.db.bulk import to_columns
 
 NOTICE_DAYS: Final = 14
@@ -147,15 +146,7 @@ def _to_change(row: Row[Any], state: HoldState) -> HeldChange:
 
 def _build_params(trusts: Sequence[TrustConfig], today: date, last: date) -> dict[str, object]:
     grace = [(item.vpd, item.accounts.suspend_after_days) for item in trusts if item.accounts.suspend_on_termination]
-    announcing = [trust.vpd for trust in trusts if trust.has_default(ANNOUNCED_LEAVERS)]
-    return {"day": today, "last": last, "announcing": announcing, **to_columns(("vpds", "grace"), grace)}
-
-
-async def load_admitted(connection: AsyncConnection, trust: TrustConfig, today: date) -> dict[date, Counter[str]]:
-    """Return the recent suspensions that lower the limits of the coming days."""
-    if not trust.has_default(SEPARATE_BATCHES):
-        return {}
-    return await hold_store.count_by_day(connection, trust.vpd, HoldKind.SUSPENSIONS, today)
+    return {"day": today, "last": last, **to_columns(("vpds", "grace"), grace)}
 
 
 def forecast_days(
@@ -166,7 +157,7 @@ def forecast_days(
     for day in days:
         limit = compute_suspension_limit(trust.accounts, active)
         is_over_limit = day.unapproved > limit
-        if trust.has_default(SEPARATE_BATCHES) and trust.accounts.max_suspensions_percent < ALL_PERCENT:
+        if trust.accounts.max_suspensions_percent < ALL_PERCENT:
             earlier[day.day] = day.count_groups()
             limits = compute_limits_after(compute_leaver_allowances(limit, active), earlier, Counter(), day.day)
             is_over_limit = any(number > limits[group] for group, number in earlier[day.day].items())
@@ -193,7 +184,7 @@ async def find_busy_days(
         trust = by_vpd[vpd]
         policy = trust.accounts
         if any(day.is_busy(policy.max_suspensions_always) for day in days):
-            admitted = await load_admitted(connection, trust, today)
+            admitted = await hold_store.count_by_day(connection, vpd, HoldKind.SUSPENSIONS, today)
             total = sum(day.suspensions for day in days) + sum(groups[ALL_GROUPS] for groups in admitted.values())
             # This runs at every poll, so accounts are counted only until there are enough to allow them all.
             limit = None
@@ -268,7 +259,7 @@ WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) AND {_IS_ANNOU
 
 _UPCOMING: Final = f"""
 SELECT a.vpd, a.person_id, a.person->>'state' AS state, {_SUSPENSION_DAY} AS day, {_FINGERPRINT} AS fingerprint,
-    {_DECISION} AS decision, a.vpd = ANY(CAST(:announcing AS text[])) AND {_IS_ANNOUNCED} AS is_announced
+    {_DECISION} AS decision, {_IS_ANNOUNCED} AS is_announced
 FROM unnest(CAST(:vpds AS text[]), CAST(:grace AS integer[])) AS t(vpd, grace)
 JOIN outbound.accounts a ON a.vpd = t.vpd {_STORED}
 WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as', '') = ''

@@ -140,10 +140,8 @@ _CERTIFICATIONS: Final = f"SELECT COALESCE(content->>'certification', '') FROM o
 
 _OBSTACLES: Final = text(f"""
 WITH held AS (
-    SELECT person_id, array_agg(DISTINCT kind) AS kinds FROM (
-        SELECT person_id, kind, state FROM outbound.held_changes WHERE vpd = :vpd
-        UNION ALL SELECT person_id, kind, state FROM outbound.held_surges WHERE vpd = :vpd
-    ) changes WHERE state IN ('held', 'rejected') GROUP BY person_id
+    SELECT person_id, array_agg(DISTINCT kind) AS kinds FROM outbound.held_changes
+    WHERE vpd = :vpd AND state IN ('held', 'rejected') GROUP BY person_id
 )
 SELECT a.person_id, a.dirty OR a.kept_open_since IS NOT NULL AS is_pending, a.refused,
     a.jobs_refused <> '' AS has_refused_job, COALESCE(held.kinds, '{{}}') AS holds,

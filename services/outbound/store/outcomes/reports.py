@@ -12,7 +12,6 @@ from services.outbound.model.outcomes import CheckState, Figures
 from services.outbound.rules.outcomes.doubts import Doubt, find_doubt
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.fates import describe_fates
 from shared.contracts.attention.outcomes import (
     MissQuery,
@@ -45,8 +44,8 @@ async def list_misses(connection: AsyncConnection, vpd: str, query: MissQuery) -
 
 
 def select_trusts(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
-    """Return the parameter of ``HAS_OUTCOME_ISSUES``. A trust with earlier defaults keeps its exit codes and alerts."""
-    vpds = [trust.vpd for trust in trusts if trust.has_default(INCIDENTS_ONLY) and not trust.is_planning]
+    """Return the parameter of ``HAS_OUTCOME_ISSUES``."""
+    vpds = [trust.vpd for trust in trusts if not trust.is_planning]
     return {"with_outcome_issues": vpds}
 
 

@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.drift import PURGE_CODES, Difference, DifferenceCode, Drift
 from services.outbound.model.holds import HoldKind
 from services.outbound.store import counter_store
-from services.outbound.store.conditions import IS_REJECTED_REPAIR
+from services.outbound.store.conditions import IS_ECHO, IS_REJECTED_REPAIR
 from services.outbound.store.holds import hold_store
 from services.outbound.store.schema import ACCEPTED_DIFFERENCES, COUNTERS, DIFFERENCES
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
@@ -160,9 +160,10 @@ def _to_difference(row: Row[*tuple[Any, ...]]) -> Difference:
 _ACCEPTABLE_STATES: Final = ("conflict", "returned", "refused")
 _SELECT: Final = "SELECT id, change, state, found_at, is_approved, run, refusal FROM outbound.differences d"
 
-_LOCK: Final = text(
-    f"{_SELECT} WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id, id FOR UPDATE"
-)
+_LOCK: Final = text(f"""
+{_SELECT} WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND NOT {IS_ECHO}
+ORDER BY person_id, id FOR UPDATE
+""")
 
 _PROGRESS: Final = ("state", "found_at", "is_approved", "run", "refusal")
 _get_progress: Final = attrgetter(*_PROGRESS)
@@ -185,7 +186,7 @@ ORDER BY person_id, id LIMIT :limit
 
 _COUNT: Final = text(f"""
 SELECT CASE WHEN {IS_REJECTED_REPAIR.format(row="d")} THEN 'rejected' ELSE state END AS state, code, count(*) AS number
-FROM outbound.differences d WHERE vpd = :vpd AND (state NOT IN ('queued', 'repaired') OR run = :run)
+FROM outbound.differences d WHERE vpd = :vpd AND (state NOT IN ('queued', 'repaired') OR run = :run) AND NOT {IS_ECHO}
 GROUP BY 1, 2 ORDER BY 2
 """)
 

@@ -7,7 +7,7 @@ import msgspec
 from sqlalchemy import ColumnElement, func, literal, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.drift import OUTSTANDING_STATES, Run, RunResult
+from services.outbound.model.drift import Run, RunResult
 from services.outbound.store.schema import OPEN_RUN, RECONCILIATIONS
 from services.outbound.store.to_lms import site_store
 
@@ -34,13 +34,6 @@ async def get(connection: AsyncConnection, vpd: str, number: int) -> Run | None:
 async def get_latest(connection: AsyncConnection, vpd: str) -> Run | None:
     """Return the newest run that has read the LMS completely, or None."""
     return await _find(connection, vpd, _C.state.in_(("repairing", "done")))
-
-
-async def get_last_complete(connection: AsyncConnection, vpd: str, before: datetime, *, agreed: bool) -> Run | None:
-    """Return the newest run that read accounts and training, and with ``agreed`` left no difference; or None."""
-    has_read = (_C.result[part].astext.is_not(None) for part in ("accounts", "training"))
-    is_clean = (_C.result["states"][state].astext.is_(None) for state in OUTSTANDING_STATES if agreed)
-    return await _find(connection, vpd, _C.state == "done", _C.finished_at < before, *has_read, *is_clean)
 
 
 async def get_open(connection: AsyncConnection, vpd: str, *, is_dry_run: bool) -> Run | None:

@@ -7,8 +7,6 @@ from services.outbound.store.conditions import (
     HAS_WAY_IN,
     IS_FOR_DELETED,
     IS_FOR_WORKLIST,
-    IS_UNDECIDED,
-    build_worklist_parameters,
 )
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
 from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES
@@ -123,7 +121,6 @@ FROM outbound.completions c LEFT JOIN LATERAL (SELECT i.reference FROM outbound.
     ORDER BY i.file_number DESC, i.position DESC LIMIT 1) sent ON true
 WHERE vpd = :vpd AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST} GROUP BY code, subject""",
     _explain_completion,
-    build_worklist_parameters,
 )
 """A rejection is caused by the file, the competence or the person."""
 
@@ -134,7 +131,6 @@ SELECT array_agg(person_id) AS person_ids, CAST(sum(entries) AS int) AS number,
     jsonb_agg(jsonb_build_object('person_id', person_id, 'key', person_id) ORDER BY person_id) AS items,
     'Make the changes on the worklist.' AS advice
 FROM (SELECT person_id, count(*) AS entries FROM {WORKLIST_ENTRIES} GROUP BY person_id) people HAVING count(*) > 0""",
-    parameters=build_worklist_parameters,
 )
 """The administrator types all of them at one sitting, so they are one task."""
 
@@ -155,9 +151,7 @@ HOLDS: Final = CauseQuery(
     f"""
 SELECT what, {ALL_PEOPLE}, {_HELD_ITEMS}, min(since) AS since, 'guards/holds/' || kind AS page,
     concat(CAST(since AT TIME ZONE 'Europe/London' AS date)) AS subject
-FROM (SELECT what, kind, person_id, since, subject AS change, before, after FROM ({UNDECIDED_CHANGES}) changes
-    UNION ALL SELECT kind, kind, person_id, since, subject, before, after
-    FROM outbound.held_surges WHERE vpd = :vpd AND {IS_UNDECIDED}) held
+FROM (SELECT what, kind, person_id, since, subject AS change, before, after FROM ({UNDECIDED_CHANGES}) changes) held
 GROUP BY what, kind, subject""",
 )
 """Each day's batch is a task, so that a second accident is news."""

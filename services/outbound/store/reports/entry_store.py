@@ -1,8 +1,8 @@
 """The one list of accounts and training that need attention, and an operator's decisions about it.
 
-It joins five sources: differences that a check could not settle, bookings that it found lost, copies that stayed in the
-LMS after ESR corrected or removed them, conflicts that ``competency`` found, and echoes that an upgrade marked. Only
-the first two need a driver that can read.
+It joins four sources: differences that a check could not settle, bookings that it found lost, copies that stayed in the
+LMS after ESR corrected or removed them, and conflicts that ``competency`` found. Only the first two need a driver that
+can read.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from services.outbound.model.drift import DifferenceCode
 from services.outbound.store import decision_store
 from services.outbound.store.accounts.handover_store import IS_HANDED_OVER
 from services.outbound.store.conditions import (
+    IS_ENDED_ECHO,
     IS_LIVE,
     IS_REJECTED_REPAIR,
     NOT_EMPLOYED_CODES,
@@ -40,6 +41,7 @@ if TYPE_CHECKING:  # slow to import, and the status of a folder does not need th
 EntryRow = Row[*tuple[Any, ...]]
 
 SUBJECT: Final = "differences"
+_SETTLED_BY_HAND: Final = (DifferenceCode.ACCOUNT_LEFT_OVER, DifferenceCode.JOB_LEFT_OVER, DifferenceCode.ECHOED_TO_ESR)
 
 
 async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: DifferenceQuery) -> Sequence[EntryRow]:
@@ -114,8 +116,7 @@ def _withdraw_copies(delivery: Delivery) -> Delivery:
 def can_repair(row: EntryRow) -> bool:
     """Whether an operator can have the bridge repair an entry."""
     if row.source == "check":
-        is_by_hand = row.code in (DifferenceCode.ACCOUNT_LEFT_OVER, DifferenceCode.JOB_LEFT_OVER)
-        return row.view != "repairs" and not is_by_hand
+        return row.view != "repairs" and row.code not in _SETTLED_BY_HAND
     return bool(row.code == DifferenceCode.COPY_KEPT)
 
 
@@ -126,7 +127,7 @@ SELECT vpd, 'check' AS source, id, facts, person_id, code, state, change->>'kind
     change->>'reference' AS reference, change->>'completed_on' AS completed_on,
     change->>'lms_completed_on' AS lms_completed_on, refusal, '' AS message,
     change->>'source_person_id' AS source_person_id, change->>'source_key' AS key
-FROM outbound.differences WHERE vpd {_OF_TRUSTS} AND state NOT IN ('noted', 'ignored')
+FROM outbound.differences d WHERE vpd {_OF_TRUSTS} AND state NOT IN ('noted', 'ignored') AND NOT {IS_ENDED_ECHO}
 """
 
 _FROM_BOOKINGS: Final = f"""
@@ -215,22 +216,13 @@ FROM outbound.training_history h, jsonb_array_elements(h.conflicts) c WHERE h.vp
     AND NOT {_IS_WORKLIST_MATTER} AND NOT {_HAS_KNOWN_CAUSE} AND NOT {_IS_ASKED_BY_HOLD}
 """
 
-_FROM_UPGRADE: Final = f"""
-SELECT s.vpd, 'upgrade', left(md5(concat_ws('/', s.person_id, 'echo', s.key)), 16), '', s.person_id,
-    '{DifferenceCode.ECHOED_TO_ESR}', 'conflict', 'certification', c.certification, s.achieved_on, '', '', '', '', ''
-FROM outbound.suspected_echoes s CROSS JOIN LATERAL (
-    SELECT content->>'certification' AS certification FROM outbound.completions
-    WHERE (vpd, person_id, key) = (s.vpd, s.person_id, s.key) AND NOT withdrawn AND NOT barred
-        AND content->>'achieved_on' = s.achieved_on LIMIT 1
-) c WHERE s.vpd {_OF_TRUSTS}
-"""
 
 _ENTRIES: Final = f"""WITH entries AS (
     SELECT e.*, CASE WHEN {IS_REJECTED_REPAIR.format(row="e")} THEN 'accepted'
         WHEN e.state NOT IN ('conflict', 'returned', 'refused') THEN 'repairs'
         WHEN x.id IS NULL THEN 'attention' ELSE 'accepted' END AS view
     FROM ({_FROM_CHECKS} UNION ALL {_FROM_BOOKINGS}
-        UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY} UNION ALL {_FROM_UPGRADE}) e
+        UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY}) e
     LEFT JOIN outbound.accepted_differences x ON (x.vpd, x.id, x.facts) = (e.vpd, e.id, e.facts)
 )"""
 

@@ -14,7 +14,6 @@ from services.outbound.store.conditions import (
     REJECTED_FOR_LEAVERS,
 )
 from services.outbound.store.holds import suspension_store
-from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
 from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES
 from services.outbound.store.reports.entry_store import COUNT_QUERY
 from services.outbound.store.reports.report_store import MAX_COUNTED, REFUSED_LINKS
@@ -125,17 +124,6 @@ WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purg
 
 HELD_CHANGES: Final = f"SELECT vpd, what, count(*) AS number FROM ({UNDECIDED_CHANGES}) changes GROUP BY 1, 2"
 
-HELD_SURGES: Final = f"""
-SELECT vpd, kind AS what, count(*) AS number
-FROM outbound.held_surges
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} GROUP BY 1, 2
-"""
-
-TRAINING_ASSIGNS: Final = f"""
-SELECT t.vpd, 1 AS number
-FROM unnest(CAST(:assigning_unset AS text[])) AS t(vpd)
-WHERE {ASSIGNED_BEFORE}
-"""
 
 LMS_DIFFERS: Final = f"""
 SELECT vpd, count(*) AS number

@@ -21,7 +21,7 @@ def _select_last_day(record: str) -> str:
 
 _IN_LMS: Final = f"""
 SELECT h.vpd, h.kind, h.person_id, c.content->>'certification' AS subject
-FROM outbound.held_surges h
+FROM outbound.held_changes h
 JOIN outbound.completions c ON (c.vpd, c.person_id, c.key) = (h.vpd, h.person_id, {_OWN_KEY})
 WHERE {_REJECTED} AND h.kind = '{HoldKind.ESR_COMPLETIONS}' AND NOT c.withdrawn AND {_IS_STAFF} AND (
     SELECT own->>'completed_on' = c.content->>'achieved_on' AND {_select_last_day("own")} >= {_TODAY}
@@ -32,7 +32,7 @@ WHERE {_REJECTED} AND h.kind = '{HoldKind.ESR_COMPLETIONS}' AND NOT c.withdrawn 
 
 _IN_ESR: Final = f"""
 SELECT h.vpd, h.kind, h.person_id, d.content->>'certification'
-FROM outbound.held_surges h
+FROM outbound.held_changes h
 JOIN outbound.deliveries d ON (d.vpd, d.person_id, d.key) = (h.vpd, h.person_id, {_OWN_KEY})
 WHERE {_REJECTED} AND h.kind = '{HoldKind.LMS_COMPLETIONS}' AND d.state = 'wanted' AND {_IS_STAFF}
     AND h.fingerprint = {TRAINING_FINGERPRINT} AND {_select_last_day("d.content")} >= {_TODAY}"""

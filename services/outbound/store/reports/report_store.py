@@ -24,12 +24,10 @@ if TYPE_CHECKING:  # a quiet night does not load this contract
     from shared.platform.subject_access import DataSubject
 
 
-async def count_by_state(
-    connection: AsyncConnection, vpd: str, *, with_undecided: bool = False
-) -> dict[str, dict[str, int]]:
-    """Count a trust's accounts, deliveries and completions by state. Earlier defaults count undecided as none."""
+async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
+    """Count a trust's accounts, deliveries and completions by state."""
     totals: dict[str, dict[str, int]] = {"accounts": {}, "certification": {}, "evidence": {}, "completions": {}}
-    for kind, state, number in await connection.execute(_STATES, {"vpd": vpd, "with_undecided": with_undecided}):
+    for kind, state, number in await connection.execute(_STATES, {"vpd": vpd}):
         totals[kind][state] = number
     return totals
 
@@ -100,7 +98,7 @@ _STATES: Final = text(f"""
 SELECT 'accounts', CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND dirty THEN 'waiting'
     WHEN matched = 'handed-over' THEN matched
     WHEN seen IS NULL AND holder NOT IN ('', vpd || '-' || person_id) THEN 'merged'
-    WHEN :with_undecided AND seen IS NULL AND person->>'state' IN ('applicant', 'employee', 'non_staff')
+    WHEN seen IS NULL AND person->>'state' IN ('applicant', 'employee', 'non_staff')
         AND (matched = 'asked' OR person->>'same_as' <> '') THEN 'undecided'
     WHEN seen IS NULL THEN 'none'
     WHEN (seen->>'suspended')::boolean THEN 'suspended'

@@ -5,7 +5,6 @@ from typing import Final, Literal
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.esr_records import FREE_TEXT_COLUMNS
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import COMPLETION_CASES
@@ -51,7 +50,6 @@ class CompletionCommands:
         async with self._work.unit() as uow:
             params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
             count = (await uow.connection.execute(_RESEND, params)).rowcount
-            count += (await uow.connection.execute(_RETRY_WITHOUT_FREE_TEXT, params)).rowcount
             if not count:
                 raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
             await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
@@ -98,11 +96,6 @@ async def list_open_cases(
     described = ((case, describe_code(case["code"])) for case in cases)
     return [CompletionCase(**case, meaning=code["meaning"], advice=code["advice"]) for case, code in described]
 
-
-_RETRY_WITHOUT_FREE_TEXT: Final = text(f"""
-UPDATE outbound.completions SET asked = true, look_on = '0001-01-01'
-WHERE vpd = :vpd AND state = 'unsendable' AND code = :code AND NOT asked AND fault_column IN {FREE_TEXT_COLUMNS}
-""")
 
 _RESEND: Final = text("""
 UPDATE outbound.completions c SET asked = true, given_up = NULL, look_on = '0001-01-01'

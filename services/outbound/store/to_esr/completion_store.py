@@ -146,7 +146,6 @@ def _row_to_case(row: Row[Any]) -> CompletionCase:
         state=row.state,
         code=row.code,
         is_rolling_back=row.is_rolling_back,
-        fault_column=row.fault_column,
         waits_for=row.waits_for,
         hold_state=row.hold_state or "",
         hold_fingerprint=row.hold_fingerprint or "",
@@ -288,7 +287,7 @@ _UNDECIDED: Final = text(
 # OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
 _CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
-    c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person, c.waits_for,
+    c.approved_revision, COALESCE(a.own_person, a.person) AS person, c.waits_for,
     CAST(c.tasks AS text), CAST(c.amendments AS text),
     held.state AS hold_state, held.fingerprint AS hold_fingerprint,
     (SELECT own FROM outbound.training_history h, jsonb_array_elements(h.completions) own
@@ -311,7 +310,7 @@ SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given
 FROM {_KEYS} CROSS JOIN LATERAL (SELECT * FROM outbound.completions o
     WHERE (o.vpd, o.person_id, o.key) = (:vpd, t.person_id, t.key) OFFSET 0) c
 LEFT JOIN outbound.accounts a ON (a.vpd, a.person_id) = (c.vpd, c.person_id)
-LEFT JOIN LATERAL (SELECT state, fingerprint FROM outbound.held_surges h
+LEFT JOIN LATERAL (SELECT state, fingerprint FROM outbound.held_changes h
     WHERE (h.vpd, h.kind, h.key) = (c.vpd, 'esr-completions', c.person_id || '/' || c.key) LIMIT 1) held ON true
 ORDER BY c.person_id, c.key
 """)

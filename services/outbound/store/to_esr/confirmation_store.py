@@ -111,7 +111,7 @@ ON CONFLICT (vpd, person_id, key) DO UPDATE SET look_on = excluded.look_on,
 WHERE held.revision < excluded.revision OR held.content_revision < excluded.content_revision
 """)
 
-# Events from earlier releases have no file name, so they apply to the latest item with their reference.
+# An event without a file name applies to the latest item with its reference.
 _ITEMS: Final = """
 WITH t AS MATERIALIZED (SELECT i.sent_file AS of_file, i.position, t.* FROM {rows} JOIN outbound.items i
     ON (i.vpd, i.reference) = (t.vpd, t.reference) AND i.sent_file = CASE WHEN t.sent_file <> '' THEN t.sent_file ELSE

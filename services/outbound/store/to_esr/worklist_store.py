@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.completions import EsrTask
 from services.outbound.model.esr_records import parse_content
 from services.outbound.store import decision_store
-from services.outbound.store.conditions import REJECTED_FOR_LEAVERS, build_worklist_parameters
+from services.outbound.store.conditions import REJECTED_FOR_LEAVERS
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import HAS_TASKS
 from services.outbound.store.to_esr.completion_store import EMPLOYEE_NUMBER
@@ -31,7 +31,7 @@ async def list_additions(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime
 ) -> list[WorklistEntry]:
     """Return the training of leavers that ESR's interface rejected. Their next employer needs it."""
-    rows = await connection.execute(_ADDITIONS, build_worklist_parameters(trusts, now))
+    rows = await connection.execute(_ADDITIONS, {"vpds": [trust.vpd for trust in trusts], "day": now.date()})
     return [_to_correction(row) if row.held else _to_addition(row) for row in rows]
 
 

@@ -18,7 +18,6 @@ from services.outbound.model.copies import (
     KnownTraining,
     apply_event,
     make_copy,
-    upgrade_delivery,
 )
 from services.outbound.store.accounts import handover_store
 from services.outbound.store.conditions import (
@@ -46,7 +45,7 @@ DeliveryUpdate = Callable[[Delivery], Delivery]
 _NO_COPIES: Final[Copies] = frozenset()
 
 STATE_COLUMNS: Final = (
-    "{row}.revision, {row}.kind, {row}.state, {row}.code, {row}.ended, {row}.there, "
+    "{row}.revision, {row}.kind, {row}.state, {row}.code, {row}.ended, "
     "NULLIF({row}.written, '[]') AS written, NULLIF({row}.retired, '[]') AS retired, "
     "NULLIF({row}.withdrawals, '[]') AS withdrawals, {row}.content->>'certification' AS certification, "
     "{row}.content->>'achieved_on' AS achieved_on"
@@ -57,11 +56,7 @@ STATE_COLUMNS: Final = (
 def parse_delivery(row: Row[Any]) -> Delivery:
     """Return the delivery in a row that has ``STATE_COLUMNS``."""
     lists = (parse_copies(row.written), parse_copies(row.retired), parse_copies(row.withdrawals))
-    delivery = Delivery(row.revision, row.kind, row.state, row.code, row.ended, *lists)
-    if row.achieved_on is None:
-        return delivery
-    copy = make_copy(row.kind, row.certification or "", row.achieved_on)
-    return upgrade_delivery(delivery, copy, is_in_lms=row.there)
+    return Delivery(row.revision, row.kind, row.state, row.code, row.ended, *lists)
 
 
 def parse_copies(items: Sequence[Mapping[str, Any]] | None) -> Copies:

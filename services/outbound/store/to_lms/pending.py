@@ -13,7 +13,7 @@ HAS_ACCOUNTS: Final = any_of(
 )
 HAS_LOGIN_MESSAGES: Final = has_trust_rows("outbound.accounts", "login_messages <> ''")
 HAS_TRAINING: Final = has_trust_rows("outbound.deliveries", "state IN ('wanted', 'withdrawing')")
-HAS_HELD_CHANGES: Final = any_of(has_trust_rows("outbound.held_changes"), has_trust_rows("outbound.held_surges"))
+HAS_HELD_CHANGES: Final = has_trust_rows("outbound.held_changes")
 HAS_DIFFERENCES: Final = has_trust_rows("outbound.differences")
 HAS_ACCEPTANCES: Final = has_trust_rows("outbound.accepted_differences")
 HAS_CREATED_ACCOUNTS: Final = has_trust_rows(

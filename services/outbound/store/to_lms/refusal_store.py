@@ -43,5 +43,5 @@ _REFUSE_ITEM: Final = text(
 )
 _REFUSE_DELIVERY: Final = text(
     "UPDATE outbound.deliveries SET state = 'refused', code = :code "
-    "WHERE vpd = :vpd AND key = :key AND state = 'delivered' RETURNING revision"
+    "WHERE vpd = :vpd AND key = :key AND state = 'delivered' AND ended = '' RETURNING revision"
 )

@@ -82,12 +82,11 @@ async def test_grace_period_keeps_a_notice_but_is_none(outbound):
     assert (count_suspended(outbound), await count_issues(outbound)) == (6, {"suspensions": 7})
 
 
-@pytest.mark.parametrize(("outbound", "number"), [({}, 9), ({"defaults": "0.4"}, 6)], indirect=["outbound"])
-async def test_they_wait_above_the_ceiling_or_with_earlier_defaults(outbound, number):
-    await run_night(outbound, 0, announce(range(number), 7))
-    assert await count_issues(outbound) == {"upcoming-suspensions": number}
-    await run_night(outbound, 8, leave(range(number), 7))
-    assert await count_issues(outbound) == {"suspensions": number}
+async def test_they_wait_above_the_ceiling(outbound):
+    await run_night(outbound, 0, announce(range(9), 7))
+    assert await count_issues(outbound) == {"upcoming-suspensions": 9}
+    await run_night(outbound, 8, leave(range(9), 7))
+    assert await count_issues(outbound) == {"suspensions": 9}
 
 
 async def test_someone_who_is_linked_after_the_announcement_waits_with_the_others(outbound):

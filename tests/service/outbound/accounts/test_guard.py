@@ -3,14 +3,12 @@
 from typing import Any
 from unittest.mock import patch
 
-import pytest
 from sqlalchemy import text
 
-from services.outbound.api.counted_holds import describe_suspensions
+from services.outbound.api.limits import describe_suspensions
 from services.outbound.model.holds import HoldKind
 from services.outbound.store.reports import report_store, view_store
 from shared import events
-from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, make_person
 from tests.service.outbound.conftest import BenchFactory
@@ -26,10 +24,7 @@ async def test_suspensions_over_the_limit_are_held_but_updates_continue(bench: B
         assert [(event.suspensions, event.accounts) for event in outbound.events_of(events.SuspensionsHeld)] == [
             (9, 400)
         ]
-        with pytest.raises(DecisionError):
-            await outbound.decide_hold("suspensions", "approve", 8, "agreed with workforce")
-        assert count_suspended(outbound) == 0
-        assert await outbound.decide_hold("suspensions", "approve", 9, "agreed with workforce") == 9
+        assert await outbound.decide_hold("suspensions", "approve", "agreed with workforce") == 9
         await outbound.reconcile()
         assert count_suspended(outbound) == 9
 
@@ -85,7 +80,7 @@ async def test_limit_applies_to_the_whole_day(bench: BenchFactory) -> None:
         outbound.advance_clock(days=7)  # the changes of the six days before lower a day's limit
         await outbound.reconcile()
         assert count_suspended(outbound) == 6  # a new day releases nothing that is on hold
-        await outbound.decide_hold("suspensions", "approve", 6)
+        assert await outbound.decide_hold("suspensions", "approve") == 6
         await outbound.sync_people(*make_people(19, "leaver", 2, termination_date="2026-03-02")[12:])
         assert count_suspended(outbound) == 19
 
@@ -94,7 +89,7 @@ async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
     async with bench() as outbound:
         await outbound.sync_people(*make_people(400))
         await outbound.sync_people(*make_people(12, "leaver", 2, termination_date="2026-03-02"))
-        await outbound.decide_hold("suspensions", "approve", 12, "agreed with workforce")
+        assert await outbound.decide_hold("suspensions", "approve", "agreed with workforce") == 12
         for _ in range(2):
             await outbound.holds.apply_limits(HoldKind.SUSPENSIONS)
             outbound.advance_clock(days=1)
@@ -108,7 +103,7 @@ async def test_release_does_not_cover_later_suspensions(bench: BenchFactory) -> 
         await outbound.sync_people(*make_people(400))
         leavers = make_people(30, "leaver", 2, termination_date="2026-03-02")
         await outbound.sync_people(*leavers[:12])
-        await outbound.decide_hold("suspensions", "approve", 12, "agreed with workforce")
+        assert await outbound.decide_hold("suspensions", "approve", "agreed with workforce") == 12
         await outbound.sync_people(*leavers[12:])
         assert count_suspended(outbound) == 12
 
@@ -117,7 +112,7 @@ async def test_release_does_not_carry_over_after_a_rehire(bench: BenchFactory) -
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 0}) as outbound:
         await outbound.sync_people(make_person())
         await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
-        await outbound.decide_hold("suspensions", "approve", 1, "agreed with workforce")
+        assert await outbound.decide_hold("suspensions", "approve", "agreed with workforce") == 1
         await outbound.sync_people(make_person(revision=3))
         await outbound.sync_people(make_person(state="leaver", revision=4, termination_date="2026-03-02"))
         assert not outbound.account()["suspended"]
@@ -140,9 +135,7 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
             ("9000000", "leaver"),
             ("9000001", "leaver"),
         ]
-        with pytest.raises(DecisionError):
-            await outbound.decide_hold("suspensions", "reject", 8, "half a file")
-        assert await outbound.decide_hold("suspensions", "reject", 9, "half a file") == 9
+        assert await outbound.decide_hold("suspensions", "reject", "half a file") == 9
         await outbound.reconcile()
         assert count_suspended(outbound) == 0
         assert (await describe())["held"]
@@ -151,7 +144,7 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
                 await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
             ).all()
         assert [tuple(row) for row in decisions] == [("suspensions", "refuse", "a.nother", "half a file")]
-        await outbound.decide_hold("suspensions", "approve", 9, "agreed with workforce")
+        await outbound.decide_hold("suspensions", "approve", only=[person.person_id for person in make_people(9)])
         await outbound.reconcile()
         after = {"suspensions": 0, "closed_today": 0, "accounts": 391, "allowed": 8, "held": False, "people": []}
         assert (count_suspended(outbound), await describe()) == (9, after)
@@ -161,7 +154,7 @@ async def test_release_is_recorded_with_who_and_why(bench: BenchFactory) -> None
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 0}) as outbound:
         await outbound.sync_people(make_person())
         await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
-        await outbound.decide_hold("suspensions", "approve", 1, "agreed with workforce")
+        assert await outbound.decide_hold("suspensions", "approve", "agreed with workforce") == 1
         async with outbound.work.engine.connect() as connection:
             decisions = (
                 await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))

@@ -114,16 +114,13 @@ async def test_uncertain_match_waits_for_an_operator(bench: BenchFactory) -> Non
         assert match["candidates"][0]["differs"] == ["last_name"]
 
 
-@pytest.mark.parametrize(("settings", "is_asked"), [({}, False), ({"defaults": "0.4"}, True)])
-async def test_dormant_namesake_of_a_starter_is_a_question_only_under_earlier_defaults(
-    bench: BenchFactory, settings: dict[str, str], *, is_asked: bool
-) -> None:
-    async with bench(accounts={"link": {"by": "auto"}}, **settings) as outbound:
+async def test_dormant_namesake_of_a_starter_is_no_question(bench: BenchFactory) -> None:
+    async with bench(accounts={"link": {"by": "auto"}}) as outbound:
         add_existing_account(outbound.lms)
         outbound.lms.apply([Suspend(operation="suspend", idnumber="old-17")])
         await outbound.sync_people(make_person(hire_date=outbound.clock.today().isoformat()))
-        assert bool(await open_matches(outbound)) == is_asked
-        assert idnumbers(outbound) == ({"old-17"} if is_asked else {"old-17", "999-9000001"})
+        assert not await open_matches(outbound)
+        assert idnumbers(outbound) == {"old-17", "999-9000001"}
 
 
 async def test_open_matches_are_masked_unless_revealed(bench: BenchFactory) -> None:

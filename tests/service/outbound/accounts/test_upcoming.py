@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.outbound.api.counted_holds import describe_upcoming
+from services.outbound.api.limits import describe_upcoming
 from services.outbound.store.reports import view_store
 from shared import events
 from shared.contracts.attention.issues import IssueKind
@@ -38,8 +38,8 @@ async def list_notices(outbound: OutboundBench) -> list[tuple[str, int]]:
     return [(issue.code, issue.number) for issue in issues if issue.what is IssueKind.UPCOMING_SUSPENSIONS]
 
 
-async def approve(outbound: OutboundBench, expected: int, day: date = DAY) -> int:
-    return await outbound.decide_hold(f"suspensions-{day}", "approve", expected, REASON["why"])
+async def approve(outbound: OutboundBench, day: date = DAY) -> int:
+    return await outbound.decide_hold(f"suspensions-{day}", "approve", REASON["why"])
 
 
 async def revoke(outbound: OutboundBench, day: date = DAY) -> int:
@@ -96,7 +96,7 @@ async def test_days_show_the_limit_and_only_the_next_two_weeks_are_notified(benc
         (day,) = await list_days(outbound, day=date(2026, 3, 17), after="9000012", limit=2)
         assert (day["allowed"], [person["person_id"] for person in day["people"]]) == (9, ["9000013", "9000014"])
         assert len(await list_days(outbound, days=7)) == 1
-        await approve(outbound, 20, date(2026, 3, 17))
+        assert await approve(outbound, date(2026, 3, 17)) == 20
         assert await list_notices(outbound) == []
 
 
@@ -105,7 +105,7 @@ async def test_approval_survives_changes_and_covers_nobody_else(bench: BenchFact
     leaving = events.Leaving(DAY.isoformat(), last_day)
     async with bench(accounts=LIMIT_OF_2) as outbound:
         await outbound.sync_people(*make_people(6, leaving=leaving))
-        assert await approve(outbound, 6) == 6
+        assert await approve(outbound) == 6
         await outbound.sync_people(*make_people(9, revision=2, last_name="Changed", leaving=leaving))
         assert await summarise(outbound) == [("2026-03-10", 9, 6, True)]
         outbound.advance_clock(days=7)
@@ -118,7 +118,7 @@ async def test_approved_suspensions_leave_the_whole_allowance(bench: BenchFactor
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 10}) as outbound:
         await outbound.sync_people(*make_people(20, termination_date=LAST_DAY))
         await outbound.sync_people(*make_people(30)[20:])
-        await approve(outbound, 20)
+        assert await approve(outbound) == 20
         outbound.advance_clock(days=7)
         leavers = make_people(23, "leaver", 2, termination_date=LAST_DAY)
         await outbound.sync_people(*leavers[:20])
@@ -127,14 +127,14 @@ async def test_approved_suspensions_leave_the_whole_allowance(bench: BenchFactor
         outbound.advance_clock(days=1)
         await outbound.sync_people(make_person("new"))
         async with outbound.work.engine.connect() as connection:
-            assert await connection.scalar(text("SELECT count(*) FROM outbound.suspension_approvals")) == 0
+            assert await connection.scalar(text("SELECT count(*) FROM outbound.held_changes")) == 0
 
 
 @pytest.mark.parametrize("changed", ["2026-03-08", "2026-03-20", ""])
 async def test_approval_lapses_for_good_when_the_date_changes(bench: BenchFactory, changed: str) -> None:
     async with bench(accounts=LIMIT_OF_2) as outbound:
         await outbound.sync_people(*make_people(5, termination_date=LAST_DAY))
-        await approve(outbound, 5)
+        assert await approve(outbound) == 5
         await outbound.sync_people(*make_people(3, revision=2, termination_date=changed))
         assert sum(day["approved"] for day in await list_days(outbound)) == 2
         await outbound.sync_people(*make_people(3, revision=3, termination_date=LAST_DAY))
@@ -144,7 +144,7 @@ async def test_approval_lapses_for_good_when_the_date_changes(bench: BenchFactor
 async def test_approval_survives_a_date_that_is_missing_only_while_a_file_arrives(bench: BenchFactory) -> None:
     async with bench(accounts=LIMIT_OF_2) as outbound:
         await outbound.sync_people(*make_people(3, termination_date=LAST_DAY))
-        await approve(outbound, 3)
+        assert await approve(outbound) == 3
         await outbound.send_people(make_person("other"))
         cause = events.Cause("feed", "next", 8)
         await outbound.handle_events(events.EmployeeChanged(vpd=VPD, cause=cause, person=make_person(revision=2)))
@@ -157,22 +157,19 @@ async def test_approval_survives_a_date_that_is_missing_only_while_a_file_arrive
 async def test_decisions_are_checked_audited_and_can_be_taken_back(bench: BenchFactory) -> None:
     async with bench(accounts=LIMIT_OF_2) as outbound:
         await outbound.sync_people(*make_people(3, termination_date=LAST_DAY))
-        for expected, day, message in (
-            (4, DAY, "is not 4"),
-            (3, date(2026, 3, 9), "not the last day at work"),
-            (3, date(2026, 3, 3), "approvals list"),
-        ):
+        for day, message in ((date(2026, 3, 9), "no such checksum"), (date(2026, 3, 3), "only a day after today")):
             with pytest.raises(DecisionError, match=message):
-                await approve(outbound, expected, day)
+                await approve(outbound, day)
         with pytest.raises(DecisionError, match="no approved suspensions"):
             await revoke(outbound)
-        await approve(outbound, 3)
+        assert await approve(outbound) == 3
         with pytest.raises(DecisionError, match="no approved suspensions"):
             await revoke(outbound, date(2026, 3, 11))
         assert await revoke(outbound) == 3
         async with outbound.work.engine.connect() as connection:
             decisions = await view_store.list_decisions(connection, VPD, "suspensions")
         details = {"suspensions": 3, "day": "2026-03-10"}
+        assert decisions[1].details.pop("checksum")
         assert [(entry.decision, entry.who, entry.why, entry.details) for entry in decisions] == [
             ("revoke", "a.nother", "rotation", details),
             ("approve", "a.nother", "rotation", details),

@@ -4,8 +4,6 @@ from collections import Counter, defaultdict
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from shared.config.defaults import ANNOUNCED_LEAVERS, SEPARATE_BATCHES
-
 ANNOUNCED, UNANNOUNCED = "suspensions of announced leavers", "suspensions"
 LOADS = "lms-completions"
 """All of the histories' training is older than a month."""
@@ -48,7 +46,7 @@ class Limits:
 
     def classify_leaver(self, person):
         notice = self._notices.get(person)
-        if not (notice and notice.last_day and self._policy.has(ANNOUNCED_LEAVERS)):
+        if not (notice and notice.last_day):
             return UNANNOUNCED
         first_day_away = notice.last_day + timedelta(days=1)
         return ANNOUNCED if first_day_away >= notice.received_on + NOTICE else UNANNOUNCED
@@ -78,7 +76,7 @@ class Limits:
     def _compute_most(self, kind, today):
         """Batches that wait lower a limit further."""
         limit = self._policy.limit
-        if not self._policy.has(SEPARATE_BATCHES) or kind == "esr-completions":
+        if kind == "esr-completions":
             return limit  # completions that went ahead lower nothing
         earlier = self._count_made(kind, today, MONTH if kind == LOADS else WEEK)
         if kind == ANNOUNCED:
@@ -90,8 +88,6 @@ class Limits:
         return allowed
 
     def _compute_least(self, kind, today):
-        if not self._policy.has(SEPARATE_BATCHES):
-            return self._policy.limit
         is_calm_week = all(day <= today - WEEK for day in self._days_with_leavers)
         if kind == ANNOUNCED:
             return CEILING if is_calm_week else self._policy.limit

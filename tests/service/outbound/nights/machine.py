@@ -10,17 +10,15 @@ from datetime import date, datetime, time, timedelta
 
 from sandbox.esr.unreliable_transport import NO_FAULTS, FaultRates
 from shared.common.clock import LONDON, FixedClock
-from shared.config.defaults import REMOVALS_WITHDRAWN, SITE_IDNUMBERS
 from shared.contracts.lms import accounts, approvals, plan, reconciliation
 from shared.contracts.staff.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
-from shared.contracts.training import mappings, recalls
+from shared.contracts.training import recalls
 from shared.network.service_client import RefusedError
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.nights import world
 from tests.service.outbound.nights.checks import NightChecks
 from tests.service.outbound.nights.console import Console
 from tests.service.outbound.nights.oracle import Oracle, is_renamed, list_differences, select
-from tests.service.outbound.nights.policy import MAPPINGS
 from tests.service.outbound.nights.screens import (
     CONTENTS,
     list_differing_topics,
@@ -69,9 +67,6 @@ class Nights:
         self.run_night()
         self._volunteers = self.lms.list_volunteers()
         assert len(self._volunteers) == len(world.VOLUNTEERS)
-        if not self._policy.has(REMOVALS_WITHDRAWN):
-            self.services.call(mappings.SAVE_DRAFT, content={"mappings": MAPPINGS, "on_removal": "withdraw"})
-            self.services.call(mappings.APPLY_DRAFT)
         self.train_in_lms("4", DAY)  # a trust's first file for ESR is its history, and has no limit
         self.run_night()
         self.back_up()
@@ -496,7 +491,7 @@ def open_nights(folder, policy):
     clock = FixedClock(datetime.combine(FIRST_DAY, time(12), LONDON))
     with open_simulated_site(folder, clock) as site:
         esr = world.Esr(folder, clock)
-        lms = world.Lms(site, owns_idnumbers=policy.has(SITE_IDNUMBERS))
+        lms = world.Lms(site, owns_idnumbers=policy.idnumber_owner != "bridge")
         world.write_volunteers(folder)
         settings = policy.build_settings() | {"lms": UNTHROTTLED | site.lms_settings}
         with open_services(folder, clock, settings) as services:

@@ -4,7 +4,6 @@ from collections import defaultdict
 from datetime import timedelta
 from typing import NamedTuple
 
-from shared.config.defaults import SEPARATE_BATCHES, TRAINING_LIMIT
 from tests.service.outbound.nights.limits import LOADS, Limits
 from tests.service.outbound.nights.screens import CONTENTS, apply_plan, count_withdrawals, list_held_topics, list_topics
 from tests.service.outbound.nights.truth import PARTNERS
@@ -352,12 +351,10 @@ class Oracle:
                 assert hold.kind != "job-updates", f"a suspended leaver's job waits: {change.key}"
 
     def _check_ordinary_work_passes(self, hold):
-        """Rejected changes hold no others back. Nor do earlier days' batches, if the defaults separate them."""
+        """Rejected changes hold no others back. Nor do earlier days' batches."""
         held = [change for change in hold.changes if change.state == "held"]
         new = [change for change in held if self._is_first_held_tonight(hold.kind, change)]
-        counted = held
-        if self._policy.has(SEPARATE_BATCHES):
-            counted = [change for change in held if self._is_from_today(change) or self._is_altered(change)]
+        counted = [change for change in held if self._is_from_today(change) or self._is_altered(change)]
         people = [to_person(change.person_id) for change in new]
         records = [record for person in people for record in self._truth.list_records(person)]
         is_doubtful = hold.kind == "esr-completions" and self._truth.mistyped.intersection(records)
@@ -425,8 +422,7 @@ class Oracle:
         if fact not in self.facts and select(fact.topic, self.expected):
             return None  # half of a correction
         if fact.name == "FIRE" and fact not in before:
-            is_limited = self._policy.has(TRAINING_LIMIT) and fact not in self._admitted_training
-            return LOADS if is_limited else None
+            return None if fact in self._admitted_training else LOADS
         return _find_limit_of_news(fact, before, self.facts)
 
     def _matters(self, fact):

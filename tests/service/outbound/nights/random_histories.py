@@ -1,10 +1,9 @@
 """Draws a history from a seed. A history is a list of steps, each a method of ``Nights`` with its arguments."""
 
-from dataclasses import fields, replace
+from dataclasses import fields
 from random import Random
 
 from sandbox.esr.unreliable_transport import FaultRates
-from shared.config.defaults import VERSIONS
 from tests.service.outbound.nights.policy import Policy
 from tests.service.outbound.nights.world import EVIDENCE
 
@@ -116,12 +115,8 @@ NIGHTS_PER_HISTORY = 20
 
 
 def choose_policy(seed):
-    """Every fourth seed has earlier defaults, and every third has higher limits."""
-    earlier = VERSIONS[:-1]
-    policy = Policy(limit=2 if seed % 3 == 0 else 1)
-    if seed % 4 == 0:
-        return replace(policy, defaults=earlier[seed // 4 % len(earlier)])
-    return policy
+    """Every fourth seed gives the ID numbers to the bridge, and every third has higher limits."""
+    return Policy(limit=2 if seed % 3 == 0 else 1, idnumber_owner="bridge" if seed % 4 == 0 else "auto")
 
 
 def draw_history(seed):

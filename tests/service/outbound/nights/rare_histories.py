@@ -2,7 +2,7 @@
 
 NIGHT = ("run_night",)
 
-NEW_DEFAULTS = {
+LIMIT_RULES = {
     "announced leavers pass the limit, but not without notice": [
         ("leave", "123", 4),
         NIGHT,
@@ -40,7 +40,7 @@ NEW_DEFAULTS = {
         ("decide", "lms-completions", "approve", "1"),
     ],
 }
-"""One history for each rule of the newer defaults that the oracle knows. They run with a daily limit of 2."""
+"""One history for each rule of the limits that the oracle knows. They run with a daily limit of 2."""
 
 ROUGH_WEEK = [
     ("train_in_lms", "1", "2026-01-05"),

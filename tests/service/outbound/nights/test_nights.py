@@ -5,14 +5,13 @@ from pprint import pformat
 
 import pytest
 
-from shared.config.defaults import FIRST_VERSION
 from tests.service.outbound.nights.machine import open_nights
 from tests.service.outbound.nights.policy import Policy
 from tests.service.outbound.nights.random_histories import choose_policy, draw_history
 from tests.service.outbound.nights.rare_histories import (
     ACCIDENTS,
     IN_EVERY_RUN,
-    NEW_DEFAULTS,
+    LIMIT_RULES,
     RARE_HISTORIES,
     ROUGH_WEEK,
 )
@@ -31,9 +30,9 @@ def list_named_cases():
     cases = [pytest.param(steps, Policy(), id=name) for name, steps in IN_EVERY_RUN.items()]
     for name, steps in (ACCIDENTS | RARE_HISTORIES).items():
         cases.append(pytest.param(steps, Policy(), id=name, marks=pytest.mark.release))
-        if any("idnumber" in step for step in steps):  # only the first defaults repair an edited ID number
-            policy = Policy(defaults=FIRST_VERSION)
-            cases.append(pytest.param(steps, policy, id=f"{name}, {FIRST_VERSION}", marks=pytest.mark.release))
+        if any("idnumber" in step for step in steps):
+            policy = Policy(idnumber_owner="bridge")
+            cases.append(pytest.param(steps, policy, id=f"{name}, the bridge's ID numbers", marks=pytest.mark.release))
     return cases
 
 
@@ -61,9 +60,9 @@ def test_random_history_keeps_the_promises(play, seed):
     play(draw_history(seed), choose_policy(seed))
 
 
-@pytest.mark.parametrize("name", NEW_DEFAULTS)
-def test_rule_of_the_newer_defaults_holds(play, name):
-    play(NEW_DEFAULTS[name], Policy(limit=2))
+@pytest.mark.parametrize("name", LIMIT_RULES)
+def test_rule_of_the_limits_holds(play, name):
+    play(LIMIT_RULES[name], Policy(limit=2))
 
 
 def test_lost_files_and_crashes_leave_esr_right(play):

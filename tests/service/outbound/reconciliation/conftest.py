@@ -17,6 +17,7 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
 from shared import events
 from shared.common.clock import FixedClock
+from shared.contracts.lms import approvals
 from shared.contracts.lms import reconciliation as contract
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -124,6 +125,16 @@ class Outbound:
         (entry,) = await self.entries()
         await self.call(contract.DECIDE_DIFFERENCES, decision=decision, id=entry.id)
         await self.run_job("reconcile")
+
+    async def decide_repairs(self, operation, *only: str) -> int:
+        """Approve or reject the repairs on hold, and return their number."""
+        hold = await self.client.call(approvals.GET_HOLD.at(VPD, "repairs"))
+        decision = WHO | {"checksum": hold.checksum, "only": list(only)}
+        return (await self.client.call(operation.at(VPD, "repairs"), **decision)).decided
+
+    async def finish_latest(self) -> contract.ReconciliationRun:
+        await self.run_job("reconcile")
+        return (await self.call(contract.GET_RECONCILIATION)).latest
 
     async def issues(self) -> set[tuple[str, int, str]]:
         async with self.context.reader.trust(VPD) as connection:

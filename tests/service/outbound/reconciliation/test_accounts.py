@@ -2,16 +2,14 @@
 
 from datetime import date
 
-import pytest
-
 from sandbox.lms.operations import Suspend
 from services.outbound.model.changes import Outcome
 from services.outbound.sync.execute import execute
 from shared import events
 from shared.contracts.lms import accounts as accounts_contract
 from shared.contracts.lms import reconciliation as contract
+from shared.contracts.lms.approvals import APPROVE_HOLD, REJECT_HOLD
 from shared.lms.writer_port import OperationResult
-from shared.network.service_client import RefusedError
 from tests.service.outbound.bench import FEED, VPD
 from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER, OWNS_IDNUMBERS
 
@@ -195,14 +193,12 @@ async def test_new_empty_lms_is_filled_after_one_approval(start) -> None:
     run = await outbound.next_night()
     assert (run.held, run.repaired, site.account(IDNUMBER)) == (16, 0, None)
     assert ("repairs", 16, "") in await outbound.issues()
-    for operation in (contract.APPROVE_REPAIRS, contract.REJECT_REPAIRS):
-        with pytest.raises(RefusedError, match="is not 15"):
-            await outbound.call(operation, expected=15)
     assert (await outbound.call(contract.GET_RECONCILIATION)).rejection is None
-    await outbound.call(contract.REJECT_REPAIRS, expected=16)
+    assert await outbound.decide_repairs(REJECT_HOLD) == 16
     assert "0 repaired; 16 left as rejected" in (await outbound.next_night()).summary
     assert (await outbound.call(contract.GET_RECONCILIATION)).rejection.who == "a.nother"
-    run = await outbound.finish((await outbound.call(contract.APPROVE_REPAIRS, expected=16)).run)
+    assert await outbound.decide_repairs(APPROVE_HOLD, *STAFF) == 16
+    run = await outbound.finish_latest()
     assert (run.repaired, run.held) == (16, 0)
     assert (await outbound.call(contract.GET_RECONCILIATION)).rejection is None
     assert {site.certified_on(f"999-{key}", "FIRE") for key in STAFF} == {date(2026, 1, 5)}
@@ -232,7 +228,8 @@ async def test_repairs_of_a_first_check_wait_for_approval(start) -> None:
     for _ in range(2):
         assert (await outbound.next_night()).held == 1
     assert outbound.site.account(IDNUMBER).last_name == "Other"
-    assert (await outbound.finish((await outbound.call(contract.APPROVE_REPAIRS, expected=1)).run)).repaired == 1
+    assert await outbound.decide_repairs(APPROVE_HOLD) == 1
+    assert (await outbound.finish_latest()).repaired == 1
 
 
 async def test_restored_site_gets_its_hierarchy_and_jobs_back(start) -> None:

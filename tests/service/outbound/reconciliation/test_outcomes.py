@@ -2,14 +2,13 @@
 
 from datetime import timedelta
 
-import pytest
 from sqlalchemy import text
 
 from services.outbound.features.outcomes import read_metrics
 from shared.common.metrics.snapshot import OUTCOME_PEOPLE
 from shared.contracts.attention.outcomes import GET_OUTCOMES, LIST_MISSES
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES, TaskCause
-from shared.contracts.lms.reconciliation import APPROVE_REPAIRS
+from shared.contracts.lms.approvals import APPROVE_HOLD
 from shared.events import TrainingHistoryChanged, UncountedWork
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.reconciliation.conftest import IDNUMBER
@@ -53,7 +52,7 @@ async def test_lost_training_misses_only_while_its_repair_is_held(start) -> None
     outbound.site.restore(backup)
     await outbound.next_night()
     assert await list_misses(outbound) == [("not-in-lms", "repairs")] * 2
-    await outbound.call(APPROVE_REPAIRS, expected=2)
+    assert await outbound.decide_repairs(APPROVE_HOLD) == 2
     await outbound.run_job("reconcile")
     assert await list_misses(outbound) == []
 
@@ -76,9 +75,8 @@ def report_work(outbound, person_id, **bases):
     return outbound.event(TrainingHistoryChanged, person_id, uncounted=work)
 
 
-@pytest.mark.parametrize(("settings", "issues"), [({"defaults": "0.4"}, set()), ({}, {("renewal-uncounted", 3, "")})])
-async def test_uncounted_work_is_one_task_for_each_course_until_the_feed_clears_it(start, settings, issues) -> None:
-    outbound = await start(**settings)
+async def test_uncounted_work_is_one_task_for_each_course_until_the_feed_clears_it(start) -> None:
+    outbound = await start()
     await outbound.receive(outbound.person("1"), outbound.person("2"))
     await outbound.receive(
         report_work(outbound, "1", FIRE="mark", SGA="newer"), report_work(outbound, "2", FIRE="view")
@@ -86,7 +84,7 @@ async def test_uncounted_work_is_one_task_for_each_course_until_the_feed_clears_
     await outbound.next_night()
 
     assert await list_misses(outbound) == [("not-sent", "renewal-uncounted")] * 3
-    assert await outbound.issues() == issues
+    assert await outbound.issues() == {("renewal-uncounted", 3, "")}
     tasks = await list_uncounted(outbound)
     assert {course: task.person_ids for course, task in tasks.items()} == {"FIRE": ["1", "2"], "SGA": ["1"]}
     assert [words in tasks["FIRE"].advice for words in ("same mark", "package", "ticked")] == [True, False, True]

@@ -64,17 +64,14 @@ async def test_changed_idnumbers_are_limited_and_can_be_put_back(start, changed,
     assert site.account("HR9000001").first_name == "Iris"  # the undo's check has linked every account
 
 
-@pytest.mark.parametrize(
-    ("settings", "repairs"), [({"defaults": "0.4", "accounts": {"owners": {"idnumber": "lms"}}}, 1), ({}, 0)]
-)
-async def test_typed_idnumber_stays_in_an_account_that_had_no_link(start, settings, repairs):
-    outbound = await start(**settings)
+async def test_typed_idnumber_stays_in_an_account_that_had_no_link(start):
+    outbound = await start()
     await outbound.receive(outbound.person())
     outbound.site.totara.plugin.reinstall()
     await outbound.reconcile()
 
     outbound.site.edit_account(ACCOUNTS[0], idnumber="typed")
-    assert (await outbound.reconcile()).repaired == repairs
+    assert (await outbound.reconcile()).repaired == 0
     await outbound.receive(outbound.person(first_name="Ivy"))
     assert outbound.site.account("typed").first_name == "Ivy"
 

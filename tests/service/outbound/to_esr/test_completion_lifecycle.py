@@ -118,7 +118,7 @@ async def test_confirmation_before_delivery_is_recorded_is_kept(bench: Completio
     assert len(bench.events_of(events.CompletionSent)) == 1
 
 
-async def test_legacy_confirmation_applies_to_the_newest_item(bench: CompletionBench) -> None:
+async def test_confirmation_without_a_file_name_applies_to_the_newest_item(bench: CompletionBench) -> None:
     await bench.send_completion()
     await bench.run_night()
     await bench.handle_events(
@@ -215,18 +215,15 @@ async def test_leaver_completion_can_be_withheld_until_rehire(
         assert len(await bench.run_night()) == 1
 
 
-@pytest.mark.parametrize(("settings", "listed"), [({}, [FERN]), ({"defaults": "0.4"}, [])])
-async def test_rejection_for_a_leaver_is_on_the_worklist_except_under_earlier_defaults(
-    open_bench: BenchFactory, settings: dict[str, str], listed: list[str]
-) -> None:
-    async with open_bench(**settings) as bench:
+async def test_rejection_for_a_leaver_is_on_the_worklist(open_bench: BenchFactory) -> None:
+    async with open_bench() as bench:
         await bench.send_person(state="leaver")
         await bench.send_completion()
         await bench.run_night()
         await bench.confirm("B211")
         async with bench.work.reading() as connection:
             entries = await worklist_store.list_additions(connection, [bench.trust], bench.clock.now())
-    assert [entry.person_id for entry in entries] == listed
+    assert [entry.person_id for entry in entries] == [FERN]
 
 
 async def test_withheld_completion_is_sent_after_a_policy_change(open_bench: BenchFactory) -> None:

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from shared import events
-from shared.errors import DecisionError
 from tests.service.outbound.to_esr.bench import FERN, VPD, CompletionBench, completion_bench
 from tests.support.features import find_issues
 from tests.support.outbound.esr_decisions import decide
@@ -65,8 +64,6 @@ async def test_withdrawals_over_the_limit_wait_until_approved(bench: CompletionB
     await bench.send_person()  # requeues their completions
     assert await run_night(bench) == []
     assert await bench.status("a") == ("waiting", "O105")
-    with pytest.raises(DecisionError, match="is not 2"):
-        await decide(bench, "approve", 2)
     assert await list_issues(bench) == [("esr-withdrawals", 3)]
     await decide(bench, "approve", 3)
     assert await list_issues(bench) == []

@@ -12,7 +12,7 @@ from services.outbound.rules.accounts.reversal import build_restored
 from services.outbound.rules.go_live.descriptions import describe_account
 from shared.events import Person
 from shared.lms.writer_port import Account
-from tests.support.trust_settings import NEWEST_VERSION, build_trust_config
+from tests.support.trust_settings import build_trust_config
 
 WARD = "ward7@trust.example"
 LDAP = {
@@ -31,8 +31,8 @@ FERN = Person("1", "employee", employee_number="20000001", first_name="Fern", la
 WAITING = Account("999-1", "999-1", "Fern", "Sampleton", WARD, "PERM", has_work_email=True)
 
 
-def describe(seen, lms=MOODLE, matched="new", owners=(), defaults=NEWEST_VERSION, **row):
-    trust = build_trust_config(vpd="999", defaults=defaults, lms=lms, accounts=LDAP | {"owners": dict(owners)})
+def describe(seen, lms=MOODLE, matched="new", owners=(), **row):
+    trust = build_trust_config(vpd="999", lms=lms, accounts=LDAP | {"owners": dict(owners)})
     account_row = AccountRow("1", 1, FERN, seen, matched, **row)
     abilities = SiteAbilities(can_link=True, can_send=True)
     return list(describe_account(trust, decide_account(trust, account_row, abilities, date(2026, 3, 3)), abilities))
@@ -46,10 +46,9 @@ def test_change_of_login_is_listed_once_the_directory_knows_the_person():
     ]
 
 
-@pytest.mark.parametrize(("defaults", "changed"), [(NEWEST_VERSION, ["username", "auth"]), ("0.4", [])])
-def test_method_stays_as_long_as_the_key_is_the_user_name(defaults, changed):
-    items = describe(WAITING, owners={"username": "lms"}, defaults=defaults, directory_name="fern")
-    assert [item.subject for item in items] == changed
+def test_key_is_replaced_as_a_user_name_even_if_the_lms_owns_user_names():
+    items = describe(WAITING, owners={"username": "lms"}, directory_name="fern")
+    assert [item.subject for item in items] == ["username", "auth"]
 
 
 def test_driver_that_cannot_change_the_method_announces_the_user_name():
@@ -86,7 +85,6 @@ def test_rollback_restores_the_method_with_the_user_name():
         ({}, {"matched": "linked"}, ("invitation",)),
         ({}, {"matched": "linked", "reviewed_until": date(2026, 3, 4)}, ()),
         ({}, {"has_shared_address": True}, ()),
-        ({"defaults": "0.4"}, {}, ()),
         ({"accounts": {"auth": "saml2"}}, {}, ()),
         ({"lms": MOODLE}, {}, ()),
     ],

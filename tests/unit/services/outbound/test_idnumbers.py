@@ -11,11 +11,11 @@ from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.idnumbers import IdnumberConvention, IdnumberPattern
 from services.outbound.rules.accounts.account_changes import decide_account
 from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
-from services.outbound.rules.accounts.idnumbers import decide_idnumber, observe_idnumber
+from services.outbound.rules.accounts.idnumbers import decide_idnumber, observe_idnumber, propose_idnumber
 from services.outbound.rules.accounts.unused_accounts import is_unused_copy
 from shared.events import Person
 from shared.lms.writer_port import Account, Candidate
-from tests.support.trust_settings import NEWEST_VERSION, build_trust_config
+from tests.support.trust_settings import build_trust_config
 
 LMS = {"driver": "moodle-plugin", "url": "https://moodle.example", "token_file": "token"}
 OURS = Account("999-9000001", "29000001", "Fern", "Placeholder", "fern@trust.example", "PERM", lms_id="17")
@@ -26,8 +26,8 @@ BY_NUMBER = IdnumberConvention(IdnumberPattern("employee_number"), is_general=Tr
 ROW = AccountRow("9000001", 1, FERN, OURS, convention=BY_NUMBER)
 
 
-def make_versioned_trust(defaults=NEWEST_VERSION, **owners):
-    return build_trust_config({"vpd": "999", "defaults": defaults, "lms": LMS, "accounts": {"owners": owners}})
+def make_trust(**owners):
+    return build_trust_config({"vpd": "999", "lms": LMS, "accounts": {"owners": owners}})
 
 
 @pytest.mark.parametrize(
@@ -70,8 +70,7 @@ def test_convention_is_that_of_most_numbered_accounts(counts, expected):
         ({}, {"suspended": True}, {"closed_on": TODAY}, "at once"),
         ({}, {}, {}, "held"),
         ({}, {"account_type": "TEMP", "own_idnumber": "typed"}, {}, "held"),
-        ({"defaults": "0.4"}, {"account_type": "TEMP"}, {}, "held"),
-        ({"defaults": "0.4"}, {"own_idnumber": "29000001"}, {}, None),
+        ({}, {"own_idnumber": "29000001"}, {}, None),
         ({"idnumber": "bridge"}, {"account_type": "TEMP"}, {}, None),
         ({}, {"suspended": True}, {}, None),
         ({}, {"own_idnumber": ""}, {"convention": replace(BY_NUMBER, is_general=False)}, None),
@@ -81,7 +80,7 @@ def test_convention_is_that_of_most_numbered_accounts(counts, expected):
 )
 def test_who_gets_the_sites_idnumber(settings, account, row, expected):
     row = replace(ROW, seen=replace(OURS, **account), **row)
-    change = decide_idnumber(make_versioned_trust(**settings), row, TODAY)
+    change = decide_idnumber(make_trust(**settings), row, TODAY)
     assert (change and ("held" if change.depends_on else "at once")) == expected
 
 
@@ -91,14 +90,21 @@ def test_who_gets_the_sites_idnumber(settings, account, row, expected):
 )
 def test_only_an_employee_is_offered_to_a_feed_that_has_not_been_handed_over(state, owners, is_offered):
     row = replace(ROW, person=structs.replace(FERN, state=state), seen=replace(OURS, account_type="TEMP"))
-    assert decide_idnumber(make_versioned_trust(**owners), row, TODAY).after.offers_to_import == is_offered
+    assert decide_idnumber(make_trust(**owners), row, TODAY).after.offers_to_import == is_offered
 
 
-@pytest.mark.parametrize(("defaults", "is_imported"), [("0.4", True), (NEWEST_VERSION, False)])
-def test_cleared_import_flag_gives_the_bridge_no_account_by_an_upgrade(defaults, is_imported):
+def test_cleared_import_flag_is_followed():
     observed = Candidate("17", OURS.idnumber, "fp", own_idnumber="29000001")
-    row = observe_idnumber(make_versioned_trust(defaults, idnumber="lms"), replace(ROW, seen=IMPORTED), observed)
-    assert row.seen.is_imported == is_imported
+    row = observe_idnumber(make_trust(idnumber="lms"), replace(ROW, seen=IMPORTED), observed)
+    assert not row.seen.is_imported
+
+
+def test_correction_that_is_on_hold_stays_there_when_the_account_comes_to_count_as_a_starters():
+    (question,) = decide_idnumber(make_trust(), ROW, TODAY).depends_on
+    held = {question.change.key: question.change.fingerprint}
+    row = replace(ROW, seen=replace(OURS, account_type="TEMP"), held_updates=held)
+    assert decide_idnumber(make_trust(), row, TODAY) is None
+    assert list(propose_idnumber(make_trust(), row, TODAY).depends_on) == [question]
 
 
 @pytest.mark.parametrize(
@@ -124,4 +130,4 @@ def test_only_an_unused_second_account_of_the_same_person_is_closed(values, is_c
 
 def test_account_rests_during_a_short_break():
     leaver = Person("9000001", "leaver", termination_date="2026-03-08", returns_on="2026-03-11")
-    assert decide_account(make_versioned_trust(), replace(ROW, person=leaver), SiteAbilities(), TODAY).steps == []
+    assert decide_account(make_trust(), replace(ROW, person=leaver), SiteAbilities(), TODAY).steps == []

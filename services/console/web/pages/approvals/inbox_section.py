@@ -15,7 +15,7 @@ async def _fetch(context: PageRequest) -> SectionContent | None:
     listed, suspended, withdrawn = await asyncio.gather(
         fetch_optional(context, approvals.LIST_HOLDS.at(vpd)),
         fetch_optional(context, accounts.GET_SUSPENSIONS.at(vpd), limit=0),
-        fetch_optional(context, withdrawals.GET_WITHDRAWALS.at(vpd), limit=0),
+        fetch_optional(context, withdrawals.GET_WITHDRAWAL_LIMITS.at(vpd)),
     )
     if listed is None:
         return None

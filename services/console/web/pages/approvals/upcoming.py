@@ -67,5 +67,5 @@ def _read_day(context: PageRequest) -> date:
 _PATH: Final = "/trusts/{vpd}/guards/upcoming/{day}"
 PAGES: Final = {
     ("GET", _PATH): Page(show_day, Right.SEE),
-    ("POST", _PATH): Page(decide_day, suspensions.APPROVE_UPCOMING.right),
+    ("POST", _PATH): Page(decide_day, approvals.APPROVE_HOLD.right),
 }
