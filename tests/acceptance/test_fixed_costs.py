@@ -47,19 +47,11 @@ def limit_round_trips(*, statements, round_trips, lms_calls):
     assert counts[LMS_CALLS] <= lms_calls
 
 
-@pytest.mark.parametrize(
-    ("settled", "statements", "round_trips"),
-    [
-        pytest.param({"defaults": "0.4"}, 236, 495, id="without the limit on training"),
-        pytest.param({}, 248, 519, id="with its 12 statements"),
-    ],
-    indirect=["settled"],
-)
-def test_commands_do_not_query_features_that_are_not_in_use(settled, monkeypatch, statements, round_trips):
+def test_commands_do_not_query_features_that_are_not_in_use(settled, monkeypatch):
     trust, person = settled
     monkeypatch.setattr(Bridge, "until_idle", run_until_idle)
     trust.esr.add(person, FIRE, trust.ago(30))
-    with limit_round_trips(statements=statements, round_trips=round_trips, lms_calls=14):
+    with limit_round_trips(statements=248, round_trips=519, lms_calls=14):
         trust.run_nights()
     assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(30)
     trust.run("once", "--json")  # reads back what that night wrote

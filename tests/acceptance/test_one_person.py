@@ -5,6 +5,7 @@ from datetime import timedelta
 from services.console.web.pages.privacy.export_summary import summarise_for_person
 from tests.acceptance.site_interface import Site
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
+from tests.support.acceptance import holds
 from tests.support.acceptance.decisions import list_issues
 
 WHY = ("--why", "checked with recruitment")
@@ -114,7 +115,7 @@ def test_rejected_withdrawal_brings_back_training_that_came_from_the_other_recor
         trust.lms.remove(kept, name, day)
     trust.run_nights()
 
-    trust.run("withdrawals reject", "--from", "esr", "--expected", 2, "--why", "a script deleted them by mistake")
+    assert holds.decide(trust, "reject", holds.show(trust, "esr-withdrawals"))["decided"] == 2
     trust.run_nights(2)
 
     assert (len(counted), trust.compliance()) == (2, counted)

@@ -3,6 +3,7 @@
 from datetime import timedelta
 
 from tests.acceptance.trust import account
+from tests.support.acceptance.holds import decide, show
 
 
 def test_approved_leavers_are_suspended_on_the_day_and_the_guard_holds_the_rest(trust):
@@ -29,9 +30,9 @@ def test_approved_leavers_are_suspended_on_the_day_and_the_guard_holds_the_rest(
     assert [person["person_id"] for person in upcoming["people"]] == doctors
 
     approval = ("--day", day, "--why", "agreed with medical staffing")
-    trust.run("accounts approve", *approval, "--expected", 4)
+    assert decide(trust, "approve", show(trust, f"suspensions-{day}"))["decided"] == 4
     assert trust.run("accounts revoke", *approval) == {"day": day, "revoked": 4}
-    trust.run("accounts approve", *approval, "--expected", 4)
+    assert decide(trust, "approve", show(trust, f"suspensions-{day}"))["decided"] == 4
     trust.run_nights()
     assert (list_issues(), list_suspended()) == ([], [])
 

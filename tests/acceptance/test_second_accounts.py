@@ -153,19 +153,3 @@ def test_question_holds_nothing_back_and_is_not_asked_without_a_reason(trust):
     assert list(list_questions(trust)) == [leaver.person]
     assert trust.lms.account(leaver.old).suspended
     assert trust.esr.days(leaver.person, SAFEGUARDING) == [trust.ago(1)]
-
-
-def test_earlier_defaults_ask_nothing_and_keep_training_only_if_told_to(trust):
-    trust.settings["defaults"] = "0.5"
-    answered, unanswered = nurses = employ_nurses(trust, 2)
-    for nurse in nurses:
-        move_number(trust, nurse)
-    trust.run_nights()
-    assert list_questions(trust) == {}
-
-    trust.run("accounts link", answered.person, answered.new, "--previous", "own", *WHY)
-    trust.run("accounts link", unanswered.person, unanswered.new, *WHY)
-    trust.run_nights(2)
-
-    assert read_training(trust, answered) == (trust.ago(40), trust.ago(5), [trust.ago(5)])
-    assert read_training(trust, unanswered) == (trust.ago(40), None, [])

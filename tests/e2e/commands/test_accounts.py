@@ -109,16 +109,21 @@ def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path
     ] == ["new", "undo", "link", "cancel", "link"]
 
 
+def decide_suspensions(folder: Path, verdict: str, *options: str) -> int:
+    checksum = json.loads(run("approvals", "show", folder, "suspensions", "--json", *LATER))["checksum"]
+    decision = ("--checksum", checksum, *options, *WHY, "--json", *LATER)
+    return json.loads(run("approvals", verdict, folder, "suspensions", *decision))["decided"]
+
+
 def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
     (held,) = accounts_json("guards", folder)
     assert (held["day"], held["suspensions"], held["released_at"]) == ("2026-03-04", 7, None)
     waiting = accounts_json("held", folder, "--limit", "2", *LATER)
     assert (waiting["suspensions"], waiting["held"], len(waiting["people"])) == (7, True, 2)
-    assert "is not 6. Check them again" in run("accounts", "refuse", folder, "--expected", "6", *WHY, *LATER, code=2)
-    assert accounts_json("refuse", folder, "--expected", "7", *WHY, *LATER) == {"refused": 7}
+    assert decide_suspensions(folder, "reject") == 7
     assert accounts_json("held", folder, *LATER)["suspensions"] == 7
-    assert "is not 6. Check them again" in run("accounts", "release", folder, "--expected", "6", *WHY, *LATER, code=2)
-    assert accounts_json("release", folder, "--expected", "7", *WHY, *LATER) == {"released": 7}
+    rejected = [person["person_id"] for person in accounts_json("held", folder, *LATER)["people"]]
+    assert decide_suspensions(folder, "approve", "--only", ",".join(rejected)) == 7
     assert sum(account["suspended"] for account in lms(folder).accounts()) == 7
     assert accounts_json("show", folder, str(MATCHED_PERSON + 1))["suspended"] is True
     assert accounts_json("guards", folder)[0]["released_at"] is not None
@@ -148,10 +153,10 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
         attribution = {"who": "a.nother", "why": "agreed"}
         link = await service.client.post(f"{path}/matches/1/decision", json={**attribution, "decision": "new"})
         assert (link.status_code, "this person is not known" in link.json()["detail"]) == (409, True)
-        release = await service.client.post(f"{path}/guards/suspensions/release", json={**attribution, "expected": 3})
-        assert (release.status_code, "suspensions on hold is not 3" in release.json()["detail"]) == (409, True)
-        refuse = await service.client.post(f"{path}/guards/suspensions/refuse", json={**attribution, "expected": 3})
-        assert (refuse.status_code, "suspensions on hold is not 3" in refuse.json()["detail"]) == (409, True)
+        for verdict in ("approve", "reject"):
+            decision = attribution | {"checksum": "0123456789abcdef"}
+            refusal = await service.client.post(f"{path}/holds/suspensions/{verdict}", json=decision)
+            assert (refusal.status_code, "no such checksum" in refusal.json()["detail"]) == (409, True)
         waiting = (await service.client.get(f"{path}/guards/suspensions")).json()
         assert (waiting["suspensions"], waiting["held"], waiting["people"]) == (0, False, [])
         assert (await service.client.get("/v1/trusts/998/guards/suspensions")).status_code == 404

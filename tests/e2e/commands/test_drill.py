@@ -112,9 +112,13 @@ def _silence(shell: Terminal, incident: Incident) -> None:
             held = [file["name"] for file in files if file["status"] == "held"]
             shell.esrbridge("files", "release", "FOLDER", held[0], *decision)
         case "leavers" | "mistaken":
-            number = shell.esrbridge("accounts", "held", "FOLDER", *incident.trust, *incident.now)["suspensions"]
-            verdict = "refuse" if incident.kind == "leavers" else "release"
-            shell.esrbridge("accounts", verdict, "FOLDER", "--expected", str(number), *decision)
+            hold = shell.esrbridge(
+                "approvals", "show", "FOLDER", "suspensions", *incident.trust, *incident.now, "--json"
+            )
+            verdict = "reject" if incident.kind == "leavers" else "approve"
+            shell.esrbridge(
+                "approvals", verdict, "FOLDER", "suspensions", "--checksum", hold["checksum"], *decision, "--json"
+            )
             if incident.kind == "mistaken":
                 shell.copy_mail(incident.vpd)
         case "silence" | "refused":

@@ -2,6 +2,7 @@
 
 from tests.acceptance.trust import FIRE, account, add_years
 from tests.support.acceptance.decisions import list_issues
+from tests.support.acceptance.holds import decide, show
 
 
 def reject_mass_removal(trust, *, is_restored):
@@ -21,7 +22,7 @@ def reject_mass_removal(trust, *, is_restored):
 
     if is_restored:
         trust.lms.restore(backup)
-    trust.run("withdrawals reject", "--from", "esr", "--expected", 3, "--why", "a script deleted them by mistake")
+    assert decide(trust, "reject", show(trust, "esr-withdrawals"))["decided"] == 3
     trust.run_nights(2)
 
     assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
