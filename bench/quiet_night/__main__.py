@@ -35,14 +35,12 @@ from esrbridge.setup.new_folder import write_folder
 from sandbox.simulate import default_mappings
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
-from sandbox.totara.state import TotaraSettings
 from shared.common.clock import LONDON, FixedClock
 from shared.config.defaults import VERSIONS
 from tests.support.serving import UNTHROTTLED, serve_app
 
 BASELINE_RELEASE: Final = "6c26fc92"
 BASELINE_DEFAULTS: Final = "0.5"
-BASELINE_PROTOCOL: Final = 7
 
 PEOPLE: Final = 18_000
 COURSES: Final = 500
@@ -117,10 +115,9 @@ def _watch_memory(process: subprocess.Popen[bytes]) -> int:
 
 
 def build_hospital(folder: Path, people: int, courses: int, clock: FixedClock) -> Hospital:
-    """Return the typical trust, with a whole catalogue and the plugin of the earlier release."""
+    """Return the typical trust, with a whole catalogue."""
     hospital = Hospital(folder, people, clock)
     totara = hospital.totara
-    totara.settings.plugin_protocol = BASELINE_PROTOCOL
     catalogue.add_local_entries(totara, courses)
     catalogue.add_local_work(totara, int(clock.now().timestamp()))
     catalogue.add_national_passes(totara, hospital.esr.inspect(), clock.today())
@@ -144,9 +141,9 @@ def go_live(side: Side, hospital: Hospital, url: str) -> None:
 
 
 def copy_side(side: Side, place: Path, clock: FixedClock, stack: ExitStack) -> Side:
-    """Return the working tree's side, with its own plugin."""
+    """Return the working tree's side."""
     site = shutil.copy(side.totara.path, place / "copy.sqlite")
-    settings = replace(side.totara.settings, plugin_protocol=TotaraSettings().plugin_protocol)
+    settings = replace(side.totara.settings)
     totara = SandboxTotara(site, settings, clock=lambda: clock.now().timestamp())
     copy = Side("now", REPO_ROOT, place / "now", totara)
     subprocess.run(["cp", "-a", side.folder, copy.folder], check=True)  # PostgreSQL's files keep their owner

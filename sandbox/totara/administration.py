@@ -34,8 +34,6 @@ class TotaraSite:
         self._clock = clock
         database.create_database(path, state.SCHEMA, {"product": "Totara 17.3"})
         with database.transaction(path) as db:
-            if not db.execute("select 1 from pragma_table_info('user') where name = 'lastaccess'").fetchone():
-                db.execute("alter table user add lastaccess integer not null default 0")  # an earlier release's file
             for number, username in enumerate(BUILT_IN_USERS, start=1):
                 db.execute(
                     "insert or ignore into user (id, username, firstname, lastname) values (?, ?, ?, ?)",

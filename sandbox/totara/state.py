@@ -98,8 +98,8 @@ class TotaraSettings:
     """User fields that this version of the site does not support. They are omitted from responses."""
     plugin: bool = True
     """Whether the ESR Bridge plugin is installed."""
-    plugin_protocol: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9] = 9
-    """Protocol 1 has no edits, removals or listings, 2 has no links, and 3 no report on the site's health."""
+    plugin_protocol: int = 9
+    """The protocol that the plugin reports. It changes nothing else."""
     out: bool = False
     gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()
     """Queued (status, headers) responses that a simulated gateway returns for the next API requests."""

@@ -11,7 +11,6 @@ from pydantic import BeforeValidator
 
 from shared.config.accounts import AccountPolicy
 from shared.config.lms import LmsSettings
-from shared.lms.product import Capability
 
 Version = Literal["0.4", "0.5", "0.6"]
 VERSIONS: Final[tuple[Version, ...]] = get_args(Version)
@@ -114,7 +113,6 @@ TOTARA_RENEWALS: Final = ChangedDefault(
     "with plugin 7.0, a class or course before the renewal window, even a past one, renews the certification in Totara "
     "and ESR, and ESR's expired training is not overdue for someone who was never assigned "
     "(docs/reference/lms-totara.md)",
-    concerns=lambda trust: Capability.RENEWS_ON_REQUEST in trust.lms.learning_capabilities,
 )
 
 TRAINING_LIMIT: Final = ChangedDefault(

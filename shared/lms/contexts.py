@@ -69,12 +69,6 @@ class WriterContext(Generic[SettingsT]):
     """Whether the trust has job assignments written, which a driver may need more rights for."""
     clients: dict[str, object] = field(default_factory=dict)
     """The clients that the trust's writers share, under names that their product chooses."""
-    renews: bool = False
-    """Whether the trust needs a plugin that counts training which the LMS ignores."""
-    links_listed_accounts: bool = False
-    """Whether a listing links the accounts that are known by their idnumber alone. An upgrade must not start that."""
-    load_links: LoadLinks | None = None
-    """None if certifications are simply known by their present ID numbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,14 +84,10 @@ class ReaderContext(Generic[SettingsT]):
     """Applies the site's rate limit."""
     is_live: bool = True
     """False while the trust only plans, when the LMS has none of its accounts yet."""
-    reads_basis: bool = True
-    """False while a release that ignores a completion's basis runs. The plugin reports it afterwards."""
     assignments: AssignmentStore | None = None
     """None if assignments are not to be read."""
-    renews: bool = False
-    """Whether a plugin that must be asked is to count training which the LMS ignores."""
-    get_mapped: Callable[[Sequence[CertificationLink] | None], Sequence[str]] = lambda _: ()
+    get_mapped: Callable[[Sequence[CertificationLink]], Sequence[str]] = lambda _: ()
     """Returns the ID numbers of the mapped certifications, once the cursor has been loaded.
 
-    It takes the LMS's present entries, if the plugin has IDs for them.
+    It takes the LMS's present entries.
     """

@@ -20,8 +20,8 @@ from shared.lms.writer_port import Certification, ObservedTraining, OperationRes
 ItemT = TypeVar("ItemT", Certification, OwnAssignment, DueReset)
 ResultT = TypeVar("ResultT")
 
-Entries = Sequence[CertificationLink] | None
-"""The LMS's certifications without keys, or None if its plugin has no IDs for them."""
+Entries = Sequence[CertificationLink]
+"""The LMS's certifications without keys."""
 
 TrainingPages = AsyncIterator[Sequence[ObservedTraining]]
 
@@ -38,14 +38,14 @@ class CatalogueChangedError(LmsBusyError):
 
 
 class KeyTranslator:
-    """Translates for one writer. Without ``load_links``, keys are the present ID numbers.
+    """Translates for one writer.
 
     With ``is_guarded``, the LMS itself raises CatalogueChangedError unless the entries last fetched are still right.
     Otherwise ``fetch_entries`` must ask it every time, and a read is checked afterwards.
     """
 
     def __init__(
-        self, fetch_entries: Callable[[], Awaitable[Entries]], load_links: LoadLinks | None, *, is_guarded: bool = False
+        self, fetch_entries: Callable[[], Awaitable[Entries]], load_links: LoadLinks, *, is_guarded: bool = False
     ) -> None:
         self._fetch_entries = fetch_entries
         self._load_links = load_links
@@ -55,19 +55,19 @@ class KeyTranslator:
         self, items: Sequence[ItemT], call: Callable[[Sequence[ItemT]], Awaitable[list[ResultT]]], refusal: ResultT
     ) -> list[ResultT]:
         """Make a call with the present ID numbers. An item gets ``refusal`` if it would reach another certification."""
-        if not (items and self._load_links):
-            return await call(items)
+        if not items:
+            return []
         return await _retry_once(partial(self._send, items, call, refusal))
 
     async def read(self, call: Callable[[], Awaitable[list[ItemT]]]) -> list[ItemT]:
         """Return a call's items under their keys."""
-        return await _retry_once(partial(self._read, call)) if self._load_links else await call()
+        return await _retry_once(partial(self._read, call))
 
     async def read_training(self, list_pages: Callable[[], TrainingPages]) -> TrainingPages:
         """Yield a listing under keys. It ends with CatalogueChangedError if an ID number changes after it has begun."""
         has_begun = False
         try:
-            async for page in self._read_training(list_pages) if self._load_links else list_pages():
+            async for page in self._read_training(list_pages):
                 has_begun = True
                 yield page
         except CatalogueChangedError:
@@ -78,7 +78,7 @@ class KeyTranslator:
 
     async def describe(self, plugin: PluginDescription) -> PluginDescription:
         """Return a description whose problems are under keys. Their sentences keep what the LMS shows."""
-        if not (self._load_links and any(problem.certification or problem.unrenewable for problem in plugin.problems)):
+        if not any(problem.certification or problem.unrenewable for problem in plugin.problems):
             return plugin
         keys = await self._load_keys(await self._fetch_entries())
         problems = [
@@ -116,11 +116,11 @@ class KeyTranslator:
             await self._require_unchanged(entries)
 
     async def _load_keys(self, entries: Entries) -> CatalogueKeys:
-        known = await self._load_links() if self._load_links else ()
-        return CatalogueKeys(link_entries(known, entries) if known and entries is not None else known)
+        known = await self._load_links()
+        return CatalogueKeys(link_entries(known, entries) if known else known)
 
     async def _require_unchanged(self, entries: Entries) -> None:
-        if entries and not self._is_guarded and have_idnumbers_moved(entries, await self._fetch_entries() or ()):
+        if entries and not self._is_guarded and have_idnumbers_moved(entries, await self._fetch_entries()):
             raise CatalogueChangedError
 
 

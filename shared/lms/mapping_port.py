@@ -4,7 +4,7 @@ The plugin only displays them. Its feed returns the digest of its list, so one i
 """
 
 import hashlib
-from typing import Protocol, runtime_checkable
+from typing import Literal, Protocol, runtime_checkable
 
 import msgspec
 
@@ -34,16 +34,16 @@ class MappingList(msgspec.Struct, frozen=True):
     mappings: tuple[ShownMapping, ...]
     console: str
     """The URL of the page where they are changed, or empty if the console has no address."""
-    follows_ids: bool
-    """Whether a certification keeps its mappings when its ID number is edited."""
+    follows_ids: Literal[True] = True
+    """Tells the plugin that a certification keeps its mappings when its ID number is edited."""
 
     def encode(self) -> str:
         """Return the JSON that a plugin is sent."""
         return msgspec.json.encode(self).decode()
 
-    def must_replace(self, digest: str | None) -> bool:
-        """Whether a plugin whose feed returned this digest needs the list. One that is too old returns none."""
-        return digest is not None and digest != hashlib.sha256(self.encode().encode()).hexdigest()
+    def must_replace(self, digest: str) -> bool:
+        """Whether a plugin whose feed returned this digest needs the list."""
+        return digest != hashlib.sha256(self.encode().encode()).hexdigest()
 
 
 @runtime_checkable
@@ -51,5 +51,5 @@ class ShowsMappings(Protocol):
     """A reader that can tell its plugin the mappings."""
 
     async def show_mappings(self, mappings: MappingList) -> None:
-        """Replace the trust's list, unless the last ``read`` found the same one or a plugin that shows none."""
+        """Replace the trust's list, unless the last ``read`` found the same one."""
         ...

@@ -52,11 +52,7 @@ class Capability(Flag):
     KEEPS_AUTH = auto()
     """The driver sets an account's authentication method only when it creates the account."""
     ASSIGNS = auto()
-    """Recording training can assign the person, which makes it required. Before 0.4 it always did."""
-    REPORTS_BASIS = auto()
-    """The site's plugin can say what each completion rests on."""
-    RENEWS_ON_REQUEST = auto()
-    """The site's plugin counts training before the renewal window only if it is asked to."""
+    """Recording training can assign the person, which makes it required."""
     ALWAYS_LINKED = auto()
     """The driver linked its own accounts before 0.5 too, so an edited idnumber was never repaired."""
     NO_REQUIREMENTS = auto()
@@ -80,8 +76,6 @@ class Driver(ABC, Generic[SettingsT]):
     capabilities: Capability
     companion: str = ""
     """The driver to use for accounts and jobs if this one is ``lms.driver`` but supports neither."""
-    upgrade_note: tuple[str, str] | None = None
-    """What the upgrade from the last release changes for this driver's trusts, and what they should do."""
 
     @abstractmethod
     async def create_writer(self, context: "WriterContext[SettingsT]") -> "Channel":
@@ -138,7 +132,7 @@ class Feed(ABC, Generic[SettingsT]):
     """The label of the feed's background task in metrics and health reports."""
     reads: FeedContent
     file_prefix: str = ""
-    """The file name prefix for archived completions or statuses, in the form ``api-<product>-``."""
+    """The file name prefix for archived completions or statuses, such as ``api-<product>-``."""
 
     @abstractmethod
     def is_enabled(self, settings: SettingsT, routing: Routing) -> bool:

@@ -344,10 +344,9 @@ class SiteWarning:
 
 @dataclass(frozen=True, slots=True)
 class PluginDescription:
-    """The installed plugin's version, what it cannot do if it is older than this release's, and the site's health."""
+    """The installed plugin's version and the site's health."""
 
     version: str
-    limits: str = ""
     problems: Sequence[SiteProblem] = ()
     certifications: frozenset[str] | None = None
     """The idnumbers of the site's certifications, if the plugin lists them here."""

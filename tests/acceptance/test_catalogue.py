@@ -417,25 +417,3 @@ def test_mappings_may_follow_an_edited_id_number(trust):
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
     assert (trust.lms.checksum(), trust.received_by_esr()) == before
     assert count_fates(trust, TO_LMS) == {"counts": 2}
-
-
-def test_without_ids_an_edited_id_number_is_one_question_and_no_miss(trust):
-    if trust.lms.is_real:
-        pytest.skip("Only the simulated site can have an older plugin.")
-    trust.lms.totara.settings.plugin_protocol = 7
-    brought, passed = trust.employ(), trust.employ()
-    trust.esr.add(brought, FIRE, trust.ago(100))
-    trust.run_nights()
-    assign(trust, (brought, passed), "FIRE")
-    trust.lms.complete(trust.account(passed), "FIRE", trust.ago(10))
-    trust.run_nights(2)
-    received = trust.received_by_esr()
-    trust.lms.change_idnumber("FIRE", "FS-01")
-    trust.run_nights()
-    assert "seems to replace 'FIRE'" in get_only_task(trust)["text"]
-    assert list_misses(trust) == set()
-    settle(trust, "FS-01 replaces")
-    trust.run_nights()
-    assert (list_tasks(trust), list_misses(trust), trust.received_by_esr()) == ([], set(), received)
-    assert count_fates(trust, TO_LMS) == {"counts": 2}
-    assert count_fates(trust, TO_ESR) == {"in-esr": 1}

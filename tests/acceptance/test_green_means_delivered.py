@@ -194,14 +194,6 @@ def test_the_status_says_how_far_each_direction_is_complete(busy):
     assert busy.report["complete_up_to"] == {"to_lms": busy.trust.clock.now().isoformat(), "to_esr": before}
 
 
-def test_an_outdated_plugin_needs_attention(tmp_path):
-    with open_trust(tmp_path, simulated=True) as trust:
-        trust.employ()
-        trust.lms.totara.settings.plugin_protocol = 5
-        trust.run_nights()
-        assert "plugin-old" in [issue["code"] for issue in trust.report["trusts"][VPD]["needs_somebody"]]
-
-
 def test_a_folder_that_supplied_files_needs_attention_while_it_is_gone(tmp_path):
     with open_trust(tmp_path, simulated=True) as trust:
         learner = trust.employ()

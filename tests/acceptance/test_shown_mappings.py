@@ -5,7 +5,6 @@ import json
 import pytest
 
 from sandbox import database, plugin_mappings
-from tests.acceptance.sites import wants_real_site
 from tests.acceptance.trust import FIRE
 
 pytestmark = pytest.mark.own_bridge
@@ -54,14 +53,3 @@ def test_each_live_trust_has_its_own_list_which_follows_its_mappings_and_a_resto
     assert read_list(trust) == first
     trust.run_nights()
     assert read_list(trust) == changed
-
-
-@pytest.mark.skipif(wants_real_site(), reason="needs an earlier plugin")
-def test_earlier_plugin_is_told_nothing_until_it_is_upgraded(trust):
-    trust.lms.totara.settings.plugin_protocol = 8
-    trust.employ()
-    trust.run_nights(2)
-    assert read_list(trust) is None
-    trust.lms.totara.plugin.upgrade()
-    trust.run_nights()
-    assert list_shown(trust).keys() == {"FIRE", "SGA", "RESUS"}

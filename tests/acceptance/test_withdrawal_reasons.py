@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.acceptance.sites import wants_real_site
 from tests.acceptance.trust import FIRE, LOCAL, account
 
 pytestmark = pytest.mark.own_bridge
@@ -33,21 +32,3 @@ def test_each_withdrawal_has_its_reason(trust):
 
     assert [list_reasons(trust, person) for person in people.values()] == [[reason] for reason in people]
     assert list_reasons(trust, unmapped) == ["removed"]
-
-
-@pytest.mark.skipif(wants_real_site(), reason="needs an earlier plugin")
-def test_earlier_plugin_withdraws_without_a_reason_and_its_evidence_outlasts_the_upgrade(trust):
-    trust.lms.totara.settings.plugin_protocol = 8
-    person = trust.employ()
-    element = trust.esr.add(person, FIRE, trust.ago(200))
-    trust.esr.add(person, LOCAL, trust.ago(200), trust.ago(-300))
-    trust.run_nights()
-    trust.esr.delete(element)
-    trust.run_nights()
-    assert trust.lms.completions(account(person), "FIRE") == set()
-
-    before = trust.lms.checksum()
-    trust.lms.totara.plugin.upgrade()
-    trust.run_nights()
-    assert trust.lms.checksum() == before
-    assert ["|" in item.name for item in trust.lms.evidence(account(person))] == [True]

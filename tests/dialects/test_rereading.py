@@ -143,7 +143,7 @@ async def test_each_mistake_is_corrected_once_released(tmp_path):
 
 
 async def test_misread_training_leaves_the_lms_although_what_esr_deletes_stays(tmp_path):
-    site = Site(tmp_path, [VPD], defaults="0.4")
+    site = Site(tmp_path, [VPD], on_removal="report")
     with reuse_database(tmp_path):
         await misread(site, join_training_id, swap_day_and_month)
         site.write_profile(join_training_id)

@@ -17,7 +17,7 @@ MAX_ROWS_PER_PAGE: Final = 4000
 
 _ALL_COMPARED: Final = -1
 _RELISTING: Final = -1
-_CURSOR: Final = re.compile(r"([0-9a-z]{32})((?:\.-?[0-9]{1,18}){5,6})")
+_CURSOR: Final = re.compile(r"([0-9a-z]{32})((?:\.-?[0-9]{1,18}){6})")
 
 
 @dataclass(slots=True)

@@ -15,7 +15,6 @@ from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN
 from shared.common.json_types import Json
 
 PROTOCOL: Final = 9
-CATALOGUE_PROTOCOL: Final = 8
 IS_UNMAPPABLE: Final = "(idnumber = '' or not tracks_completion)"
 """An SQL condition on a course."""
 
@@ -60,7 +59,7 @@ def list_courses(context: Context, *, withunmappable: bool = False) -> list[Json
                 "visible": not row["is_hidden"],
                 "mappable": bool(course),
             }
-            listed.append(names | {"period": period} | (link if PROTOCOL >= CATALOGUE_PROTOCOL else {}))
+            listed.append(names | {"period": period} | link)
     return listed
 
 

@@ -60,8 +60,6 @@ def _describe_user(context: Context, since: str, user: int) -> Json:
         "assignments": assignments,
         "ended_on": {course: context.calendar.to_day(time) for course, time in ends},
     }
-    if listing.PROTOCOL < listing.CATALOGUE_PROTOCOL:
-        return described
     is_enrolled = context.db.execute(f"select 1 {_OWN_ENROLMENTS} and not is_hidden", {"user": user}).fetchone()
     has_taken = any(not (item["is_bridge_made"] or courses[item["id"]].is_hidden) for item in assignments)
     return described | {"unmappable": _list_work(context, user), "sees_training": bool(is_enrolled or has_taken)}

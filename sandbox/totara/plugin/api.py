@@ -16,7 +16,6 @@ from sandbox.totara.certifications.rules import UnusableSettingsError, shift_tim
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.plugin import catalogue, feed, jobs, links, listing, own_assignments, requirements, tables
 from sandbox.totara.plugin.comparison import Comparison
-from sandbox.totara.plugin.records import RecordingOptions
 from sandbox.totara.plugin.renewals import OwnWork
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
@@ -27,27 +26,7 @@ REFUSED: Final = (
     "Sorry, but you do not currently have permissions to do that (Exchange training records with ESR Bridge)"
 )
 
-_VERSIONS: Final = {
-    1: "2026121800",
-    2: "2026122600",
-    3: "2026122601",
-    4: "2026122900",
-    5: "2026122902",
-    6: "2026123101",
-    7: "2027010101",
-    8: "2027010400",
-    9: "2027010500",
-}
-_FIRST_PROTOCOL: Final = {
-    **dict.fromkeys(("changes", "account_list", "training_list"), 2),
-    **dict.fromkeys(("site_accounts", "link_accounts", "unlink_accounts", "set_idnumbers", "job_list"), 3),
-    **dict.fromkeys(("adopt_jobs", "restore_jobs", "send_login_messages", "preview_completions"), 3),
-    "health": 4,
-    "deleted_accounts": 5,
-    **dict.fromkeys(("assignment_list", "remove_assignments", "requirement_list"), 6),
-    "catalogue": 8,
-    "set_mappings": 9,
-}
+_VERSION: Final = "2027010800"
 
 Handler = Callable[[Comparison, Json], Json]
 
@@ -61,18 +40,6 @@ class SandboxPlugin:
         self._now = now
         database.create_database(path, tables.SCHEMA, {})
         self._install()
-
-    def upgrade(self) -> None:
-        """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 9
-        if earlier_protocol > 1:
-            return
-        with database.transaction(self._path) as db:
-            db.execute("delete from plugin_day")
-            db.execute("delete from plugin_evidence")
-            db.execute("delete from plugin_status where status = 'removed'")
-            db.execute("update plugin_status set origin = '', replaces = ''")
-            tables.record_existing_days(db, SiteCalendar(self._settings.zone), were_reported=True)
 
     def reinstall(self) -> None:
         """Uninstall the plugin, which drops its tables, and install it again."""
@@ -116,50 +83,42 @@ class SandboxPlugin:
             "adopt_jobs": partial(_process_rows, jobs.adopt_job),
             "restore_jobs": partial(_process_rows, jobs.restore_job),
             "send_login_messages": partial(_write_rows, UserWriter.send_login_message),
-            "preview_completions": partial(_preview_completions, self._settings),
+            "preview_completions": _preview_completions,
             "assignment_list": own_assignments.list_page,
             "remove_assignments": partial(_process_rows, own_assignments.remove),
-            "requirement_list": partial(requirements.list_page, self._settings),
+            "requirement_list": requirements.list_page,
             "training_list": listing.list_training,
-            "standings": partial(feed.read_page, with_removals=False),
-            "changes": self._read_changes,
+            "changes": feed.read_page,
             "set_mappings": _set_mappings,
-            "record_completions": partial(_record_completions, self._settings),
-            "withdraw_completions": partial(_withdraw, self._settings, UserWriter.withdraw_completion),
-            "add_evidence": partial(_add_evidence, self._settings),
-            "withdraw_evidence": partial(_withdraw, self._settings, UserWriter.withdraw_evidence),
+            "record_completions": _record_completions,
+            "withdraw_completions": partial(_withdraw, UserWriter.withdraw_completion),
+            "add_evidence": partial(_write_rows, UserWriter.add_evidence),
+            "withdraw_evidence": partial(_withdraw, UserWriter.withdraw_evidence),
         }
         return {f"{NAME}_{name}": partial(self._run, name, handler) for name, handler in handlers.items()}
 
     def _run(self, operation: str, handler: Handler, **arguments: Json) -> Json:
         if "local/esrbridge:exchange" not in self._settings.capabilities:
-            if operation == "health" and arguments["input"].get("capabilities") and self._settings.plugin_protocol >= 9:
+            if operation == "health" and arguments["input"].get("capabilities"):
                 missing = _list_missing_capabilities(self._settings, arguments["input"])
                 return {"problems": [{"code": "capability-missing", "subject": name} for name in missing]}
             raise RefusedError(REFUSED)
-        if self._settings.plugin_protocol < _FIRST_PROTOCOL.get(operation, 1):
-            raise RefusedError(f"There is no such operation: {operation}")
-        if "renew" in arguments.get("input", {}) and self._settings.plugin_protocol < 7:
-            raise RefusedError('Field "renew" is not defined')
         with database.transaction(self._path) as db:
             if "catalogue" in arguments.get("input", {}):
                 catalogue.require_unchanged(db, arguments["input"]["catalogue"])
-            reports_extensions = self._settings.plugin_protocol < 4
-            comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now(), reports_extensions)
+            comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now())
             return handler(comparison, arguments.get("input", {}))
 
-    def _read_changes(self, comparison: Comparison, params: Json) -> Json:
-        page = feed.read_page(comparison, params, with_removals=True)
-        if self._settings.plugin_protocol >= 9:
-            page["mappings_digest"] = plugin_mappings.load_digest(comparison.db, params.get("prefix") or "")
-        return page
-
     def _describe_site(self, db: sqlite3.Connection) -> Json:
-        protocol, zone = self._settings.plugin_protocol, self._settings.zone
         may_add_evidence = "totara/evidence:manageanyevidenceonothers" in self._settings.capabilities
-        versions = {"protocol": protocol, "plugin": _VERSIONS[protocol], "totara": "17.3"}
-        idnumbers = {"idnumbers": catalogue.list_idnumbers(db)} if protocol >= 8 else {}
-        return versions | idnumbers | {"time_zone": zone, "lacks": [] if may_add_evidence else ["evidence-refused"]}
+        return {
+            "protocol": self._settings.plugin_protocol,
+            "plugin": _VERSION,
+            "totara": "17.3",
+            "time_zone": self._settings.zone,
+            "lacks": [] if may_add_evidence else ["evidence-refused"],
+            "idnumbers": catalogue.list_idnumbers(db),
+        }
 
 
 def _write_rows(write: Callable[[UserWriter, Json], Json], comparison: Comparison, params: Json) -> Json:
@@ -173,17 +132,8 @@ def _write_rows(write: Callable[[UserWriter, Json], Json], comparison: Compariso
     return {"outcomes": [outcomes[index] for index in sorted(outcomes)]}
 
 
-def _add_evidence(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
-    add = partial(UserWriter.add_evidence, shortens_name=settings.plugin_protocol >= 9)
-    return _write_rows(add, comparison, params)
-
-
-def _withdraw(
-    settings: TotaraSettings, write: Callable[[UserWriter, Json], Json], comparison: Comparison, params: Json
-) -> Json:
+def _withdraw(write: Callable[[UserWriter, Json], Json], comparison: Comparison, params: Json) -> Json:
     """The simulated site has no pages, so it only logs the reasons that it is given."""
-    if settings.plugin_protocol < 9 and any("reason" in row for row in params["rows"]):
-        raise RefusedError('Field "reason" is not defined')
     response = _write_rows(write, comparison, params)
     for row, outcome in zip(params["rows"], response["outcomes"], strict=True):
         if outcome["outcome"] == "withdrawn" and row.get("reason"):
@@ -200,25 +150,19 @@ def _process_rows(process: Handler, comparison: Comparison, params: Json) -> Jso
     return {"outcomes": [process(comparison, row) for row in params["rows"]]}
 
 
-def _read_options(settings: TotaraSettings, params: Json) -> RecordingOptions:
-    if "assign" in params and settings.plugin_protocol < 6:
-        raise RefusedError('Field "assign" is not defined')
-    return RecordingOptions(params.get("assign", True), counts_early_renewals=settings.plugin_protocol >= 6)
-
-
-def _record_completions(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
-    record = partial(UserWriter.record_completion, options=_read_options(settings, params))
+def _record_completions(comparison: Comparison, params: Json) -> Json:
+    record = partial(UserWriter.record_completion, may_assign=params.get("assign", True))
     return _write_rows(record, comparison, params)
 
 
-def _preview_completions(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
+def _preview_completions(comparison: Comparison, params: Json) -> Json:
     """Follow the completions, on new accounts where need be, and roll everything back."""
     db = comparison.db
     db.execute("savepoint preview")
     for key in {row["user"] for row in params["rows"]}:
         if not tables.find_user(db, key):
             state.insert(db, "user", {"idnumber": key, "username": f"preview {key}"})
-    store = partial(UserWriter.store_completion, options=_read_options(settings, params))
+    store = partial(UserWriter.store_completion, may_assign=params.get("assign", True))
     response = _write_rows(store, comparison, params)
     db.execute("rollback to preview")
     return response

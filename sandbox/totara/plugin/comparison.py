@@ -41,8 +41,6 @@ class Comparison:
     db: sqlite3.Connection
     calendar: SiteCalendar
     now: int
-    reports_extensions: bool = False
-    """As the plugin did before protocol 4."""
 
     def compare_user(self, user: sqlite3.Row, change: BridgeChange | None = None) -> None:
         """Bring a user's days and feed rows up to date, in every certification or only the one that changed."""
@@ -122,7 +120,7 @@ class Comparison:
     def _calculate_expiry(self, row: sqlite3.Row, days: Days) -> int:
         day = days.get(self.calendar.to_day(row["completed"]))
         reported = day["expires"] if day and day["state"] == PRESENT else 0
-        return calculate_expiry(row, row["expires"] if self.reports_extensions else reported)
+        return calculate_expiry(row, reported)
 
     def _find_edits(self, key: Json, present: Days, removed: Days, added: Days) -> dict[str, str]:
         """Return the added days that are edits, by the removed day that each had before."""

@@ -4,6 +4,7 @@ import sqlite3
 import time
 from typing import Final, NamedTuple
 
+from sandbox import plugin_mappings
 from sandbox.plugin_feed import get_newest_token, is_known_token
 from sandbox.totara import state
 from sandbox.totara.plugin.comparison import Comparison
@@ -16,7 +17,7 @@ MAX_ROWS_PER_PAGE: Final = 2000
 
 
 class Cursor(NamedTuple):
-    """A position in the feed. Removals have their own, because protocol 1 skips them."""
+    """A position in the feed."""
 
     after: int = 0
     removals_after: int = 0
@@ -31,11 +32,11 @@ class Cursor(NamedTuple):
     """The last row that was read with its basis."""
 
 
-def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> Json:
+def read_page(comparison: Comparison, params: Json) -> Json:
     """Return the next changes after a cursor. An unknown cursor restarts the feed."""
     db, calendar = comparison.db, comparison.calendar
     token, *numbers = (params.get("cursor") or "").split(".")
-    is_valid = len(numbers) <= len(Cursor._fields) and all(map(str.isdigit, numbers))
+    is_valid = len(numbers) == len(Cursor._fields) and all(map(str.isdigit, numbers))
     cursor = Cursor(*map(int, numbers)) if is_valid else Cursor()
     is_known = is_valid and is_known_token(db, token)
     if not is_known:
@@ -49,11 +50,11 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
         cursor = cursor._replace(relisted_before=time.time_ns())
     limit = min(params.get("limit") or MAX_ROWS_PER_PAGE, MAX_ROWS_PER_PAGE)
     bases_after = cursor.bases_after if params.get("with_basis") else cursor.after
-    selection = {"prefix": params.get("prefix") or "", "with_removals": with_removals, "limit": limit}
+    selection = {"prefix": params.get("prefix") or "", "limit": limit}
     rows = db.execute(
         "select * from plugin_status "
         "where id > min(:after, :removals_after, :bases_after) and instr(user, :prefix) = 1 and "
-        "iif(status = 'removed', :with_removals and id > :removals_after and noticed >= :skip_removals_before, "
+        "iif(status = 'removed', id > :removals_after and noticed >= :skip_removals_before, "
         "id > :after or basis <> '' and id > :bases_after) order by id limit :limit",
         cursor._asdict() | selection | {"bases_after": bases_after},
     ).fetchall()
@@ -61,9 +62,8 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     cursor = cursor._replace(after=max(cursor.after, last), is_paging=int(has_more))
     if params.get("with_basis"):
         cursor = cursor._replace(bases_after=max(bases_after, last))
-    if with_removals:
-        issued = cursor.issued if has_more else time.time_ns()
-        cursor = cursor._replace(removals_after=max(cursor.removals_after, last), issued=issued)
+    issued = cursor.issued if has_more else time.time_ns()
+    cursor = cursor._replace(removals_after=max(cursor.removals_after, last), issued=issued)
     return {
         "items": [
             {name: row[name] for name in ("user", "certification", "status", "origin", "replaces")}
@@ -80,6 +80,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
         "cursor": ".".join(map(str, (get_newest_token(db), *cursor))),
         "more": has_more,
         "restarted": bool(token) and not is_known,
+        "mappings_digest": plugin_mappings.load_digest(db, params.get("prefix") or ""),
     }
 
 

@@ -12,14 +12,6 @@ from sandbox.totara.certifications.state import CertificationRecord
 
 
 @dataclass(frozen=True, slots=True)
-class RecordingOptions:
-    """What the request and the plugin's version say about recording."""
-
-    assigns: bool
-    counts_early_renewals: bool
-
-
-@dataclass(frozen=True, slots=True)
 class Decision:
     """A completion's outcome, and the record to store if there is one."""
 
@@ -43,14 +35,14 @@ class UserRecord:
         else:
             self.latest = certs.find_unassigned_record(db, userid, certifid) or CertificationRecord()
 
-    def decide(self, day: str, options: RecordingOptions) -> Decision:
+    def decide(self, day: str) -> Decision:
         """Decide what to do with a completion."""
         if self._calendar.to_day(self.latest.completed) == day:
             return Decision("held", expires=self.latest.expires)
         if any(self._calendar.to_day(row["completed"]) == day for row in self._history):
             return Decision("held")
         try:
-            return self._check(self._build(self._calendar.to_midnight(day), options))
+            return self._check(self._build(self._calendar.to_midnight(day)))
         except UnusableSettingsError:
             return Decision("refused", "certification-unusable")
 
@@ -59,7 +51,7 @@ class UserRecord:
         if not self._has_current or self.latest.state == certs.ASSIGNED or not self.latest.is_consistent:
             return None
         try:
-            new = self._build(completed, RecordingOptions(assigns=False, counts_early_renewals=True))
+            new = self._build(completed)
         except UnusableSettingsError:
             return None
         if is_first:  # the bridge's completions must not shorten it
@@ -102,14 +94,14 @@ class UserRecord:
         expires, opens = calculate_renewal(self._terms, completed, 0, due)
         return CertificationRecord(certs.CERTIFIED, completed, opens, expires, expires, expires)
 
-    def _build(self, completed: int, options: RecordingOptions) -> CertificationRecord:
+    def _build(self, completed: int) -> CertificationRecord:
         terms = self._terms
         earlier = self.latest if self.latest.completed < completed else CertificationRecord()
         due = earlier.due if earlier.state == certs.EXPIRED else 0
         expires, opens = calculate_renewal(terms, completed, earlier.baseline, due)
         last_expiry = earlier.baseline or due
         is_early = completed < shift_timestamp(last_expiry, terms.window, -1, terms.zone)
-        if is_early and terms.method == EXPIRY and options.counts_early_renewals:
+        if is_early and terms.method == EXPIRY:
             expires = max(last_expiry, shift_timestamp(completed, terms.active, 1, terms.zone))
             opens = shift_timestamp(expires, terms.window, -1, terms.zone)
         return CertificationRecord(certs.CERTIFIED, completed, opens, expires, expires, expires)

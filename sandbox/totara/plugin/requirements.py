@@ -10,7 +10,6 @@ from sandbox.totara.certifications import assignments
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.plugin import catalogue
 from sandbox.totara.plugin.comparison import Comparison
-from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
 
 _RECORDS: Final = """
@@ -32,7 +31,7 @@ _SHOWN_LEARNING: Final = (
 )
 
 
-def list_page(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
+def list_page(comparison: Comparison, params: Json) -> Json:
     """Return a page of users."""
     db, calendar = comparison.db, comparison.calendar
     find_members = cache(partial(assignments.find_due_dates, db))
@@ -46,7 +45,7 @@ def list_page(settings: TotaraSettings, comparison: Comparison, params: Json) ->
                 required.append(row)
         ends = db.execute(_ENDS, (userid, int(params["since"]))).fetchall() if params.get("since") else []
         account = {"assignments": records, "ended_on": {certifid: calendar.to_day(time) for certifid, time in ends}}
-        return account | _describe_learning(comparison, userid, required) if settings.plugin_protocol >= 8 else account
+        return account | _describe_learning(comparison, userid, required)
 
     return plugin_requirements.list_page(db, params.get("cursor") or "", describe)
 

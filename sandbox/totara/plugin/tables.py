@@ -50,10 +50,10 @@ def calculate_expiry(row: sqlite3.Row, reported: int) -> int:
     return int(min(row["expires"], max(row["baseline"] or row["expires"], reported)))
 
 
-def record_existing_days(db: sqlite3.Connection, calendar: SiteCalendar, *, were_reported: bool = False) -> None:
-    """Record the site's completions with an unknown origin, as installing or upgrading the plugin does."""
+def record_existing_days(db: sqlite3.Connection, calendar: SiteCalendar) -> None:
+    """Record the site's completions with an unknown origin, as installing the plugin does."""
     for row in db.execute(SELECT_COMPLETIONS.format("completed > 0")).fetchall():
-        expires = row["expires"] if were_reported else calculate_expiry(row, 0)
+        expires = calculate_expiry(row, 0)
         db.execute(
             "insert into plugin_day (userid, certifid, day, completed, expires, is_current, historyid) "
             "values (?, ?, ?, ?, ?, ?, ?) on conflict do update set historyid = excluded.historyid",

@@ -11,7 +11,7 @@ from sandbox.totara.certifications.state import CertificationRecord
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.plugin.comparison import BridgeChange, Comparison
 from sandbox.totara.plugin.listing import EVIDENCE_PREFIX
-from sandbox.totara.plugin.records import RecordingOptions, UserRecord
+from sandbox.totara.plugin.records import UserRecord
 from sandbox.totara.plugin.renewals import REVOKED, OwnWork
 from sandbox.totara.plugin.tables import INFERRED, PRESENT, remove_own_assignment
 from shared.common.json_types import Json
@@ -40,27 +40,27 @@ class UserWriter:
         self._now = comparison.now
         self._user = user
 
-    def record_completion(self, row: Json, options: RecordingOptions) -> Json:
+    def record_completion(self, row: Json, *, may_assign: bool) -> Json:
         """Record a completion, unless it is there already or would do harm."""
         if code := self._validate(row):
             return build_outcome("refused", code)
         key = self._find_key(row)
         before = self._load_record(key).latest
         self._comparison.compare_user(self._user)
-        outcome = self.store_completion(row, options)
+        outcome = self.store_completion(row, may_assign=may_assign)
         self._comparison.compare_user(self._user, BridgeChange(key[1], row["completed_on"], before))
         if outcome["outcome"] == "certified":
             OwnWork(self._comparison, *key).protect(was_uncertified=before.state != certs.CERTIFIED)
         return outcome
 
-    def store_completion(self, row: Json, options: RecordingOptions) -> Json:
+    def store_completion(self, row: Json, *, may_assign: bool) -> Json:
         """Change the site's own records, and not the plugin's feed. A preview does this and rolls back."""
         if code := self._validate(row):
             return build_outcome("refused", code) | {"assigns": False}
         key = self._find_key(row)
-        decision = self._load_record(key).decide(row["completed_on"], options)
+        decision = self._load_record(key).decide(row["completed_on"])
         is_assigned = state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1])
-        assigns = bool(decision.record and options.assigns and not is_assigned)
+        assigns = bool(decision.record and may_assign and not is_assigned)
         if assigns:
             self._assign_silently(key)
         if decision.record:
@@ -100,11 +100,11 @@ class UserWriter:
         result = send_once(self._db, user["id"], row["kind"], send)
         return build_outcome("refused", result) if result == "not-sent" else build_outcome(result)
 
-    def add_evidence(self, row: Json, *, shortens_name: bool) -> Json:
+    def add_evidence(self, row: Json) -> Json:
         """Add an item of evidence, replacing one with the same reference and other details."""
         until = f" (until {row['expires_on']})" if row.get("expires_on") else ""
         given = row["name"] + until
-        name = shorten_name(row["name"]) + until if shortens_name else given
+        name = shorten_name(row["name"]) + until
         idnumber = EVIDENCE_PREFIX + row["reference"]
         completed_at = self._calendar.to_midnight(row.get("completed_on") or "")
         if not completed_at:

@@ -47,9 +47,7 @@ def build_pollers(context: Context) -> list[FeedPoller]:
     }
     console = context.config.console.address or ""
     return [
-        FeedPoller(
-            context.work, trusts, archive.path, feed, reads_basis=True, assignment_stores=stores, console=console
-        )
+        FeedPoller(context.work, trusts, archive.path, feed, assignment_stores=stores, console=console)
         for feed in list_feeds()
     ]
 

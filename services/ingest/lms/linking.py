@@ -48,8 +48,6 @@ def link_statuses(statuses: Sequence[ReadStatus], before: Links, after: Links) -
 def needs_full_read(before: Links, after: Links) -> bool:
     """Whether rows that were read earlier now belong under another key. A plugin does not list those again."""
     listed = [link for link in before if link.is_listed]
-    if not after:  # the trust has gone back to earlier defaults
-        return any(link.key != link.idnumber for link in listed)
     holders = Counter(link.idnumber for link in listed)
     return have_idnumbers_moved([link for link in listed if holders[link.idnumber] > 1], after)
 

@@ -12,12 +12,12 @@ _FRAMEWORK_PARTS: Final = 2
 
 
 def build_mapping_list(
-    mapped: Sequence[MappedCompetence], links: Sequence[CertificationLink], *, console: str, follows_ids: bool
+    mapped: Sequence[MappedCompetence], links: Sequence[CertificationLink], *, console: str
 ) -> MappingList:
     """Name each certification by the LMS's own ID, so that its pages stay right while someone edits its ID number."""
     by_key = {link.key: link for link in links}
     mappings = tuple(_show(item, by_key.get(item.certification)) for item in mapped)
-    return MappingList(mappings, console, follows_ids)
+    return MappingList(mappings, console)
 
 
 def _show(item: MappedCompetence, link: CertificationLink | None) -> ShownMapping:

@@ -41,19 +41,11 @@ log = structlog.get_logger(__name__)
 class DatabaseReaderStore:
     """Implements ``ReaderStore`` for one poll.
 
-    Despite their product-specific names, the tables are used for every LMS product. With ``is_linked``,
-    certifications keep their keys when their ID numbers change.
+    Despite their product-specific names, the tables are used for every LMS product.
     """
 
     def __init__(
-        self,
-        work: UnitOfWorkFactory,
-        archive_path: ArchivePathResolver,
-        vpd: str,
-        product: str,
-        feed: Feed[Any],
-        *,
-        is_linked: bool = False,
+        self, work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, product: str, feed: Feed[Any]
     ) -> None:
         self._work = work
         self._archive_path = archive_path
@@ -62,8 +54,6 @@ class DatabaseReaderStore:
         self._feed = feed
         self._mapped: Sequence[str] = ()
         self._competences: Sequence[MappedCompetence] | None = None
-        self._entries: Sequence[CertificationLink] = ()
-        self._is_linked = is_linked
         self._last_list: CertificationsListed | None = None
         self.links: Sequence[CertificationLink] = ()
         """Those of the catalogue that this poll has saved."""
@@ -81,20 +71,16 @@ class DatabaseReaderStore:
         self._competences = msgspec.convert(row.competences, list[MappedCompetence] | None) if row else None
         return row.cursor if row else ""
 
-    def get_mapped(self, entries: Sequence[CertificationLink] | None) -> Sequence[str]:
+    def get_mapped(self, entries: Sequence[CertificationLink]) -> Sequence[str]:
         """Return the mapped certifications' ID numbers. Their keys are loaded with the cursor to save a statement."""
-        if not self._is_linked:
-            return self._mapped
-        known = self._list_known_links()
-        keys = CatalogueKeys(known if entries is None else link_entries(known, entries))
+        keys = CatalogueKeys(link_entries(self._list_known_links(), entries))
         return [keys.to_idnumber(key) for key in self._mapped]
 
     def build_mapping_list(self, console: str) -> MappingList | None:
         """Return the mappings for the catalogue that this poll has saved, or None until they have been published."""
         if self._competences is None:
             return None
-        links = self.links if self._is_linked else link_entries((), self._entries)
-        return build_mapping_list(self._competences, links, console=console, follows_ids=self._is_linked)
+        return build_mapping_list(self._competences, self.links, console=console)
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
@@ -156,12 +142,8 @@ class DatabaseReaderStore:
         if changes.certifications is None or changes.cursor is None:
             return changes
         known = self._list_known_links()
-        self._entries = to_entries(changes.certifications)
-        self.links = link_entries(known, self._entries) if self._is_linked else ()
-        was_linked = self._last_list is not None and bool(self._last_list.links)
-        self.needs_full_read = was_linked and not changes.is_full and linking.needs_full_read(known, self.links)
-        if not self._is_linked:
-            return changes
+        self.links = link_entries(known, to_entries(changes.certifications))
+        self.needs_full_read = not changes.is_full and linking.needs_full_read(known, self.links)
         statuses = linking.link_statuses(changes.statuses, known, self.links)
         if self.needs_full_read:  # it will find who is really gone
             statuses = [status for status in statuses if status.status != GONE]
@@ -169,7 +151,7 @@ class DatabaseReaderStore:
         return replace(changes, statuses=statuses, certifications=certifications)
 
     def _list_known_links(self) -> Sequence[CertificationLink]:
-        """In a list from before the trust had links, each key is the ID number."""
+        """In a list without links, such as that of a driver with no plugin, each key is the ID number."""
         if self._last_list is None:
             return ()
         return self._last_list.links or link_entries((), to_entries(self._last_list.certifications))

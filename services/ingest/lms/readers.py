@@ -18,7 +18,6 @@ from services.ingest.lms import finding_store, linking
 from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
-from shared.config.defaults import LINKED_CATALOGUE, TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsMisconfiguredError, LmsUnavailableError
@@ -66,7 +65,6 @@ class FeedPoller:
         *,
         pace: PollSettings | None = None,
         transport: httpx2.AsyncBaseTransport | None = None,
-        reads_basis: bool = True,
         assignment_stores: Mapping[str, AssignmentStore] | None = None,
         console: str = "",
     ) -> None:
@@ -74,7 +72,6 @@ class FeedPoller:
         self._work = work
         self._archive_path = archive_path
         self._feed = feed
-        self._reads_basis = reads_basis
         self._assignment_stores = assignment_stores or {}
         self._console = console
         self._product = next(product.name for product in PRODUCTS if feed in product.feeds)
@@ -89,7 +86,7 @@ class FeedPoller:
             if feed.is_enabled(trust.lms, trust.lms.routing)
         }
         by_vpd = {trust.vpd: trust for trust in trusts}
-        versions = {target: (take_snapshot(by_vpd[target.vpd]), reads_basis) for target in polls}
+        versions = {target: take_snapshot(by_vpd[target.vpd]) for target in polls}
         self.training_read_at: dict[str, datetime | None] = {}
         """For a feed of training, when each trust's last complete read by this process began."""
         if feed.reads & (FeedContent.COMPLETIONS | FeedContent.STATUSES):
@@ -105,7 +102,7 @@ class FeedPoller:
         self._poller.make_due(vpd)
 
     def inherit(self, previous: Self) -> None:
-        """Keep the schedules of the trusts whose settings are unchanged. The end of an upgrade changes every read."""
+        """Keep the schedules of the trusts whose settings are unchanged."""
         unchanged = self._poller.inherit(previous._poller)
         # Running polls still use the previous locks and times, so both are shared.
         self._local_locks = previous._local_locks
@@ -122,10 +119,7 @@ class FeedPoller:
 
     async def _poll(self, trust: TrustConfig, transport: RateLimitedTransport) -> PollResult:
         interval_seconds = self._feed.get_interval_seconds(trust.lms)
-        is_linked = trust.has_default(LINKED_CATALOGUE)
-        store = DatabaseReaderStore(
-            self._work, self._archive_path, trust.vpd, self._product, self._feed, is_linked=is_linked
-        )
+        store = DatabaseReaderStore(self._work, self._archive_path, trust.vpd, self._product, self._feed)
         assignments = self._assignment_stores.get(trust.vpd)
         context = ReaderContext(
             trust.vpd,
@@ -135,9 +129,7 @@ class FeedPoller:
             partial(create_secret_reader, trust.vpd),
             transport,
             is_live=trust.mode == "live",
-            reads_basis=self._reads_basis,
-            assignments=_LinkedAssignments(assignments, store) if assignments and is_linked else assignments,
-            renews=trust.has_default(TOTARA_RENEWALS),
+            assignments=_LinkedAssignments(assignments, store) if assignments else None,
             get_mapped=store.get_mapped,
         )
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.

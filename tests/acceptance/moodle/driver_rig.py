@@ -7,6 +7,7 @@ from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.web_services.client import MoodleClient
+from tests.support.lms.links import load_no_links
 from tests.unit.shared.lms.conformance.rigs import LEARNER
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
@@ -21,7 +22,7 @@ class MoodleRig:
         token = settings.token_file.read_text("ascii")
         client = PluginClient(MoodleClient(settings.url, lambda: token, timeout=30, variables=1000))
         self.client = client
-        self.plugin = MoodlePluginWriter(client, (), settings.time_zone)
+        self.plugin = MoodlePluginWriter(client, (), settings.time_zone, load_no_links)
         self.rest = MoodleRest(settings, (), lambda: token, records=FakeBridgeRecords(LEARNER))
 
     def day(self, days_ahead):

@@ -2,9 +2,6 @@
 
 from datetime import timedelta
 
-import pytest
-
-from sandbox.moodle.plugin import listing
 from shared.events import UnmappableWork
 from shared.lms.products.moodle.plugin.reader import StatusReader
 from shared.lms.requirement_feed import fetch_page
@@ -90,13 +87,3 @@ async def test_recent_work_is_listed_unless_the_feed_has_reported_it(rig):
         passed: (UnmappableWork("course", ids["Ward induction"], day),),
     }
     assert {key for key, account in accounts.items() if account.sees_training} == {KEY, enrolled, long_ago, reported}
-
-
-async def test_older_plugin_is_not_asked_for_the_rest_of_the_catalogue(rig, monkeypatch):
-    if rig.site.is_real:
-        pytest.skip("only the simulator can be an older plugin")
-    monkeypatch.setattr(listing, "PROTOCOL", 7)
-    rig.site.add_certification("", name="Ward induction")
-    changes = await read_feed(rig)
-    assert ([item.id for item in changes.certifications], changes.unmappable) == ([0], [])
-    assert (await read_accounts(rig))[KEY].sees_training is None

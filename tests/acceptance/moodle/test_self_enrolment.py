@@ -10,6 +10,7 @@ from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 from shared.lms.requirement_feed import fetch_page
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Certification
+from tests.support.lms.links import load_no_links
 
 COURSE = "ANNUAL"
 KEYS = VISITOR, READER, FAILED, PASSED = ("999-1", "999-2", "999-3", "999-4")
@@ -21,7 +22,7 @@ class Rig:
         settings = LmsSettings.model_validate(site.lms_settings)
         token = settings.token_file.read_text("ascii")
         self.client = PluginClient(MoodleClient(settings.url, lambda: token, timeout=30, variables=1000))
-        self.writer = MoodlePluginWriter(self.client, (), settings.time_zone)
+        self.writer = MoodlePluginWriter(self.client, (), settings.time_zone, load_no_links)
 
     def wait(self, days):
         self.clock.set(self.clock.now() + timedelta(days=days))

@@ -15,6 +15,7 @@ from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.requirement_feed import ListedAccount, fetch_page
 from shared.lms.writer_port import Certification
 from tests.acceptance.sites import Site, open_site
+from tests.support.lms.links import load_no_links
 
 LEARNER = "999-1"
 
@@ -29,7 +30,7 @@ class PluginRig:
         self.settings = LmsSettings.model_validate(site.lms_settings)
         self.secret = self.settings.plugin_secret.read_text("utf-8").strip()
         self.client = create_plugin_client(self.settings, lambda: self.secret, None)
-        self.driver = TotaraPlugin(self.client, "Europe/London")
+        self.driver = TotaraPlugin(self.client, "Europe/London", load_no_links)
         self.accounts = TotaraGraphql(self.settings, lambda: self.secret, plugin=self.client)
         self.cursor = ""
         self.restarted = False
@@ -43,18 +44,17 @@ class PluginRig:
         (result,) = await self.driver.withdraw_completion([Certification(idnumber, certification, str(day), "")])
         return result.code or result.status
 
-    async def read_feed(self, operation: str = "changes") -> set[tuple]:
+    async def read_feed(self) -> set[tuple]:
         """Return each change's status, day, origin and replaced day. Pages are small, so that paging is used."""
         items, has_more, self.restarted = [], True, False
         while has_more:
-            page = await self.client.request(operation, {"cursor": self.cursor, "prefix": "999-", "limit": 2})
+            page = await self.client.request("changes", {"cursor": self.cursor, "prefix": "999-", "limit": 2})
             self.cursor, has_more = page["cursor"], page["more"]
             self.restarted |= page["restarted"]
             items += page["items"]
-        self.relisted_days = {_parse(item["completed_at"]) for item in items if item.get("relisted")}
+        self.relisted_days = {_parse(item["completed_at"]) for item in items if item["relisted"]}
         return {
-            (item["status"], _parse(item["completed_at"]), item.get("origin", ""), _parse(item.get("replaces", "")))
-            for item in items
+            (item["status"], _parse(item["completed_at"]), item["origin"], _parse(item["replaces"])) for item in items
         }
 
     async def read_accounts(self) -> dict[str, ListedAccount]:

@@ -6,11 +6,12 @@ import pytest
 
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from tests.acceptance.totara_plugin.conftest import LEARNER, days_ago
+from tests.support.lms.links import load_no_links
 
 
 @pytest.fixture(autouse=True)
 def _assign(rig):
-    rig.driver = TotaraPlugin(rig.client, "Europe/London", assigns=True)
+    rig.driver = TotaraPlugin(rig.client, "Europe/London", load_no_links, assigns=True)
 
 
 async def remove(rig, *assignments):

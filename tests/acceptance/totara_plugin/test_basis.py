@@ -8,7 +8,7 @@ DAY, LATER = days_ago(350), days_ago(2)
 
 
 async def read_bases(rig):
-    page = await rig.client.request("changes_with_basis", {"cursor": rig.cursor, "with_basis": True})
+    page = await rig.client.request("changes", {"cursor": rig.cursor, "with_basis": True})
     rig.cursor = page["cursor"]
     assert "medical" not in str(page)
     return {(item["completed_at"][:10], item["basis"]) for item in page["items"] if item["status"] != "removed"}
@@ -31,9 +31,3 @@ async def test_backdating_does_not_turn_rpl_into_a_sign_off(rig, is_read_before)
         await read_bases(rig)
     rig.site.redate(LEARNER, "FIRE", LATER, DAY)
     assert await read_bases(rig) == {(str(DAY), "prior-learning")}
-
-
-async def test_a_bridge_that_is_upgraded_after_the_plugin_gets_the_bases_once(rig):
-    rig.site.complete_course(LEARNER, "FIRE", LATER, "rpl")
-    await rig.read_feed()
-    assert [await read_bases(rig), await read_bases(rig)] == [{(str(LATER), "prior-learning")}, set()]

@@ -209,16 +209,6 @@ async def test_day_that_a_restore_brought_back_stays_marked_until_it_is_entered_
     assert (await rig.read_feed(), rig.relisted_days) == ({("history", OLD, "lms", None)}, set())
 
 
-async def test_old_bridge_sees_no_removals_and_gets_them_after_its_upgrade(rig: PluginRig) -> None:
-    rig.site.complete(LEARNER, "FIRE", OLD)
-    assert await rig.read_feed("standings") == {("certified", OLD, "", None)}
-    rig.site.remove(LEARNER, "FIRE", OLD)
-    assert await rig.read_feed("standings") == {("assigned", None, "", None)}
-    rig.site.complete(LEARNER, "FIRE", NEWEST)
-    assert await rig.read_feed("standings") == {("certified", NEWEST, "", None)}
-    assert await rig.read_feed() == {("removed", OLD, "lms", None)}
-
-
 async def test_edited_idnumber_lists_everything_again_except_removals_that_were_read(rig):
     """A removal that is reported again would undo the trust's rejection of it."""
     read, unread, kept = days_ago(30), days_ago(20), days_ago(10)

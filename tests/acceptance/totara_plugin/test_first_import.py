@@ -6,11 +6,12 @@ from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import Certification
 from tests.acceptance.sites import Renewal
 from tests.acceptance.totara_plugin.conftest import LEARNER, PluginRig, days_ago
+from tests.support.lms.links import load_no_links
 
 
 @pytest.mark.parametrize(("renewal", "assigns"), [("completion", True), ("expiry", False)])
 async def test_preview_says_what_recording_does(rig: PluginRig, renewal: Renewal, assigns: bool) -> None:
-    rig.driver = TotaraPlugin(rig.client, "Europe/London", assigns=assigns)
+    rig.driver = TotaraPlugin(rig.client, "Europe/London", load_no_links, assigns=assigns)
     site = rig.site
     site.add_certification("IG", renewal=renewal)
     for number, age in ((2, 100), (3, 380), (4, 100)):
@@ -38,7 +39,7 @@ async def test_preview_says_what_recording_does(rig: PluginRig, renewal: Renewal
 
 
 async def test_import_and_withdrawal_send_no_emails_and_leave_no_assignment(rig: PluginRig) -> None:
-    rig.driver = TotaraPlugin(rig.client, "Europe/London", assigns=True)
+    rig.driver = TotaraPlugin(rig.client, "Europe/London", load_no_links, assigns=True)
     site = rig.site
     for idnumber in ("999-2", "999-3"):
         site.add_account(idnumber)

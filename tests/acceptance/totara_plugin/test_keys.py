@@ -17,7 +17,7 @@ async def linked(rig):
     async def load_links():
         return links
 
-    rig.driver = TotaraPlugin(rig.client, "Europe/London", assigns=True, load_links=load_links)
+    rig.driver = TotaraPlugin(rig.client, "Europe/London", load_links, assigns=True)
     return rig
 
 

@@ -15,7 +15,7 @@ VALID, DUE, RECENT = days_ago(100), days_ago(350), days_ago(3)
 async def poll(rig, prefix="999-", mapped=("FIRE", "IG")):
     """Return the basis, or ``removed``, of each of the site's own completions that changed, by user and day."""
     params = {"cursor": rig.cursor, "prefix": prefix, "with_basis": True, "renew": list(mapped)}
-    page = await rig.client.request("changes_with_basis", params)
+    page = await rig.client.request("changes", params)
     rig.cursor = page["cursor"]
     own = [item for item in page["items"] if item["origin"] == "lms"]
     return {(item["user"], item["completed_at"][:10]): item["basis"] or item["status"] for item in own}

@@ -6,6 +6,7 @@ from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from tests.acceptance.sites import SiteRecord
 from tests.acceptance.totara_plugin.conftest import LEARNER, days_ago
 from tests.acceptance.trust import add_years
+from tests.support.lms.links import load_no_links
 
 
 def certified(day):
@@ -88,7 +89,7 @@ async def test_lower_level_raises_no_exception_and_any_other_is_reported(rig):
     assert not (await rig.driver.describe_plugin()).problems
 
     site.assign(LEARNER, "FIRE")
-    own, other = (TotaraPlugin(rig.client, "Europe/London", vpd=vpd) for vpd in ("999", "998"))
+    own, other = (TotaraPlugin(rig.client, "Europe/London", load_no_links, vpd=vpd) for vpd in ("999", "998"))
     (problem,) = (await own.describe_plugin()).problems
     assert (problem.code, problem.certification) == ("exception-unresolved", "FIRE")
     assert not (await other.describe_plugin()).problems

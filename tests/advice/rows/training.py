@@ -351,15 +351,16 @@ def requirement_of_a_job(case, trust):
 
 
 @row(IssueKind.ASSIGNMENTS_UNREAD)
-def plugin_that_lists_no_assignments(case, trust):
+def plugin_that_is_out_of_date(case, trust):
     trust.settings["compliance"] = {"source": "lms"}
-    trust.lms.totara.settings.plugin_protocol = 5
     trust.employ()
     trust.run_nights()
-    assign_everyone(trust)
-    case.expect("has this release's plugin", beside=[IssueKind.LMS_UNHEALTHY])
-
     trust.lms.totara.settings.plugin_protocol = 8
+    assign_everyone(trust)
+    trust.run_nights(3)
+    case.expect("has this release's plugin", beside=[IssueKind.LMS_WAITS, IssueKind.CHANGES_OVERDUE])
+
+    trust.lms.totara.settings.plugin_protocol = 9
     trust.run_nights()
     assert count_required(trust) == 1
 

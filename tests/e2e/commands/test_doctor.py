@@ -52,8 +52,8 @@ def test_totara_and_its_plugins_version(folder, totara):
     site, lms = totara
     users = site.users()
     assert "(protocol 9), Totara 17.3" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
-    site.settings.plugin_protocol = 2
-    assert run_doctor(folder, 0, lms=lms)["lms.plugin"]["status"] == "warning"
+    site.settings.plugin_protocol = 8
+    assert run_doctor(folder, 1, lms=lms)["lms"]["code"] == "plugin-old"
     site.settings.plugin = False
     assert run_doctor(folder, 1, lms=lms)["lms"]["code"] == "plugin-missing"
     assert site.users() == users

@@ -38,9 +38,6 @@ class CatalogueRig(TotaraRig):
             self.totara.change_idnumber(old, new)
             self.totara.plugin.resolvers["local_esrbridge_training_list"](input={"prefix": "999-"})
 
-    def use_defaults(self, version):
-        self.trust = self.trust.model_copy(update={"defaults": version})
-
 
 SWAP = (("FIRE", "SPARE"), ("IG", "FIRE"), ("SPARE", "IG"))
 
@@ -128,17 +125,6 @@ async def test_restored_bridge_follows_the_renames_since_its_backup(site):
     assert (await site.read(), site.get_names()) == (set(), {"FIRE": "F2", "IG": ""})
 
 
-async def test_keys_are_the_present_idnumbers_under_earlier_defaults(site):
-    site.change(("FIRE", "F1"))
-    await site.read()
-    site.use_defaults("0.5")
-    assert {("999-2", "FIRE", "gone"), ("999-2", "F1", "certified")} <= await site.read()
-    assert site.get_names() == {"F1": "", "IG": ""}
-    site.change(("F1", "F2"))
-    site.use_defaults("0.6")
-    assert (await site.read(), site.get_names()) == (set(), {"F1": "F2", "IG": ""})
-
-
 async def test_assignments_and_the_list_to_renew_follow_a_swap(site, monkeypatch):
     stores = {"999": DatabaseAssignmentStore(site.rig.work, "999", ())}
     async with site.rig.work.engine.begin() as connection:
@@ -156,12 +142,8 @@ async def test_assignments_and_the_list_to_renew_follow_a_swap(site, monkeypatch
     assert renewed == ["IG"]
 
 
-async def test_unmappable_entries_are_listed_by_a_plugin_that_can(site):
+async def test_unmappable_entries_are_listed(site):
     site.totara.add_learning("programme", "Induction\0")
     await site.read()
     (listing,) = site.list_events(events.CertificationsListed)
     assert listing.unmappable == (events.UnmappableEntry("programme", 1, "Induction"),)
-    site.totara.change_idnumber("FIRE", "F1")
-    await site.read()
-    site.totara.settings.plugin_protocol = 7
-    assert (await site.read(), site.get_names()) == (set(), {"FIRE": "F1", "IG": ""})

@@ -105,11 +105,6 @@ async def test_20000_people_take_21_calls(site, tmp_path):
     assert site.calls == 21
 
 
-async def test_old_plugin_is_not_asked(site):
-    site.totara.settings.plugin_protocol = 5
-    assert await site.read() == []
-
-
 @pytest.mark.parametrize("days_until_retry", [0, 1])
 async def test_read_that_is_cut_off_removes_nothing(site, monkeypatch, days_until_retry):
     await site.deliver(await site.read())

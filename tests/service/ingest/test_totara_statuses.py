@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from sqlalchemy import delete, select
+from sqlalchemy import delete, select, update
 
 from services.ingest.lms.reader_store import save_mapped
 from services.ingest.schema import TOTARA_READS
@@ -50,6 +50,17 @@ async def test_unknown_cursor_causes_a_full_read_that_finds_removals(site: Totar
     assert [record.get("relisted") for record in site.records] == ["yes", None]
 
 
+async def test_cursor_with_too_few_numbers_causes_a_full_read(site: TotaraRig) -> None:
+    site.totara.assign("u1", "FIRE")
+    await site.poll()
+    async with site.rig.work.engine.begin() as connection:
+        cursor = await connection.scalar(select(TOTARA_READS.c.cursor))
+        await connection.execute(update(TOTARA_READS).values(cursor=cursor.rpartition(".")[0]))
+    site.totara.assign("u2", "FIRE")
+    assert await site.poll() == [("999-1", "assigned", ""), ("999-2", "assigned", "")]
+    assert await site.poll() == []
+
+
 async def test_edit_is_published_before_the_removal_of_its_old_day(site: TotaraRig) -> None:
     site.totara.learner_completes("u1", "FIRE")
     await site.poll()
@@ -92,20 +103,6 @@ async def test_right_account_replaces_the_wrong_one_between_two_polls(site: Tota
     await site.poll()
     assert [record["status"] for record in site.records if record["status"] != "removed"] == ["certified"]
     assert [record["completed_at"][:10] for record in site.records if record["status"] == "removed"] == ["2026-03-02"]
-
-
-async def test_old_plugin_reports_no_removals_and_leaves_origins_unknown(site: TotaraRig) -> None:
-    site.totara.settings.plugin_protocol = 1
-    for user in ("u1", "u2"):
-        site.totara.learner_completes(user, "FIRE")
-    await site.poll()
-    site.totara.remove_completion("u1", "FIRE", TODAY)
-    assert await site.poll() == [("999-1", "assigned", "")]
-    site.totara.plugin.upgrade()
-    assert await site.poll() == []
-    site.totara.remove_completion("u2", "FIRE", TODAY)
-    assert await site.poll() == [("999-2", "assigned", ""), ("999-2", "removed", "2026-03-02")]
-    assert not any("origin" in record for record in site.records)
 
 
 def test_file_archived_by_an_earlier_release_still_parses(tmp_path: Path) -> None:

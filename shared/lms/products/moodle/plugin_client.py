@@ -4,7 +4,8 @@ import json
 from collections.abc import Sequence
 from typing import Any, Final
 
-from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.errors import LmsUnavailableError
+from shared.lms.plugin_protocol import build_outdated_error
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.plugin.accounts import to_user_id
 from shared.lms.web_services.client import MoodleClient
@@ -41,11 +42,7 @@ class MoodlePlugin:
         except (TypeError, ValueError, KeyError):
             results = None
         if not isinstance(results, list) or len(results) != len(rows):
-            raise LmsMisconfiguredError(
-                "The ESR Bridge plugin in Moodle is not compatible with this release. Install the plugin from this "
-                "release.",
-                "plugin-old",
-            )
+            raise build_outdated_error("Moodle")
         return results
 
     async def find_missing_accounts(self, idnumbers: Sequence[str]) -> list[str]:
@@ -63,21 +60,15 @@ class MoodlePlugin:
 
     async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
         """Return the user IDs whose accounts are marked as deleted. Raises ListingUnsupportedError."""
-        unsupported = ListingUnsupportedError(
-            "To recognise deleted accounts, install the ESR Bridge plugin for Moodle from this release, and add the "
-            f"function {FUNCTION} to the bridge's external service."
-        )
         if not await self.is_available():
-            raise unsupported
+            raise ListingUnsupportedError(
+                "To recognise deleted accounts, install the ESR Bridge plugin for Moodle from this release, and add "
+                f"the function {FUNCTION} to the bridge's external service."
+            )
         deleted: set[str] = set()
         for first in range(0, len(lms_ids), MAX_IDNUMBERS_PER_CALL):
             batch = lms_ids[first : first + MAX_IDNUMBERS_PER_CALL]
-            try:
-                results = await self.request("deleted", [to_user_id(lms_id) for lms_id in batch])
-            except LmsMisconfiguredError as error:
-                if error.finding != "plugin-old":
-                    raise
-                raise unsupported from None
+            results = await self.request("deleted", [to_user_id(lms_id) for lms_id in batch])
             if results is None:
                 raise LmsUnavailableError("Moodle did not respond to an account lookup")
             deleted.update(lms_id for lms_id, is_deleted in zip(batch, results, strict=True) if is_deleted)

@@ -55,21 +55,7 @@ class PluginDriver(_TokenDriver):
 
     name = "moodle-plugin"
     capabilities = (
-        _TokenDriver.capabilities
-        | Capability.LINKS
-        | Capability.ALWAYS_LINKED
-        | Capability.REWRITES_TRAINING
-        | Capability.REPORTS_BASIS
-    )
-    upgrade_note = (
-        (
-            "unusually many course resets wait for approval. A plugin before 4.0.0 needs attention, because release "
-            "2.0 deletes learners' work"
-        ),
-        (
-            "If the site has one, upgrade it first (lms-plugins/moodle/README.md). Give 0 months to any mapped course "
-            "that must never expire."
-        ),
+        _TokenDriver.capabilities | Capability.LINKS | Capability.ALWAYS_LINKED | Capability.REWRITES_TRAINING
     )
 
     async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":
@@ -77,7 +63,7 @@ class PluginDriver(_TokenDriver):
 
         fields = context.fields if context.routing.accounts == self.name else ()
         return MoodlePluginWriter(
-            _create_plugin_client(context), fields, context.settings.time_zone, context.load_links
+            _create_plugin_client(context), fields, context.settings.time_zone, context.records.load_links
         )
 
     def validate(self, settings: MoodleSiteSettings) -> None:
@@ -104,13 +90,7 @@ class StatusFeed(Feed[MoodleSiteSettings]):
     def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
         from shared.lms.products.moodle.plugin.reader import StatusReader
 
-        return StatusReader(
-            _create_plugin_client(context),
-            context.vpd,
-            context.store,
-            reads_basis=context.reads_basis,
-            assignments=context.assignments,
-        )
+        return StatusReader(_create_plugin_client(context), context.vpd, context.store, assignments=context.assignments)
 
     def get_interval_seconds(self, settings: MoodleSiteSettings) -> float:
         return settings.moodle.completions.every_minutes * 60.0
@@ -121,7 +101,7 @@ class CompletionFeed(Feed[MoodleSiteSettings]):
 
     name = "moodle-completions"
     reads = FeedContent.COMPLETIONS
-    file_prefix = "moodle-"  # predates the prefix convention; archived files and an index depend on it
+    file_prefix = "moodle-"  # archived files and an index depend on it
 
     def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
         return settings.moodle.completions.report is not None and routing.learning != PluginDriver.name

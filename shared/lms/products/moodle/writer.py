@@ -26,7 +26,6 @@ from shared.lms.products.moodle.learning.ratings import MoodleRatings
 from shared.lms.products.moodle.listing import MoodleListing
 from shared.lms.products.moodle.plugin.checks import check_confidential_fields
 from shared.lms.products.moodle.plugin.client import SITE_FUNCTION, PluginClient
-from shared.lms.products.moodle.plugin.responses import Site
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.products.moodle.write_calls import MoodleWriter
@@ -94,7 +93,7 @@ class MoodleRest:
         findings = await checks.check_site(self._call, self._search, learning_checks.FUNCTIONS if has_ratings else ())
         # Moodle's own functions do not say who can see a field.
         if not findings and self._fields and await self._search.has_function(SITE_FUNCTION):
-            site = await PluginClient(self._call).request("get_site", Site)
+            site = await PluginClient(self._call).fetch_site()
             findings = list(check_confidential_fields(site, self._fields))
         if findings or not has_ratings:
             return findings

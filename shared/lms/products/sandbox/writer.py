@@ -18,7 +18,6 @@ from shared.lms.writer_port import (
     Finding,
     HierarchyItem,
     JobAssignment,
-    ListingUnsupportedError,
     ObservedTraining,
     OperationResult,
 )
@@ -148,8 +147,6 @@ class SandboxDriver:
         after = ""
         while True:
             response = await self._send("GET", f"/api/listing/{part}", params={"prefix": prefix, "after": after})
-            if response.status_code == httpx2.codes.NOT_FOUND:
-                raise ListingUnsupportedError("the sandbox LMS is too old to be listed. Restart it from this release")
             with _parsing_response():
                 body = response.json()
                 page, after = [parse(item) for item in body["items"]], body["next"]

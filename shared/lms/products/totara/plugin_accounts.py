@@ -8,16 +8,7 @@ from zoneinfo import ZoneInfo
 from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange, LoginMessage
 from shared.lms.products.totara import plugin_listing
-from shared.lms.products.totara.plugin_client import (
-    ASSIGNMENTS_PROTOCOL_VERSION,
-    DELETIONS_PROTOCOL_VERSION,
-    LINKS_PROTOCOL_VERSION,
-    MAX_LIGHT_ROWS_PER_CALL,
-    STARTERS_PROTOCOL_VERSION,
-    PluginClient,
-    fetch_protocol_version,
-    require_protocol,
-)
+from shared.lms.products.totara.plugin_client import MAX_LIGHT_ROWS_PER_CALL, PluginClient
 from shared.lms.responses import TOO_LARGE
 from shared.lms.writer_port import Candidate, JobAssignment, ListingUnsupportedError, OperationResult
 
@@ -40,8 +31,8 @@ class PluginAccountOperations:
         self._uses_hr_import = uses_hr_import
 
     async def can_link(self) -> bool:
-        """Whether the site has a plugin that stores links."""
-        return self._plugin is not None and await fetch_protocol_version(self._plugin) >= LINKS_PROTOCOL_VERSION
+        """Whether the site has the plugin, which stores links."""
+        return self._plugin is not None
 
     async def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of all accounts except the built-in ones."""
@@ -52,7 +43,7 @@ class PluginAccountOperations:
         """Return the user IDs whose accounts are marked as deleted. Raises ListingUnsupportedError."""
         plugin = self._get_plugin("recognise deleted accounts")
         try:
-            await require_protocol(plugin, DELETIONS_PROTOCOL_VERSION, "recognise deleted accounts")
+            await plugin.describe_site()
         except LmsMisconfiguredError as error:
             if error.finding != "plugin-missing":
                 raise
@@ -78,21 +69,18 @@ class PluginAccountOperations:
     async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
         """Set accounts' own idnumbers, and whether HR Import may update them."""
         rows = [{"id": item.lms_id, "idnumber": item.idnumber, "hr_import": item.is_imported} for item in changes]
-        offered = [row for row, item in zip(rows, changes, strict=True) if item.offers_to_import]
-        if offered and await fetch_protocol_version(self._get_plugin("set idnumbers")) >= STARTERS_PROTOCOL_VERSION:
-            for row in offered:
+        for row, item in zip(rows, changes, strict=True):
+            if item.offers_to_import:
                 row["offer"] = True
         return await self._send_rows("set_idnumbers", rows, "set idnumbers")
 
     async def list_jobs(self, idnumbers: Sequence[str]) -> list[ExistingJob]:
         """Return all job assignments of these accounts, each person's first job first."""
         plugin = self._get_plugin("list job assignments")
-        protocol = await require_protocol(plugin, LINKS_PROTOCOL_VERSION, "list job assignments")
-        operation = "jobs_with_teams" if protocol >= ASSIGNMENTS_PROTOCOL_VERSION else "job_list"
         keys = list(dict.fromkeys(idnumbers))
         jobs: list[ExistingJob] = []
         for start in range(0, len(keys), MAX_LIGHT_ROWS_PER_CALL):
-            response = await plugin.request(operation, {"idnumbers": keys[start : start + MAX_LIGHT_ROWS_PER_CALL]})
+            response = await plugin.request("job_list", {"idnumbers": keys[start : start + MAX_LIGHT_ROWS_PER_CALL]})
             jobs += map(_read_job, response["items"])
         return jobs
 
@@ -145,7 +133,6 @@ class PluginAccountOperations:
         if not rows:
             return []
         plugin = self._get_plugin(purpose)
-        await require_protocol(plugin, LINKS_PROTOCOL_VERSION, purpose)
         results: list[OperationResult] = []
         while batch := rows[len(results) : len(results) + size]:
             try:
@@ -167,7 +154,7 @@ def _read_job(item: Mapping[str, Any]) -> ExistingJob:
     job = JobAssignment(item["idnumber"], item["user"], item["name"], **values)
     columns = json.loads(item["snapshot"])
     unnamed = [name for name, column in _REFERENCE_COLUMNS.items() if _is_set(columns.get(column)) and not item[name]]
-    return ExistingJob(item["id"], job, item["snapshot"], tuple(unnamed), team_size=item.get("team_size", 0))
+    return ExistingJob(item["id"], job, item["snapshot"], tuple(unnamed), team_size=item["team_size"])
 
 
 def _merge_snapshots(earlier: ExistingJob, present: ExistingJob) -> str:

@@ -17,38 +17,11 @@ import msgspec
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.events import CertificationLink
 from shared.lms.key_translator import CatalogueChangedError
+from shared.lms.plugin_protocol import build_outdated_error, require_protocol
 from shared.lms.products.totara.client import LostReplyError, TotaraClient
 from shared.lms.products.totara.responses import Reply, format_selection, has_missing_fields
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.web_services.client import MoodleClient
-from shared.lms.writer_port import ListingUnsupportedError
-
-MIN_PROTOCOL_VERSION: Final = 1
-"""The oldest plugin protocol version that this bridge supports."""
-
-CORRECTIONS_PROTOCOL_VERSION: Final = 2
-"""The first protocol version that reports edits and removals, and lists accounts and training."""
-
-LINKS_PROTOCOL_VERSION: Final = 3
-"""The first protocol version with links, the whole site's accounts, job adoption, login messages and previews."""
-
-HEALTH_PROTOCOL_VERSION: Final = 4
-"""The first protocol version that reports the site's health, marks purges, and leaves extensions out of expiries."""
-
-DELETIONS_PROTOCOL_VERSION: Final = 5
-"""The first protocol version that tells which accounts were deleted."""
-
-ASSIGNMENTS_PROTOCOL_VERSION: Final = 6
-"""The first protocol version that records training without assigning anyone, and reports each completion's basis."""
-
-STARTERS_PROTOCOL_VERSION: Final = 7
-"""The first protocol version that counts courses done before an assignment or a renewal window."""
-
-CATALOGUE_PROTOCOL_VERSION: Final = 8
-"""The first protocol version that lists the whole catalogue, with Totara's own IDs."""
-
-PAGES_PROTOCOL_VERSION: Final = 9
-"""The first protocol version with pages, which show the mappings and why training was withdrawn."""
 
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
@@ -73,10 +46,6 @@ class Operation:
     kind: Literal["query", "mutation"]
     input_type: str
     selection: Mapping[str, Any]
-    name: str = ""
-    """The plugin's name for it, if this is another selection of an operation."""
-    optional: tuple[str, ...] = ()
-    """Further fields to select, which an older plugin leaves out."""
 
 
 def _fields(*names: str) -> Mapping[str, Any]:
@@ -86,41 +55,31 @@ def _fields(*names: str) -> Mapping[str, Any]:
 _OUTCOMES: Final = {"outcomes": _fields("outcome", "code", "expires_on")}
 _ACCOUNT: Final = {
     **_fields("id", "idnumber", "username", "email", "firstname", "lastname", "middlename"),
-    **_fields("auth", "suspended", "hr_import"),
+    **_fields("auth", "suspended", "hr_import", "own_idnumber", "last_login", "learning_records"),
     "fields": _fields("shortname", "data", "data_type"),
 }
-_LINKED_ACCOUNT: Final = {**_ACCOUNT, **_fields("own_idnumber", "last_login", "learning_records")}
-_CHECKED_ACCOUNT: Final = {**_LINKED_ACCOUNT, "lost_bookings": _fields("id", "seminar", "day")}
+_CHECKED_ACCOUNT: Final = {**_ACCOUNT, "lost_bookings": _fields("id", "seminar", "day")}
 _JOB: Final = {
     **_fields("id", "user", "idnumber", "name", "start", "end"),
-    **_fields("organisation", "position", "manager", "manager_job", "snapshot"),
+    **_fields("organisation", "position", "manager", "manager_job", "snapshot", "team_size"),
 }
-_STATUS: Final = _fields("user", "certification", "status", "completed_at", "expires_on", "window_opens_on")
-_CHANGE: Final = {**_STATUS, **_fields("origin", "replaces", "relisted")}
+_CHANGE: Final = {
+    **_fields("user", "certification", "status", "completed_at", "expires_on", "window_opens_on"),
+    **_fields("origin", "replaces", "relisted", "basis"),
+}
 _PAGING: Final = _fields("cursor", "more")
 
 OPERATIONS: Final[Mapping[str, Operation]] = {
-    "site": Operation(
-        "query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks"), optional=("idnumbers",)
-    ),
+    "site": Operation("query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks", "idnumbers")),
     "health": Operation("query", "health_input", {"problems": _fields("code", "subject")}),
-    "certifications": Operation(
-        "query",
-        "",
-        {"items": _fields(
-            "idnumber", "name", "renewal", "active_period", "minimum_active_period", "window_period"
-        )},
-    ),
+    "certifications": Operation("query", "", {"items": _fields("idnumber")}),
     "catalogue": Operation("query", "", _fields("records")),
     "accounts": Operation("query", "accounts_input", {"items": _ACCOUNT}),
     "deleted_accounts": Operation("query", "ids_input", _fields("ids")),
-    "account_list": Operation("query", "list_input", {"items": _ACCOUNT, **_PAGING}),
+    "account_list": Operation("query", "list_input", {"items": _CHECKED_ACCOUNT, **_PAGING}),
     "training_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
-    "standings": Operation("query", "standings_input", {"items": _STATUS, "restarted": {}, **_PAGING}),
-    "changes": Operation("query", "standings_input", {"items": _CHANGE, "restarted": {}, **_PAGING}),
-    "changes_with_basis": Operation(
-        "query", "standings_input", {"items": {**_CHANGE, "basis": {}}, "restarted": {}, **_PAGING}, "changes",
-        optional=("mappings_digest",),
+    "changes": Operation(
+        "query", "standings_input", {"items": _CHANGE, **_fields("restarted", "mappings_digest"), **_PAGING}
     ),
     "set_mappings": Operation("mutation", "mappings_input", _OUTCOMES),
     "record_completions": Operation("mutation", "completions_input", _OUTCOMES),
@@ -130,15 +89,11 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "assignment_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
     "requirement_list": Operation("query", "requirements_input", {"records": {}, **_PAGING}),
     "remove_assignments": Operation("mutation", "assignments_input", _OUTCOMES),
-    "linked_accounts": Operation("query", "accounts_input", {"items": _LINKED_ACCOUNT}, "accounts"),
-    "linked_account_list": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}, "account_list"),
-    "accounts_with_bookings": Operation("query", "list_input", {"items": _CHECKED_ACCOUNT, **_PAGING}, "account_list"),
-    "site_accounts": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}),
+    "site_accounts": Operation("query", "list_input", {"items": _ACCOUNT, **_PAGING}),
     "link_accounts": Operation("mutation", "links_input", _OUTCOMES),
     "unlink_accounts": Operation("mutation", "unlink_input", _OUTCOMES),
     "set_idnumbers": Operation("mutation", "idnumbers_input", _OUTCOMES),
     "job_list": Operation("query", "keys_input", {"items": _JOB}),
-    "jobs_with_teams": Operation("query", "keys_input", {"items": {**_JOB, "team_size": {}}}, "job_list"),
     "adopt_jobs": Operation("mutation", "idnumbers_input", _OUTCOMES),
     "restore_jobs": Operation("mutation", "snapshots_input", _OUTCOMES),
     "send_login_messages": Operation("mutation", "messages_input", _OUTCOMES),
@@ -169,11 +124,8 @@ class PluginClient(ABC):
     """A client for the plugin on one site.
 
     Requests raise LmsBusyError if they should be retried later, LmsUnavailableError if nothing was done, LostReplyError
-    if the outcome is unknown, and LmsMisconfiguredError if the plugin is missing or lacks permission.
+    if the outcome is unknown, and LmsMisconfiguredError if the plugin is missing, out of date or lacks permission.
     """
-
-    links_listed_accounts = False
-    """See ``WriterContext``. It holds for all the writers that share this client."""
 
     def __init__(self) -> None:
         self._site: PluginResponse = {}
@@ -181,14 +133,15 @@ class PluginClient(ABC):
         self._catalogue_digest = ""
 
     async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
-        """Run an operation and return its response."""
+        """Run an operation and return its response. Nothing is sent to a plugin that is out of date."""
+        await self.describe_site()
         if self._catalogue_digest and operation in _GUARDED:
             params = {**(params or {}), "catalogue": self._catalogue_digest}
         (response,) = await self.request_all(PluginCall(operation, params))
         return response
 
     async def request_all(self, *calls: PluginCall) -> list[PluginResponse]:
-        """Run operations in order, in one request if the site's API allows that."""
+        """Run operations in order, in one request if the site's API allows that. No version is checked."""
         try:
             return await self._send(calls)
         except BaseException:
@@ -198,18 +151,21 @@ class PluginClient(ABC):
     async def describe_site(self, *, refresh: bool = False) -> PluginResponse:
         """Return the response to ``site``, which may be ``SITE_CACHE_SECONDS`` old."""
         if refresh or monotonic() >= self._site_expires_at:
-            self._site = await self.request("site")
+            self._site_expires_at = 0.0  # a plugin that is refused must be asked again
+            (site,) = await self.request_all(PluginCall("site"))
+            require_protocol("Totara", site["protocol"])
+            self._site = site
             self._site_expires_at = monotonic() + SITE_CACHE_SECONDS
         return self._site
 
-    async def fetch_entries(self) -> list[CertificationLink] | None:
-        """Return the certifications' IDs and ID numbers as of ``describe_site``, or None if the plugin is too old."""
-        listed = (await self.describe_site()).get("idnumbers")
+    async def fetch_entries(self) -> list[CertificationLink]:
+        """Return the certifications' IDs and ID numbers as of ``describe_site``."""
+        listed = (await self.describe_site())["idnumbers"]
         try:
-            entries = None if listed is None else msgspec.json.decode(listed, type=list[CertificationLink])
+            entries = msgspec.json.decode(listed, type=list[CertificationLink])
         except (msgspec.DecodeError, TypeError):
             raise LmsUnavailableError("the plugin's list of ID numbers cannot be read") from None
-        self._catalogue_digest = hashlib.sha256(listed.encode()).hexdigest() if listed else ""
+        self._catalogue_digest = hashlib.sha256(listed.encode()).hexdigest()
         return entries
 
     @abstractmethod
@@ -218,21 +174,6 @@ class PluginClient(ABC):
 
     @abstractmethod
     async def _send(self, calls: Sequence[PluginCall]) -> list[PluginResponse]: ...
-
-
-async def fetch_protocol_version(plugin: PluginClient) -> int:
-    """Return the plugin's protocol version."""
-    return int((await plugin.describe_site())["protocol"])
-
-
-async def require_protocol(plugin: PluginClient, version: int, purpose: str) -> int:
-    """Return the plugin's protocol version. Raises ListingUnsupportedError if it is older than ``version``."""
-    installed = await fetch_protocol_version(plugin)
-    if installed < version:
-        raise ListingUnsupportedError(
-            f"The ESR Bridge plugin in Totara is too old to {purpose}. Install the plugin from this release."
-        )
-    return installed
 
 
 def create_plugin_client(
@@ -278,7 +219,7 @@ class RestPluginClient(PluginClient):
         return [await self._exchange(call.operation, call.params) for call in calls]
 
     async def _exchange(self, operation: str, params: Mapping[str, Any] | None) -> PluginResponse:
-        form = [("operation", _get_name(operation)), ("input", json.dumps(dict(params or {})))]
+        form = [("operation", operation), ("input", json.dumps(dict(params or {})))]
         reply = await self._call.exchange(f"{NAME}_ask", form)
         if reply.verdict == "done":
             try:
@@ -296,7 +237,7 @@ class RestPluginClient(PluginClient):
 
 def _read_response(operation: str, reply: Reply) -> PluginResponse:
     if reply.data is not None:
-        return _require_complete(operation, reply.data.get(f"{NAME}_{_get_name(operation)}"))
+        return _require_complete(operation, reply.data.get(f"{NAME}_{operation}"))
     if reply.code == "busy":
         raise LmsBusyError("the plugin is busy with another request")
     if reply.code == "catalogue-changed":
@@ -308,14 +249,10 @@ def _read_response(operation: str, reply: Reply) -> PluginResponse:
     raise LostReplyError(f"the plugin failed ({reply.code})")
 
 
-def _get_name(operation: str) -> str:
-    return OPERATIONS[operation].name or operation
-
-
 def _build_document(operation: str, params: Mapping[str, Any]) -> Mapping[str, Any]:
     definition = OPERATIONS[operation]
-    name = f"{NAME}_{_get_name(operation)}"
-    selection = format_selection({**definition.selection, **_fields(*definition.optional)})
+    name = f"{NAME}_{operation}"
+    selection = format_selection(definition.selection)
     if not definition.input_type:
         return {"query": f"{definition.kind} {{ {name} {{ {selection} }} }}"}
     head = f"{definition.kind}($input: {NAME}_{definition.input_type}!)"
@@ -329,10 +266,7 @@ def _require_complete(operation: str, response: object) -> PluginResponse:
     if not isinstance(response, dict):
         raise LmsUnavailableError("the response is not from the plugin")
     if has_missing_fields(response, OPERATIONS[operation].selection):
-        raise LmsMisconfiguredError(
-            "The ESR Bridge plugin in Totara is out of date. Install the plugin from this release.",
-            "plugin-old",
-        )
+        raise build_outdated_error("Totara")
     return response
 
 

@@ -10,17 +10,7 @@ import msgspec
 
 from shared.errors import LmsUnavailableError
 from shared.lms.assignment_port import OwnAssignment, RemovalEffect
-from shared.lms.products.totara.plugin_client import (
-    ASSIGNMENTS_PROTOCOL_VERSION,
-    CORRECTIONS_PROTOCOL_VERSION,
-    LINKS_PROTOCOL_VERSION,
-    MAX_ROWS_PER_CALL,
-    STARTERS_PROTOCOL_VERSION,
-    PluginClient,
-    PluginResponse,
-    fetch_protocol_version,
-    require_protocol,
-)
+from shared.lms.products.totara.plugin_client import MAX_ROWS_PER_CALL, PluginClient, PluginResponse
 from shared.lms.products.totara.users import read_user
 from shared.lms.writer_port import Candidate, LostBooking, ObservedTraining
 
@@ -33,34 +23,28 @@ _ASSIGNMENTS_DECODER: Final = msgspec.json.Decoder(list[tuple[str, str, str, Rem
 
 
 async def list_accounts(plugin: PluginClient, prefix: str, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
-    """Yield pages of the accounts whose idnumber starts with ``prefix``. Raises ListingUnsupportedError."""
-    protocol = await _require_listing(plugin)
-    operation = "linked_account_list" if protocol >= LINKS_PROTOCOL_VERSION else "account_list"
-    selection: dict[str, Any] = {"prefix": prefix}
-    if protocol >= STARTERS_PROTOCOL_VERSION:
-        operation = "accounts_with_bookings"
-        selection["link"] = plugin.links_listed_accounts  # those that HR Import or an earlier release created
-    async for page in _fetch_pages(plugin, operation, selection):
+    """Yield pages of the accounts whose idnumber starts with ``prefix``."""
+    # The listing also links the accounts that are known by their idnumber alone, such as those that HR Import created.
+    async for page in _fetch_pages(plugin, "account_list", {"prefix": prefix, "link": True}):
         yield [read_account(account, zone) for account in page["items"]]
 
 
 async def list_site_accounts(plugin: PluginClient, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
-    """Yield pages of all accounts except the built-in ones. Raises ListingUnsupportedError."""
-    await require_protocol(plugin, LINKS_PROTOCOL_VERSION, "list all accounts")
+    """Yield pages of all accounts except the built-in ones."""
     async for page in _fetch_pages(plugin, "site_accounts", {}):
         yield [read_account(account, zone) for account in page["items"]]
 
 
 def read_account(account: Mapping[str, Any], zone: ZoneInfo) -> Candidate:
-    """Convert an account in a response of any protocol version."""
-    own_idnumber = account.get("own_idnumber")
+    """Convert an account in a response. Only the listing of a trust's accounts has bookings."""
+    own_idnumber = account["own_idnumber"]
     bookings = account.get("lost_bookings", ())
     return replace(
         read_user(account, account["fields"], zone),
         own_idnumber=None if own_idnumber == account["idnumber"] else own_idnumber,
         is_imported=account["hr_import"],
-        last_login=account.get("last_login"),
-        learning_records=account.get("learning_records"),
+        last_login=account["last_login"],
+        learning_records=account["learning_records"],
         lost_bookings=tuple(LostBooking(item["id"], item["seminar"], item["day"]) for item in bookings),
     )
 
@@ -68,8 +52,7 @@ def read_account(account: Mapping[str, Any], zone: ZoneInfo) -> Candidate:
 async def list_training(
     plugin: PluginClient, prefix: str, idnumbers: Sequence[str]
 ) -> AsyncIterator[Sequence[ObservedTraining]]:
-    """Yield pages of training records and removal markers. Raises ListingUnsupportedError."""
-    await _require_listing(plugin)
+    """Yield pages of training records and removal markers."""
     unique = sorted(set(idnumbers))
     selections: list[Mapping[str, Any]] = [
         {"idnumbers": unique[start : start + MAX_ROWS_PER_CALL]} for start in range(0, len(unique), MAX_ROWS_PER_CALL)
@@ -89,9 +72,7 @@ def _drop_calculated_expiry(record: ObservedTraining) -> ObservedTraining:
 
 
 async def list_own_assignments(plugin: PluginClient, prefix: str) -> list[OwnAssignment]:
-    """Return the assignments that the bridge made. A plugin that cannot remove them lists none."""
-    if await fetch_protocol_version(plugin) < ASSIGNMENTS_PROTOCOL_VERSION:
-        return []
+    """Return the assignments that the bridge made."""
     assignments: list[OwnAssignment] = []
     async for page in _fetch_pages(plugin, "assignment_list", {"prefix": prefix}):
         try:
@@ -100,10 +81,6 @@ async def list_own_assignments(plugin: PluginClient, prefix: str) -> list[OwnAss
             raise LmsUnavailableError("the plugin's list of assignments cannot be read") from None
         assignments += starmap(OwnAssignment, records)
     return assignments
-
-
-async def _require_listing(plugin: PluginClient) -> int:
-    return await require_protocol(plugin, CORRECTIONS_PROTOCOL_VERSION, "list accounts and training")
 
 
 async def _fetch_pages(

@@ -17,20 +17,10 @@ from shared.lms.key_translator import REFUSED_PREVIEW, REJECTED, KeyTranslator
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import health, plugin_listing
 from shared.lms.products.totara.plugin_client import (
-    ASSIGNMENTS_PROTOCOL_VERSION,
-    CORRECTIONS_PROTOCOL_VERSION,
-    DELETIONS_PROTOCOL_VERSION,
-    HEALTH_PROTOCOL_VERSION,
-    LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
     MAX_ROWS_PER_CALL,
-    MIN_PROTOCOL_VERSION,
-    PAGES_PROTOCOL_VERSION,
-    STARTERS_PROTOCOL_VERSION,
     PluginCall,
     PluginClient,
-    fetch_protocol_version,
-    require_protocol,
 )
 from shared.lms.responses import TOO_LARGE
 from shared.lms.writer_port import (
@@ -57,25 +47,12 @@ PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
 }
 """Advice for each missing prerequisite that the plugin can report."""
 
-_PLUGIN_OLD: Final = Finding(
-    "plugin-old", "The ESR Bridge plugin in Totara is out of date. Install the plugin from this release."
-)
-
-_ADDED_BY_PROTOCOL: Final = {
-    ASSIGNMENTS_PROTOCOL_VERSION: "record training without assigning people",
-    DELETIONS_PROTOCOL_VERSION: "recognise deleted accounts",
-    HEALTH_PROTOCOL_VERSION: "report the site's health, purges and extensions",
-    LINKS_PROTOCOL_VERSION: "link accounts without replacing their ID numbers",
-    CORRECTIONS_PROTOCOL_VERSION: "carry corrections",
-}
-
 
 class TotaraPlugin:
     """Implements ``Learning``, withdrawal, previews and both listings.
 
     ``zone`` is the site's configured time zone. ``capabilities`` are those that the trust's other drivers need.
-    ``assigns`` is ``lms.plugin.assign``. If it is None, people are assigned only by a plugin that cannot avoid it.
-    A plugin that counts no early training is out of date only with ``renews``.
+    ``assigns`` is ``lms.plugin.assign``.
     """
 
     lists_lms_completions = True
@@ -84,15 +61,13 @@ class TotaraPlugin:
         self,
         plugin: PluginClient,
         zone: str,
+        load_links: LoadLinks,
         capabilities: Sequence[str] = (),
         *,
-        assigns: bool | None = None,
+        assigns: bool = False,
         vpd: str = "",
-        renews: bool = False,
-        load_links: LoadLinks | None = None,
     ) -> None:
         self._keys = KeyTranslator(plugin.fetch_entries, load_links, is_guarded=True)
-        self._renews = renews
         self._assigns = assigns
         self._prefix = f"{vpd}-" if vpd else ""
         self._capabilities = capabilities
@@ -111,9 +86,6 @@ class TotaraPlugin:
             Finding(code, PREREQUISITE_ADVICE.get(code, "Totara does not meet one of the plugin's requirements."))
             for code in site["lacks"]
         ]
-        needed = ASSIGNMENTS_PROTOCOL_VERSION if self._assigns is False else MIN_PROTOCOL_VERSION
-        if site["protocol"] < needed:
-            findings.append(_PLUGIN_OLD)
         if site["time_zone"] != self._zone:
             findings.append(
                 Finding("time-zone", f"The site's time zone is {site['time_zone']}, but lms.time_zone is {self._zone}.")
@@ -121,11 +93,11 @@ class TotaraPlugin:
         return findings
 
     async def _list_missing_rights(self) -> str:
-        """Name every capability at once. Before protocol 9, a plugin that refuses the account cannot say which."""
+        """Name every capability at once. A plugin that is out of date may refuse to say which are missing."""
         needed = list(dict.fromkeys((*health.PLUGIN_CAPABILITIES, *self._capabilities)))
         where = "in the system context, or in the account's tenant"
         try:
-            report = await self._plugin.request("health", {"capabilities": needed})
+            (report,) = await self._plugin.request_all(PluginCall("health", {"capabilities": needed}))
         except LmsMisconfiguredError:
             return f"The service account lacks {needed[0]}. It needs all of {', '.join(needed)} {where}."
         missing = [item["subject"] for item in report["problems"] if item["code"] == health.CAPABILITY_MISSING]
@@ -135,18 +107,11 @@ class TotaraPlugin:
         """Ask the plugin for its version, Totara's, and the site's health."""
         site = await self._plugin.describe_site()
         version = f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}"
-        missing = [limit for protocol, limit in _ADDED_BY_PROTOCOL.items() if site["protocol"] < protocol]
-        if self._renews and site["protocol"] < STARTERS_PROTOCOL_VERSION:
-            missing.insert(0, "count training before an assignment or a renewal window")
-        limits = f"which cannot {', or '.join(missing)}" if missing else ""
-        if site["protocol"] < HEALTH_PROTOCOL_VERSION:
-            return PluginDescription(version, limits)
-        scope = {"prefix": self._prefix} if site["protocol"] >= ASSIGNMENTS_PROTOCOL_VERSION else {}
-        health_call = PluginCall("health", {"capabilities": list(self._capabilities), **scope})
+        health_call = PluginCall("health", {"capabilities": list(self._capabilities), "prefix": self._prefix})
         report, certifications = await self._plugin.request_all(health_call, PluginCall("certifications"))
         problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
         idnumbers = frozenset(item["idnumber"] for item in certifications["items"])
-        return await self._keys.describe(PluginDescription(version, limits, problems, idnumbers))
+        return await self._keys.describe(PluginDescription(version, problems, idnumbers))
 
     async def close(self) -> None:
         """Close connections."""
@@ -160,21 +125,17 @@ class TotaraPlugin:
         if not certifications:
             return []
         rows = [_completion_row(item) for item in certifications]
-        options = self._choose_options(await fetch_protocol_version(self._plugin))
-        return await self._send_rows("record_completions", rows, **options)
+        return await self._send_rows("record_completions", rows, assign=self._assigns)
 
     async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
         """Return what recording these completions would do. Recording sends no e-mails."""
         return await self._keys.send(certifications, self._preview_completions, REFUSED_PREVIEW)
 
     async def _preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
-        options = self._choose_options(
-            await require_protocol(self._plugin, LINKS_PROTOCOL_VERSION, "preview completions")
-        )
         previews: dict[int, CompletionPreview] = {}
         for batch in _batch_by_person(certifications):
             rows = [_completion_row(certifications[index]) for index in batch]
-            response = await self._plugin.request("preview_completions", {"rows": rows, **options})
+            response = await self._plugin.request("preview_completions", {"rows": rows, "assign": self._assigns})
             for index, item in zip(batch, response["outcomes"], strict=True):
                 previews[index] = CompletionPreview(item["outcome"], item["code"], item["assigns"])
         return [previews[index] for index in range(len(certifications))]
@@ -200,29 +161,18 @@ class TotaraPlugin:
         return await self._keys.send(certifications, self._withdraw_completions, REJECTED)
 
     async def _withdraw_completions(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        rows = [_completion_row(item) for item in certifications]
-        return await self._send_rows("withdraw_completions", await self._add_reasons(rows, certifications))
+        rows = [{**_completion_row(item), "reason": item.reason} for item in certifications]
+        return await self._send_rows("withdraw_completions", rows)
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Withdraw evidence by its reference."""
-        rows = [{"user": item.idnumber, "reference": item.reference} for item in evidence]
-        return await self._send_rows("withdraw_evidence", await self._add_reasons(rows, evidence))
-
-    async def _add_reasons(
-        self, rows: Sequence[Mapping[str, str]], items: Sequence[Certification | Evidence]
-    ) -> Sequence[Mapping[str, str]]:
-        """An older plugin would refuse the whole call for a field that it does not know."""
-        if (
-            not any(item.reason for item in items)
-            or await fetch_protocol_version(self._plugin) < PAGES_PROTOCOL_VERSION
-        ):
-            return rows
-        return [{**row, "reason": item.reason} for row, item in zip(rows, items, strict=True)]
+        rows = [{"user": item.idnumber, "reference": item.reference, "reason": item.reason} for item in evidence]
+        return await self._send_rows("withdraw_evidence", rows)
 
     @property
     def keeps_assigning(self) -> bool:
         """Whether the trust has people assigned when their training is recorded."""
-        return bool(self._assigns)
+        return self._assigns
 
     async def list_own_assignments(self, prefix: str) -> list[OwnAssignment]:
         """Return the individual assignments that recording training has made."""
@@ -233,8 +183,6 @@ class TotaraPlugin:
         return await self._keys.send(assignments, self._remove_assignments, REJECTED)
 
     async def _remove_assignments(self, assignments: Sequence[OwnAssignment]) -> list[OperationResult]:
-        if await fetch_protocol_version(self._plugin) < ASSIGNMENTS_PROTOCOL_VERSION:  # the site has been restored
-            return [OperationResult("rejected", "plugin-old")] * len(assignments)
         rows = [
             {"user": item.idnumber, "certification": item.certification, "id": item.lms_id, "effect": item.effect}
             for item in assignments
@@ -248,14 +196,6 @@ class TotaraPlugin:
     def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
         """Yield pages of completions, the bridge's evidence, and markers for those that a person removed."""
         return self._keys.read_training(partial(plugin_listing.list_training, self._plugin, prefix, idnumbers))
-
-    def _choose_options(self, protocol: int) -> dict[str, bool]:
-        """Return the inputs for recording completions, besides the rows."""
-        if protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
-            return {"assign": bool(self._assigns)}
-        if self._assigns is False:
-            raise LmsMisconfiguredError(_PLUGIN_OLD.sentence, _PLUGIN_OLD.code)
-        return {}
 
     async def _send_rows(
         self, operation: str, rows: Sequence[Mapping[str, str]], **options: bool

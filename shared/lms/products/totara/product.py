@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from shared.common.config_types.connections import Connection
-from shared.lms.product import Capability, Driver, Feed, FeedContent, Product, ReadLock
+from shared.lms.product import Capability, Driver, Feed, FeedContent, Product
 from shared.lms.products.totara.settings import GRAPHQL_DRIVER, TotaraSiteSettings
 from shared.lms.settings import Routing
 
@@ -66,25 +66,8 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence through the ESR Bridge plugin."""
 
     name = "totara-plugin"
-    capabilities = (
-        Capability.LEARNING
-        | Capability.LINKS
-        | Capability.RENEWS_ON_REQUEST
-        | Capability.ASSIGNS
-        | Capability.REPORTS_BASIS
-        | _HTTPS
-    )
+    capabilities = Capability.LEARNING | Capability.LINKS | Capability.ASSIGNS | _HTTPS
     companion = GraphqlDriver.name
-    upgrade_note = (
-        (
-            "a purge in Totara no longer withdraws training from ESR, and an extension no longer lengthens ESR's "
-            "expiry. The bridge needs plugin 5.0.0 to tell a deleted account from a lost one"
-        ),
-        (
-            "If the site has an earlier plugin, upgrade it first (lms-plugins/totara/README.md), and give its service "
-            "account moodle/site:viewfullnames."
-        ),
-    )
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.writers import create_plugin_writer
@@ -141,9 +124,6 @@ class StatusFeed(Feed[TotaraSiteSettings]):
 
     def get_interval_seconds(self, settings: TotaraSiteSettings) -> float:
         return settings.plugin.every_minutes * 60.0
-
-    def get_lock(self, vpd: str, settings: TotaraSiteSettings) -> ReadLock:
-        return ReadLock(vpd, "totara")  # must match earlier releases' lock name for rolling upgrades
 
 
 class Totara(Product):

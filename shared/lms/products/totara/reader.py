@@ -10,15 +10,7 @@ from shared.errors import LmsUnavailableError
 from shared.events import CertificationLink, ListedCertification, UnmappableEntry
 from shared.lms.contexts import ReaderContext
 from shared.lms.mapping_port import MappingList
-from shared.lms.products.totara.plugin_client import (
-    ASSIGNMENTS_PROTOCOL_VERSION,
-    CATALOGUE_PROTOCOL_VERSION,
-    CORRECTIONS_PROTOCOL_VERSION,
-    STARTERS_PROTOCOL_VERSION,
-    PluginCall,
-    PluginResponse,
-    create_plugin_client,
-)
+from shared.lms.products.totara.plugin_client import PluginCall, PluginResponse, create_plugin_client
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.reader_port import ReadStatus
 from shared.lms.requirement_feed import read_assignments
@@ -26,33 +18,29 @@ from shared.lms.status_feed import Catalogue, StatusPage, read_status_feed
 
 
 class StatusReader:
-    """Reads all statuses on the first poll and only changes afterwards.
-
-    A protocol 1 plugin reports no edits, removals or origins, and one before protocol 6 no basis.
-    """
+    """Reads all statuses on the first poll and only changes afterwards."""
 
     def __init__(self, context: ReaderContext[TotaraSiteSettings]) -> None:
         self._vpd = context.vpd
         self._store = context.store
         self._assignments = context.assignments
-        self._reads_basis = context.reads_basis
-        self._renews = context.renews and context.is_live and context.reads_basis
+        self._is_live = context.is_live
         self._get_mapped = context.get_mapped
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
         self._page_count = 0
         self._catalogue: PluginResponse = {}
-        self._mappings_digest: str | None = None
+        self._mappings_digest = ""
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, the catalogue and, once a day, the assignments."""
         self._page_count = 0
-        protocol = int((await self._plugin.describe_site(refresh=True))["protocol"])
+        await self._plugin.describe_site(refresh=True)
         entries = await self._plugin.fetch_entries()
-        fetch_page = partial(self._fetch_page, protocol, entries)
-        if not await read_status_feed(self._store, fetch_page, partial(self._list_catalogue, protocol), entries or ()):
+        fetch_page = partial(self._fetch_page, entries)
+        if not await read_status_feed(self._store, fetch_page, self._list_catalogue, entries):
             return True
-        if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
+        if self._assignments:
             await read_assignments(self._assignments, partial(self._plugin.request, "requirement_list"))
         return False
 
@@ -65,49 +53,33 @@ class StatusReader:
         """Close connections."""
         await self._plugin.close()
 
-    def _choose_operation(self, protocol: int) -> str:
-        if protocol >= ASSIGNMENTS_PROTOCOL_VERSION and self._reads_basis:
-            return "changes_with_basis"
-        return "changes" if protocol >= CORRECTIONS_PROTOCOL_VERSION else "standings"
-
-    async def _fetch_page(self, protocol: int, entries: Sequence[CertificationLink] | None, cursor: str) -> StatusPage:
-        operation = self._choose_operation(protocol)
-        params: dict[str, object] = {"cursor": cursor, "prefix": f"{self._vpd}-"}
-        if operation == "changes_with_basis":
-            params["with_basis"] = True
-        if self._renews and protocol >= STARTERS_PROTOCOL_VERSION:
+    async def _fetch_page(self, entries: Sequence[CertificationLink], cursor: str) -> StatusPage:
+        params: dict[str, object] = {"cursor": cursor, "prefix": f"{self._vpd}-", "with_basis": True}
+        if self._is_live:  # a renewal changes the site's records
             params["renew"] = list(self._get_mapped(entries))
         if self._page_count:
-            page = await self._plugin.request(operation, params)
+            page = await self._plugin.request("changes", params)
         else:  # most polls have a single page, and this saves them a request
-            calls = PluginCall(operation, params), PluginCall(_choose_catalogue(protocol))
+            calls = PluginCall("changes", params), PluginCall("catalogue")
             page, self._catalogue = await self._plugin.request_all(*calls)
         self._page_count += 1
-        self._mappings_digest = page.get("mappings_digest")
+        self._mappings_digest = page["mappings_digest"]
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
-    async def _list_catalogue(self, protocol: int) -> Catalogue:
+    async def _list_catalogue(self) -> Catalogue:
         if self._page_count > 1:  # a later page may name a new certification
-            self._catalogue = await self._plugin.request(_choose_catalogue(protocol))
+            self._catalogue = await self._plugin.request("catalogue")
         try:
-            if protocol >= CATALOGUE_PROTOCOL_VERSION:
-                listed = msgspec.json.decode(self._catalogue["records"], type=_ListedCatalogue)
-            else:
-                listed = msgspec.convert({"certifications": self._catalogue["items"]}, _ListedCatalogue)
+            listed = msgspec.json.decode(self._catalogue["records"], type=_ListedCatalogue)
         except msgspec.DecodeError:
             raise LmsUnavailableError("the plugin's catalogue cannot be read") from None
-        counts_early = protocol >= ASSIGNMENTS_PROTOCOL_VERSION
-        certifications = [replace(item, counts_early_renewals=counts_early) for item in listed.certifications]
+        certifications = [replace(item, counts_early_renewals=True) for item in listed.certifications]
         return Catalogue(certifications, listed.unmappable)
 
 
 class _ListedCatalogue(msgspec.Struct, frozen=True):
     certifications: tuple[ListedCertification, ...]
-    unmappable: tuple[UnmappableEntry, ...] = ()
-
-
-def _choose_catalogue(protocol: int) -> str:
-    return "catalogue" if protocol >= CATALOGUE_PROTOCOL_VERSION else "certifications"
+    unmappable: tuple[UnmappableEntry, ...]
 
 
 @lru_cache(maxsize=4096)
@@ -124,8 +96,8 @@ def _to_status(item: Mapping[str, str]) -> ReadStatus:
         completed_at=_share(item["completed_at"]),
         expires_on=_share(item["expires_on"]),
         window_opens_on=_share(item["window_opens_on"]),
-        replaces=item.get("replaces", ""),
-        origin=_share(item.get("origin", "")),
-        is_relisted=bool(item.get("relisted")),
-        basis=_share(item.get("basis", "")),
+        replaces=item["replaces"],
+        origin=_share(item["origin"]),
+        is_relisted=bool(item["relisted"]),
+        basis=_share(item["basis"]),
     )

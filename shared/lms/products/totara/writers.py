@@ -32,11 +32,10 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
     return TotaraPlugin(
         client,
         settings.time_zone,
+        context.records.load_links,
         capabilities,
-        assigns=settings.plugin.assign,
+        assigns=bool(settings.plugin.assign),
         vpd=context.vpd,
-        renews=context.renews,
-        load_links=context.load_links,
     )
 
 
@@ -44,7 +43,5 @@ def get_writer_client(context: Context) -> PluginClient:
     """Return the client with which a trust's writers call the plugin. They share its token and the plugin's version."""
     if NAME not in context.clients:
         secret = context.open_secret(context.settings.plugin_secret)
-        client = create_plugin_client(context.settings, secret, context.transport)
-        client.links_listed_accounts = context.links_listed_accounts
-        context.clients[NAME] = client
+        context.clients[NAME] = create_plugin_client(context.settings, secret, context.transport)
     return cast("PluginClient", context.clients[NAME])

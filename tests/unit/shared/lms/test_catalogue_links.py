@@ -38,7 +38,6 @@ def follow(*listings):
         pytest.param(["1=A 2=B", "1@5=B 2@5=A"], {1: "B", 2: "A"}, id="a replaced site"),
         pytest.param(["1=A", "1=OLD 2=A", "7=OLD 8=A"], {7: "A", 8: "A#2"}, id="a site that was migrated"),
         pytest.param(["0=A 0=B", "1=B 2=A", "1=C 2=D"], {1: "B", 2: "A"}, id="listed before IDs were known"),
-        pytest.param(["1=A", "1=B", "0=B", "1=B"], {1: "A"}, id="an older plugin in between"),
         pytest.param(["2=A 1=A"], {1: "A", 2: "A#2"}, id="duplicates"),
         pytest.param(["1=A 2=A 3=A#2"], {1: "A", 2: "A#2#2", 3: "A#2"}, id="an ID number like a key"),
     ],

@@ -15,6 +15,7 @@ from shared.lms.products.totara.plugin_client import GraphqlPluginClient, RestPl
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Certification
+from tests.support.lms.links import load_no_links
 from tests.support.lms.totara import CLOCK
 from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, ZOE
@@ -102,7 +103,10 @@ async def test_batches_that_are_too_large_are_sent_in_parts(tmp_path):
     site.settings.max_request_bytes = 2000
     assert await new_graphql(site).ensure_account(PEOPLE) == [APPLIED] * 40
     completions = [Certification(person.idnumber, "FIRE", "2026-10-01", "") for person in PEOPLE]
-    assert await TotaraPlugin(new_plugin(site), "Europe/London").record_completion(completions) == [APPLIED] * 40
+    assert (
+        await TotaraPlugin(new_plugin(site), "Europe/London", load_no_links).record_completion(completions)
+        == [APPLIED] * 40
+    )
     assert len(site.history()) == 40
 
 

@@ -9,12 +9,7 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import AccountLink, IdnumberChange, LoginMessage
 from shared.lms.products.moodle.accounts.adopt import BRIDGE_IDNUMBER
 from shared.lms.products.moodle.accounts.rules import is_sendable, normalise_account
-from shared.lms.products.moodle.plugin.client import (
-    DELETIONS_PROTOCOL_VERSION,
-    MAX_ROWS_PER_CALL,
-    PluginClient,
-    ReplyLostError,
-)
+from shared.lms.products.moodle.plugin.client import MAX_ROWS_PER_CALL, PluginClient, ReplyLostError
 from shared.lms.products.moodle.plugin.responses import Page, User, UserId
 from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, ListingUnsupportedError, OperationResult
 
@@ -22,9 +17,6 @@ MAX_SLOW_ROWS_PER_CALL: Final = 50
 """For rows that each hash a password and send an e-mail, or compare a user's training."""
 
 MAX_UPDATES_PER_CALL: Final = 250
-
-OPTIONAL_MIDDLE_NAMES_PROTOCOL_VERSION: Final = 5
-SUCCESSORS_PROTOCOL_VERSION: Final = 6
 
 
 class PluginAccounts:
@@ -75,16 +67,11 @@ class PluginAccounts:
     async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
         """Return the user IDs whose accounts are marked as deleted. Raises ListingUnsupportedError."""
         try:
-            site = await self._plugin.fetch_site()
+            await self._plugin.fetch_site()
         except LmsMisconfiguredError as error:
             if error.finding != "plugin-missing":
                 raise
             raise ListingUnsupportedError(error.sentence) from None
-        if site.protocol < DELETIONS_PROTOCOL_VERSION:
-            raise ListingUnsupportedError(
-                "The ESR Bridge plugin in Moodle is too old to recognise deleted accounts. Install the plugin from "
-                "this release."
-            )
         return {
             str(user.id)
             for rows in self._plugin.split([[{"id": to_user_id(lms_id)}] for lms_id in lms_ids])
@@ -121,12 +108,10 @@ class PluginAccounts:
 
     async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
         """Set accounts' own idnumbers."""
-        if any(change.successor_id for change in changes) and self._plugin.protocol < SUCCESSORS_PROTOCOL_VERSION:
-            await self._plugin.fetch_site()  # it may have been upgraded, or not asked yet
         rows = []
         for change in changes:
             row = {"id": to_user_id(change.lms_id), "idnumber": change.idnumber}
-            if change.successor_id and self._plugin.protocol >= SUCCESSORS_PROTOCOL_VERSION:
+            if change.successor_id:
                 row["successor"] = to_user_id(change.successor_id)
             rows.append(row)
         return await self._send_rows("set_idnumbers", rows)
@@ -147,17 +132,8 @@ class PluginAccounts:
 
     async def _save_accounts(self, accounts: Sequence[Account], size: int, *, creates: bool) -> list[OperationResult]:
         rows = [_to_row(account) for account in accounts if _can_send(account)]
-        if self._plugin.protocol < OPTIONAL_MIDDLE_NAMES_PROTOCOL_VERSION:
-            await self._add_stored_middle_names([row for row in rows if "middlename" not in row])
         results = iter(await self._change_accounts("save_accounts", rows, size, create=creates))
         return [next(results) if _can_send(item) else OperationResult("rejected", "value-invalid") for item in accounts]
-
-    async def _add_stored_middle_names(self, rows: Sequence[Json]) -> None:
-        """An older plugin always writes middle names, so an account with unknown ones is sent those that it has."""
-        found = await self.find_candidates([AccountSearchCriteria(row["user"]) for row in rows])
-        for row, candidates in zip(rows, found, strict=True):
-            names = {candidate.idnumber: candidate.middle_names for candidate in candidates}
-            row["middlename"] = names.get(row["user"]) or ""
 
     async def _change_accounts(
         self, function: str, rows: Sequence[object], size: int = MAX_ROWS_PER_CALL, **options: object

@@ -7,8 +7,6 @@ from shared.lms.account_settings import FieldMapping
 from shared.lms.finding import Finding
 from shared.lms.products.moodle.plugin.responses import Site
 
-MIN_PROTOCOL_VERSION: Final = 2
-
 CONFIDENTIAL_SOURCES: Final = {"ni_number": "NI numbers", "birth_date": "birth dates"}
 
 _FIELDS_PAGE: Final = "Site administration, Users, User profile fields"
@@ -16,8 +14,6 @@ _FIELDS_PAGE: Final = "Site administration, Users, User profile fields"
 
 def check_site(site: Site, fields: Sequence[FieldMapping], time_zone: str) -> Iterator[Finding]:
     """Yield what keeps the driver ``moodle-plugin`` from working."""
-    if site.protocol < MIN_PROTOCOL_VERSION:
-        yield Finding("plugin-missing", "The ESR Bridge plugin is out of date. Install the plugin from this release.")
     if capabilities := [name for name in site.lacks if name != "completion-off"]:
         message = f"The service account's role needs {', '.join(capabilities)}. Run the plugin's set-up again."
         yield Finding("right-missing", message)

@@ -7,8 +7,9 @@ from urllib.parse import urlencode
 import msgspec
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.plugin_protocol import require_protocol
 from shared.lms.products.moodle.form import Pairs
-from shared.lms.products.moodle.plugin.responses import Outcome, Page, Site
+from shared.lms.products.moodle.plugin.responses import Course, Outcome, Page, Site, Versioned
 from shared.lms.web_services.client import FIXED_VARIABLE_COUNT, MAX_FORM_BYTES, MoodleClient
 
 ResultT = TypeVar("ResultT")
@@ -16,9 +17,6 @@ PageT = TypeVar("PageT", bound=Page[Any])
 
 PREFIX: Final = "local_esrbridge_"
 SITE_FUNCTION: Final = f"{PREFIX}get_site"
-
-DELETIONS_PROTOCOL_VERSION: Final = 4
-"""From this version on, the plugin tells which accounts were deleted."""
 
 MAX_VARIABLES: Final = 5_000
 """The number of form variables that Moodle requires PHP to read."""
@@ -58,8 +56,6 @@ class PluginClient:
 
     def __init__(self, call: MoodleClient) -> None:
         self._call = call
-        self.protocol = 0
-        """The plugin's protocol version, once ``fetch_site`` has been called."""
         self.problem_codes: frozenset[str] = frozenset()
         """The problems that the last ``fetch_site`` found."""
 
@@ -69,19 +65,27 @@ class PluginClient:
 
     async def fetch_site(self) -> Site:
         """Describe the site. Later calls are as long as its PHP allows."""
-        site = await self.request("get_site", Site)
+        result = await self.request("get_site", object)
+        require_protocol("Moodle", _convert("get_site", result, Versioned).protocol)
+        site = _convert("get_site", result, Site)
         self._call.variables = min(site.maxvariables, MAX_VARIABLES)
-        self.protocol = site.protocol
         self.problem_codes = frozenset(problem.code for problem in site.problems)
         # The plugin lists no courses for a caller who lacks a capability, which does not mean that they are gone.
         return msgspec.structs.replace(site, courses=None) if set(site.lacks) - {"completion-off"} else site
+
+    async def list_courses(self, **params: bool) -> list[Course]:
+        """Return the courses. Each names the plugin's protocol, which is cheaper to ask for than the site's health."""
+        result = await self.request("list_courses", object, **params)
+        for course in _convert("list_courses", result, list[Versioned]):
+            require_protocol("Moodle", course.protocol)
+        return _convert("list_courses", result, list[Course])
 
     async def request(self, function: str, result_type: type[ResultT], **params: object) -> ResultT:
         """Call a function and return its result."""
         reply = await self._call.exchange(PREFIX + function, _encode(params))
         if reply.finding is not None and reply.finding.code == "function-unknown":
             raise LmsMisconfiguredError(
-                "The ESR Bridge plugin is not installed in Moodle, or is older than 2.0. Install the plugin from this "
+                "The ESR Bridge plugin is not installed in Moodle, or is out of date. Install the plugin from this "
                 "release and run its set-up (see docs/connecting/moodle.md).",
                 "plugin-missing",
             )
@@ -94,10 +98,7 @@ class PluginClient:
         if reply.verdict != "done":
             error_type = ReplyLostError if reply.verdict == "lost" else LmsUnavailableError
             raise error_type(f"the plugin's function {function} did not finish ({reply.verdict})")
-        try:
-            return msgspec.convert(reply.value, result_type)
-        except msgspec.ValidationError:
-            raise LmsUnavailableError(f"the result of the plugin's function {function} cannot be read") from None
+        return _convert(function, reply.value, result_type)
 
     async def send_rows(
         self, function: str, rows: Sequence[object], *, size: int = MAX_ROWS_PER_CALL, **options: object
@@ -137,6 +138,13 @@ class PluginClient:
             variables, length = variables + len(pairs), length + group_length
         if batch:
             yield batch
+
+
+def _convert(function: str, result: object, result_type: type[ResultT]) -> ResultT:
+    try:
+        return msgspec.convert(result, result_type)
+    except msgspec.ValidationError:
+        raise LmsUnavailableError(f"the result of the plugin's function {function} cannot be read") from None
 
 
 def _encode(params: Mapping[str, object]) -> Pairs:

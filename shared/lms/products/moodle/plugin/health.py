@@ -2,15 +2,8 @@
 
 from typing import Final
 
-from shared.lms.products.moodle.plugin.reader import BASIS_PROTOCOL_VERSION
 from shared.lms.products.moodle.plugin.responses import Problem, Site
 from shared.lms.writer_port import PluginDescription, SiteProblem, SiteWarning
-
-RESETS_PROTOCOL_VERSION: Final = 3
-"""From this version on, the plugin archives work, and resets only the accounts that the bridge names."""
-
-APPROVALS_PROTOCOL_VERSION: Final = 4
-"""From this version on, the bridge can list and approve the resets that wait."""
 
 _TASKS: Final = "Site administration, Server, Scheduled tasks"
 
@@ -74,12 +67,6 @@ _SENTENCES: Final = {
     ),
 }
 
-_OLD_PLUGIN: Final = SiteProblem(
-    "plugin-old",
-    "This release of the plugin deletes learners' work when it resets a course, also in plan mode. Install the plugin "
-    "from this release.",
-)
-
 _NO_REMINDERS: Final = SiteWarning(
     "reminders",
     "The plugin reminds nobody before their training expires.",
@@ -90,12 +77,10 @@ _NO_REMINDERS: Final = SiteWarning(
 
 def describe_site(site: Site) -> PluginDescription:
     """Return the plugin's version and the site's problems."""
-    problems = [_OLD_PLUGIN] if site.protocol < RESETS_PROTOCOL_VERSION else list(map(_describe_problem, site.problems))
+    problems = [_describe_problem(problem) for problem in site.problems]
     courses = None if site.courses is None else frozenset(site.courses)
-    is_limited = RESETS_PROTOCOL_VERSION <= site.protocol < BASIS_PROTOCOL_VERSION
-    limits = "which cannot report what a completion rests on" if is_limited else ""
-    warnings = [_NO_REMINDERS] if site.reminds is False else []
-    return PluginDescription(f"plugin protocol {site.protocol}", limits, problems, courses, warnings=warnings)
+    warnings = [] if site.reminds else [_NO_REMINDERS]
+    return PluginDescription(f"plugin protocol {site.protocol}", problems, courses, warnings=warnings)
 
 
 def _describe_problem(problem: Problem) -> SiteProblem:

@@ -1,8 +1,7 @@
 """Reads changes in people's course completions from the plugin."""
 
-from collections.abc import Mapping, Sequence
-from functools import partial
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -15,14 +14,6 @@ from shared.lms.reader_port import ReaderStore, ReadStatus
 from shared.lms.requirement_feed import AssignmentStore, read_assignments
 from shared.lms.status_feed import Catalogue, StatusPage, read_status_feed
 
-BASIS_PROTOCOL_VERSION: Final = 5
-"""From this version on, the feed has each completion's basis. An older plugin refuses a call that asks for it."""
-
-ENROLMENTS_PROTOCOL_VERSION: Final = 5
-
-CATALOGUE_PROTOCOL_VERSION: Final = 8
-"""From this version on, the plugin lists the courses that cannot be mapped. An older one refuses to be asked."""
-
 
 class StatusReader:
     """Reads all statuses on the first poll and only changes afterwards."""
@@ -33,27 +24,23 @@ class StatusReader:
         vpd: str,
         store: ReaderStore,
         *,
-        reads_basis: bool = True,
         assignments: AssignmentStore | None = None,
     ) -> None:
         self._plugin = plugin
         self._vpd = vpd
         self._store = store
         self._assignments = assignments
-        self._reads_basis = reads_basis
-        self._mappings_digest: str | None = None
+        self._mappings_digest = ""
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, the list of courses and, once a day, the enrolments."""
-        courses = await self._plugin.request("list_courses", list[Course])
-        protocol = courses[0].protocol if courses else (await self._plugin.fetch_site()).protocol
-        fetch_page = partial(self._fetch_page, has_basis=protocol >= BASIS_PROTOCOL_VERSION)
+        courses = await self._plugin.list_courses()
+        if not courses:
+            await self._plugin.fetch_site()  # nothing has shown the plugin's protocol yet
         entries = to_entries(map(_to_certification, courses))
-        if not await read_status_feed(
-            self._store, fetch_page, partial(self._list_catalogue, courses, protocol), entries
-        ):
+        if not await read_status_feed(self._store, self._fetch_page, self._list_catalogue, entries):
             return True
-        if self._assignments and protocol >= ENROLMENTS_PROTOCOL_VERSION:
+        if self._assignments:
             await read_assignments(self._assignments, self._list_requirements, resets_early=True)
         return False
 
@@ -66,9 +53,8 @@ class StatusReader:
         """Close connections."""
         await self._plugin.close()
 
-    async def _list_catalogue(self, courses: Sequence[Course], protocol: int) -> Catalogue:
-        if protocol >= CATALOGUE_PROTOCOL_VERSION:
-            courses = await self._plugin.request("list_courses", list[Course], withunmappable=True)
+    async def _list_catalogue(self) -> Catalogue:
+        courses = await self._plugin.list_courses(withunmappable=True)
         ordered = sorted(courses, key=lambda course: (course.idnumber, course.id))
         return Catalogue(
             [_to_certification(course) for course in ordered if course.mappable],
@@ -78,11 +64,10 @@ class StatusReader:
     async def _list_requirements(self, params: Mapping[str, str]) -> Mapping[str, Any]:
         return await self._plugin.request("list_requirements", dict[str, Any], **params)
 
-    async def _fetch_page(self, cursor: str, *, has_basis: bool) -> StatusPage:
-        params: dict[str, object] = {"prefix": f"{self._vpd}-", "cursor": cursor}
-        if has_basis and self._reads_basis:
-            params["withbasis"] = True
-        page = await self._plugin.request("get_changes", FeedPage, **params)
+    async def _fetch_page(self, cursor: str) -> StatusPage:
+        page = await self._plugin.request(
+            "get_changes", FeedPage, prefix=f"{self._vpd}-", cursor=cursor, withbasis=True
+        )
         self._mappings_digest = page.mappingsdigest
         statuses = [self._to_status(item) for item in page.items]
         return StatusPage(statuses, page.cursor, page.more, page.restarted)
@@ -98,7 +83,7 @@ class StatusReader:
             replaces=item.replaces,
             origin=item.origin,
             is_relisted=item.relisted,
-            basis=item.basis if self._reads_basis else "",
+            basis=item.basis,
             uncounted_on=item.uncounted,
             uncounted_basis=item.uncountedbasis,
         )

@@ -24,8 +24,14 @@ class Problem(msgspec.Struct, frozen=True):
     course: str
     used: bool
     count: int
-    detail: str = ""
+    detail: str
     """The name of the activity or the columns concerned. It is users' text."""
+
+
+class Versioned(msgspec.Struct, frozen=True):
+    """What is read of a site or a course first, because the form of the rest depends on it."""
+
+    protocol: int = 0
 
 
 class Site(msgspec.Struct, frozen=True):
@@ -36,10 +42,10 @@ class Site(msgspec.Struct, frozen=True):
     maxvariables: int
     lacks: list[str]
     fields: list[SiteField]
-    courses: list[str] | None = None
-    problems: list[Problem] = []
-    reminds: bool | None = None
-    """Whether learners are reminded before their training expires. Plugins before 6.0 do not say."""
+    courses: list[str] | None
+    problems: list[Problem]
+    reminds: bool
+    """Whether learners are reminded before their training expires."""
 
 
 class Course(msgspec.Struct, frozen=True):
@@ -48,12 +54,10 @@ class Course(msgspec.Struct, frozen=True):
     idnumber: str
     name: str
     period: str
-    protocol: int = 0
-    """The plugin's protocol version, from 5 on."""
-    id: int = 0
-    created: int = 0
-    visible: bool = True
-    mappable: bool = True
+    id: int
+    created: int
+    visible: bool
+    mappable: bool
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):
@@ -131,8 +135,8 @@ class Training(msgspec.Struct, frozen=True, gc=False):
     origin: Literal["bridge", "lms", ""]
     removed: bool
     replaces: str
-    calculated: bool = True
-    """Before protocol 4, the plugin does not say whether a course's period gave the expiry."""
+    calculated: bool
+    """Whether a course's period gave the expiry."""
 
     def to_observed(self) -> ObservedTraining:
         """Return the record as the port describes it."""
@@ -155,9 +159,9 @@ class Status(msgspec.Struct, frozen=True, gc=False):
     replaces: str
     origin: str
     relisted: bool
-    basis: str = ""
-    uncounted: str = ""
-    uncountedbasis: str = ""
+    basis: str
+    uncounted: str
+    uncountedbasis: str
 
 
 class Reset(msgspec.Struct, frozen=True, gc=False):
@@ -174,11 +178,11 @@ class Page(msgspec.Struct, Generic[ItemT], frozen=True):
     items: list[ItemT]
     cursor: str
     more: bool
-    restarted: bool = False
 
 
 class FeedPage(Page[Status], frozen=True):
     """A page of the change feed."""
 
-    mappingsdigest: str | None = None
-    """Of the trust's list of mappings. None before protocol 9."""
+    restarted: bool
+    mappingsdigest: str
+    """Of the trust's list of mappings."""

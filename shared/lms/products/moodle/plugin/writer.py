@@ -16,8 +16,8 @@ from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.moodle.plugin.accounts import PluginAccounts
 from shared.lms.products.moodle.plugin.checks import check_site
 from shared.lms.products.moodle.plugin.client import PluginClient
-from shared.lms.products.moodle.plugin.health import APPROVALS_PROTOCOL_VERSION, RESETS_PROTOCOL_VERSION, describe_site
-from shared.lms.products.moodle.plugin.responses import Course, Page, Reset, Training
+from shared.lms.products.moodle.plugin.health import describe_site
+from shared.lms.products.moodle.plugin.responses import Page, Reset, Training
 from shared.lms.reset_port import DueReset
 from shared.lms.writer_port import (
     Certification,
@@ -40,9 +40,7 @@ class MoodlePluginWriter(PluginAccounts):
 
     lists_lms_completions = True
 
-    def __init__(
-        self, plugin: PluginClient, fields: Sequence[FieldMapping], zone: str, load_links: LoadLinks | None = None
-    ) -> None:
+    def __init__(self, plugin: PluginClient, fields: Sequence[FieldMapping], zone: str, load_links: LoadLinks) -> None:
         super().__init__(plugin)
         self._fields = fields
         self._zone = zone
@@ -104,7 +102,7 @@ class MoodlePluginWriter(PluginAccounts):
         return await self._keys.read(partial(self._preview_resets, idnumbers))
 
     async def _preview_resets(self, idnumbers: Sequence[str]) -> list[DueReset]:
-        batches = self._plugin.split([[{"user": key}] for key in idnumbers]) if await self._has_resets() else ()
+        batches = self._plugin.split([[{"user": key}] for key in idnumbers])
         return [
             DueReset(*msgspec.structs.astuple(reset))
             for rows in batches
@@ -113,8 +111,6 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def set_managed_accounts(self, prefix: str, idnumbers: frozenset[str], *, is_planned: bool) -> None:
         """Send the difference from the site's own list, which a restore may have changed."""
-        if not await self._has_resets():
-            return
         listed = frozenset(await self._plugin.request("list_managed", list[str], prefix=prefix))
         for keys, is_managed in ((listed - idnumbers, False), (idnumbers - listed, True)):
             rows = [{"user": key} for key in sorted(keys)]
@@ -122,7 +118,7 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def list_waiting_resets(self, prefix: str) -> list[DueReset]:
         """Return the resets that wait for approval, unless the site's last report had none."""
-        if not await self._has_resets(APPROVALS_PROTOCOL_VERSION) or "resets-waiting" not in self._plugin.problem_codes:
+        if "resets-waiting" not in self._plugin.problem_codes:
             return []
         return await self._keys.read(partial(self._list_waiting_resets, prefix))
 
@@ -135,8 +131,7 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def approve_resets(self, resets: Sequence[DueReset]) -> None:
         """Approve those of these resets that still wait with the same day."""
-        if resets and await self._has_resets(APPROVALS_PROTOCOL_VERSION):
-            await self._keys.send(resets, self._approve_resets, None)
+        await self._keys.send(resets, self._approve_resets, None)
 
     async def _approve_resets(self, resets: Sequence[DueReset]) -> list[None]:
         for rows in self._plugin.split([[_to_row(reset)] for reset in resets]):
@@ -145,10 +140,9 @@ class MoodlePluginWriter(PluginAccounts):
 
     async def undo_resets(self, prefix: str) -> None:
         """Stop managing the accounts, and put back their work wherever that is possible."""
-        if await self._has_resets():
-            await self.set_managed_accounts(prefix, frozenset(), is_planned=False)
-            async for _ in self._plugin.fetch_pages("undo_resets", Page[object], prefix=prefix):
-                pass
+        await self.set_managed_accounts(prefix, frozenset(), is_planned=False)
+        async for _ in self._plugin.fetch_pages("undo_resets", Page[object], prefix=prefix):
+            pass
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Add items to people's training pages. An existing reference is updated rather than duplicated."""
@@ -178,14 +172,9 @@ class MoodlePluginWriter(PluginAccounts):
             async for page in self._plugin.fetch_pages("list_training", Page[Training], prefix=prefix, keys=keys):
                 yield [record.to_observed() for record in page.items]
 
-    async def _fetch_entries(self) -> list[CertificationLink] | None:
-        courses = await self._plugin.request("list_courses", list[Course])
-        if not all(course.id for course in courses):
-            return None
+    async def _fetch_entries(self) -> list[CertificationLink]:
+        courses = await self._plugin.list_courses()
         return [CertificationLink(course.id, course.created, course.idnumber) for course in courses]
-
-    async def _has_resets(self, version: int = RESETS_PROTOCOL_VERSION) -> bool:
-        return (self._plugin.protocol or (await self._plugin.fetch_site()).protocol) >= version
 
 
 _Previewed = Literal["certified", "history", "held", "refused"]

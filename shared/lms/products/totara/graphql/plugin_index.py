@@ -6,16 +6,10 @@ from datetime import UTC, date, datetime, time
 from typing import Any, Final, Literal
 from zoneinfo import ZoneInfo
 
-from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.graphql.match import match_accounts
-from shared.lms.products.totara.plugin_client import (
-    LINKS_PROTOCOL_VERSION,
-    MAX_LIGHT_ROWS_PER_CALL,
-    PluginClient,
-    fetch_protocol_version,
-)
+from shared.lms.products.totara.plugin_client import MAX_LIGHT_ROWS_PER_CALL, PluginClient
 from shared.lms.products.totara.users import read_user
 from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
@@ -31,7 +25,6 @@ class PluginAccountCache:
         self._link = link
         self._zone = ZoneInfo(zone)
         self._users: dict[str, Candidate] = {}
-        self._has_links = False
 
     def get(self, idnumber: str) -> Candidate | None:
         """Return the cached account with this idnumber, or None."""
@@ -87,8 +80,6 @@ class PluginAccountCache:
     async def find_linked_accounts(self, keys: Collection[str]) -> dict[str, Candidate]:
         """Return those of these accounts that have kept an idnumber of their own, by key."""
         sought = sorted(set(keys) - {""})
-        if not sought or not await self._supports_links():
-            return {}
         accounts = await self.fetch_accounts_by("idnumbers", sought)
         return {item.idnumber: item for item in accounts if item.idnumber and item.own_idnumber is not None}
 
@@ -98,11 +89,6 @@ class PluginAccountCache:
         for start in range(0, len(values), MAX_LIGHT_ROWS_PER_CALL):
             accounts += await self._fetch_accounts({name: values[start : start + MAX_LIGHT_ROWS_PER_CALL]})
         return accounts
-
-    async def _supports_links(self) -> bool:
-        """Ask an old plugin every time, so that an upgrade is noticed. A downgrade makes the next request fail."""
-        self._has_links = self._has_links or await fetch_protocol_version(self._plugin) >= LINKS_PROTOCOL_VERSION
-        return self._has_links
 
     def _build_query(self, sought: Sequence[AccountSearchCriteria]) -> dict[str, Any]:
         numbers = {person.employee_number for person in sought}
@@ -122,13 +108,7 @@ class PluginAccountCache:
         }
 
     async def _fetch_accounts(self, params: Mapping[str, Any]) -> list[Candidate]:
-        try:
-            response = await self._plugin.request(
-                "linked_accounts" if await self._supports_links() else "accounts", params
-            )
-        except LmsMisconfiguredError:
-            self._has_links = False
-            raise
+        response = await self._plugin.request("accounts", params)
         return [plugin_listing.read_account(account, self._zone) for account in response["items"]]
 
 

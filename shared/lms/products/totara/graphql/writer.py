@@ -117,16 +117,12 @@ class TotaraGraphql(PluginAccountOperations):
         return self._index.list_accounts(prefix)
 
     async def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
-        """Yield pages of all accounts. If the plugin cannot list them, the API does, and the plugin adds details."""
-        if await self.can_link():
-            async for page in super().list_site_accounts():
-                yield page
+        """Yield pages of all accounts. Without the plugin, the API lists them with fewer details."""
+        if isinstance(self._index, AccountCache):
+            yield [account for account in await self._index.reload() if account.lms_id not in PROTECTED_USER_IDS]
             return
-        cache = self._index if isinstance(self._index, AccountCache) else AccountCache(self._call, self._zone.key)
-        accounts = [account for account in await cache.reload() if account.lms_id not in PROTECTED_USER_IDS]
-        if isinstance(self._index, PluginAccountCache):
-            accounts = await self._index.fetch_accounts_by("ids", [account.lms_id for account in accounts])
-        yield accounts
+        async for page in super().list_site_accounts():
+            yield page
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Set an account's idnumber, replacing any existing value."""

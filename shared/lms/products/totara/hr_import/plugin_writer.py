@@ -53,9 +53,7 @@ class PluginHrImport(HrImport, PluginAccountOperations):
         return self._index.list_accounts(prefix)
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
-        """Set an account's idnumber and let HR Import update it. An older plugin cannot."""
-        if not await self.can_link():
-            return await super().adopt(lms_id, idnumber, instead_of=instead_of)
+        """Set an account's idnumber and let HR Import update it."""
         (result,) = await self.set_idnumbers([IdnumberChange(lms_id, idnumber, is_imported=True)])
         return result
 
@@ -73,6 +71,4 @@ class PluginHrImport(HrImport, PluginAccountOperations):
         return await self._index.fetch_accounts_by("idnumbers", keys)
 
     async def _read_jobs(self, keys: Sequence[str]) -> Sequence[ExistingJob]:
-        if keys and await self.can_link():
-            return await self.list_jobs(keys)
-        return []
+        return await self.list_jobs(keys)

@@ -22,6 +22,7 @@ from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Candidate
+from tests.support.lms.links import load_no_links
 from tests.unit.shared.lms.conformance.rigs import LEARNER, OTHER_TRUSTS_LEARNER, LearningSite, Rig
 
 KNOWN = "known-account"
@@ -108,7 +109,7 @@ async def open_plugin_writer(
     site: SandboxMoodle, fields: Sequence[FieldMapping] = FIELDS, *, token: str = TOKEN
 ) -> AsyncIterator[MoodlePluginWriter]:
     """Yield the driver ``moodle-plugin``."""
-    writer = MoodlePluginWriter(create_plugin_client(site, token), fields, LONDON.key)
+    writer = MoodlePluginWriter(create_plugin_client(site, token), fields, LONDON.key, load_no_links)
     try:
         yield writer
     finally:

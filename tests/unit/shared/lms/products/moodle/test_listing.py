@@ -10,8 +10,6 @@ import pytest
 
 from sandbox.moodle.access import FUNCTIONS, PLUGIN
 from sandbox.moodle.http import create_app
-from sandbox.moodle.plugin import ask
-from sandbox.moodle.plugin import listing as plugin_listing
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from shared.errors import LmsMisconfiguredError
 from shared.lms.products.moodle import listing
@@ -119,14 +117,8 @@ async def test_whole_site_is_listed_in_pages_without_the_service_account(site, d
     assert {account.username for account in accounts} - known == {"u0", "u1", "u2", *(f"old{n}" for n in range(5))}
 
 
-@pytest.mark.parametrize("is_installed", [True, False])
-async def test_deleted_accounts_need_plugin_4(site, driver, monkeypatch, is_installed):
-    monkeypatch.setattr(plugin_listing, "PROTOCOL", 3)
-    monkeypatch.delitem(ask._OPERATIONS, "deleted")
-    if is_installed:
-        site.plugin.set_up()
-    else:
-        site.offer(*FUNCTIONS)
+async def test_deleted_accounts_need_the_plugin(site, driver):
+    site.offer(*FUNCTIONS)
     async with open_plugin_writer(site) as writer:
         for accounts in (driver, writer):
             with pytest.raises(ListingUnsupportedError, match="nstall"):
@@ -137,6 +129,8 @@ async def test_deleted_accounts_need_plugin_4(site, driver, monkeypatch, is_inst
     ("kind", "origin", "listed"),
     [("certification", "bridge", ""), ("certification", "lms", "2027-03-02"), ("evidence", "bridge", "2027-03-02")],
 )
-def test_older_plugin_cannot_tell_whether_a_copy_has_the_bridges_expiry(kind, origin, listed):
-    record = Training("999-1", kind, "FIRE", "2026-03-02", "2027-03-02", origin, removed=False, replaces="")
+def test_expiry_that_a_period_gave_to_a_copy_is_not_compared(kind, origin, listed):
+    record = Training(
+        "999-1", kind, "FIRE", "2026-03-02", "2027-03-02", origin, removed=False, replaces="", calculated=True
+    )
     assert record.to_observed().expires_on == listed

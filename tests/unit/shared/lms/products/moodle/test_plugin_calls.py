@@ -155,24 +155,20 @@ async def test_capability_that_is_taken_away_stops_the_work_instead_of_rejecting
     assert caught.value.finding == "right-missing"
 
 
-@pytest.mark.parametrize(("protocol", "reads"), [(4, 1), (5, 0)])
-async def test_unknown_middle_names_are_kept_and_only_an_old_plugin_needs_a_read(site, monkeypatch, protocol, reads):
-    monkeypatch.setattr(listing, "PROTOCOL", protocol)
+async def test_unknown_middle_names_are_kept_without_a_read(site):
     (account,) = build_accounts(1)
     async with open_plugin_writer(site) as writer:
         await writer.check()
         await writer.ensure_account([replace(account, middle_names="Ann")])
         site.calls.clear()
         await writer.update_account([replace(account, last_name="Renamed")])
-        assert len(list_calls(site, "find_accounts")) == reads
+        assert not list_calls(site, "find_accounts")
         stored = await writer.find_account(account.idnumber)
     assert (stored.middle_names, stored.last_name) == ("Ann", "Renamed")
 
 
-@pytest.mark.parametrize(("protocol", "code"), [(5, ""), (6, "unknown-account")])
-async def test_successor_is_named_only_to_a_plugin_that_accepts_one(writer, monkeypatch, protocol, code):
-    monkeypatch.setattr(listing, "PROTOCOL", protocol)
+async def test_successor_must_exist(writer):
     (created,) = await writer.ensure_account(build_accounts(1))
     change = IdnumberChange(created.lms_id, "closed", is_imported=False, successor_id="9999")
     (result,) = await writer.set_idnumbers([change])
-    assert result.code == code
+    assert result.code == "unknown-account"

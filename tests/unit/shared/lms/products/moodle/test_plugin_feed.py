@@ -6,7 +6,8 @@ import pytest
 
 from sandbox.moodle.plugin import comparison, feed
 from shared.common.clock import LONDON, FixedClock
-from shared.errors import LmsBusyError
+from shared.errors import LmsBusyError, LmsMisconfiguredError
+from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.reader import StatusReader
 from shared.lms.reader_port import Changes, ReadStatus
 from tests.unit.shared.lms.conformance.rig_moodle import create_plugin_client, open_plugin_writer
@@ -125,17 +126,27 @@ async def test_busy_lock_loses_no_change(site, read):
     assert summarise(await read()) == [("certified", FIRE.completed_on)]
 
 
-async def test_rows_with_a_basis_are_read_again_once_by_an_upgraded_bridge(site, monkeypatch):
-    monkeypatch.setattr(feed, "MAX_ROWS_PER_PAGE", 1)
-    for name in ("FIRST", "SECOND"):
-        course = site.courses.add(name, 0, named=["quiz"])
-        site.courses.enrol(course, LEARNER_ID)
-        site.courses.attempt(course, LEARNER_ID, "quiz", is_pass=True)
+@pytest.mark.parametrize("courses", [[], [{"idnumber": "FIRE", "name": "Fire", "period": ""}]])
+async def test_outdated_plugin_is_not_polled_whatever_it_leaves_out(read, monkeypatch, courses):
+    results = {"list_courses": courses, "get_site": {"protocol": 2}}
+
+    async def request(_client, function, _result_type):
+        return results[function]
+
+    with monkeypatch.context() as patch:
+        patch.setattr(PluginClient, "request", request)
+        with pytest.raises(LmsMisconfiguredError, match="Install the plugin") as caught:
+            await read()
+    assert caught.value.finding == "plugin-old"
+    assert (await read()).statuses
+
+
+async def test_cursor_with_too_few_numbers_restarts_the_feed(site):
     store = Store()
-    bases = []
-    for reads_basis in (False, True, True):
-        reader = StatusReader(create_plugin_client(site), VPD, store, reads_basis=reads_basis)
-        await reader.read()
-        await reader.close()
-        bases.append([status.basis for status in store.changes.statuses])
-    assert bases == [["", "", ""], ["attempt", "attempt"], []]
+    reader = StatusReader(create_plugin_client(site), VPD, store)
+    await reader.read()
+    first = summarise(store.changes)
+    store.changes = Changes(store.changes.cursor.rpartition(".")[0])
+    await reader.read()
+    await reader.close()
+    assert (summarise(store.changes), store.changes.is_full) == (first, True)

@@ -16,8 +16,9 @@ SETTINGS = {
 
 
 def describe(code, **keys):
-    reported = {"code": code, "course": "FIRE", "used": True, "count": 1, **keys}
-    site = {"protocol": 5, "timezone": "", "maxvariables": 1000, "lacks": [], "fields": [], "problems": [reported]}
+    reported = {"code": code, "course": "FIRE", "used": True, "count": 1, "detail": "", **keys}
+    site = {"protocol": 9, "timezone": "", "maxvariables": 1000, "lacks": [], "fields": [], "courses": []}
+    site |= {"reminds": True, "problems": [reported]}
     (problem,) = describe_site(msgspec.convert(site, Site)).problems
     return problem
 
@@ -32,5 +33,5 @@ def test_course_that_cannot_be_renewed_is_named_with_its_activity_and_setting(co
 
 
 @pytest.mark.parametrize(("code", "course"), [("criteria-recur", "FIRE"), ("enrolment-off", ""), ("newer", "")])
-def test_plugin_need_not_send_a_detail(code, course):
+def test_only_some_problems_make_a_course_unrenewable(code, course):
     assert describe(code).unrenewable == course

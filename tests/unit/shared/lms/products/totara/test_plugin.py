@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from time import monotonic
 from unittest.mock import Mock
@@ -12,7 +13,7 @@ from graphql import build_schema, parse, validate
 from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON
-from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import AccountLink
 from shared.lms.products.totara import plugin_client
@@ -22,7 +23,6 @@ from shared.lms.products.totara.plugin_client import (
     OPERATIONS,
     SITE_CACHE_SECONDS,
     _build_document,
-    fetch_protocol_version,
 )
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import (
@@ -32,6 +32,7 @@ from shared.lms.writer_port import (
     ListingUnsupportedError,
     OperationResult,
 )
+from tests.support.lms.links import load_no_links
 from tests.support.lms.totara import CLOCK
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
@@ -48,7 +49,7 @@ async def site(tmp_path: Path) -> SandboxTotara:
 
 @pytest.fixture
 def driver(site: SandboxTotara) -> TotaraPlugin:
-    return TotaraPlugin(new_plugin(site), "Europe/London", assigns=True)
+    return TotaraPlugin(new_plugin(site), "Europe/London", load_no_links, assigns=True)
 
 
 def completion(day: str, certification: str = "FIRE", idnumber: str = ZOE.idnumber) -> Certification:
@@ -114,48 +115,39 @@ async def test_evidence_is_there_once_and_follows_a_correction(site: SandboxTota
 async def test_call_has_at_most_four_certifications_and_results_keep_their_order(site: SandboxTotara) -> None:
     plugin = Mock(wraps=new_plugin(site))
     names = ["Z", "IG", "A", "B", "FIRE", "C"]
-    results = await TotaraPlugin(plugin, "Europe/London", assigns=True).record_completion(
+    results = await TotaraPlugin(plugin, "Europe/London", load_no_links, assigns=True).record_completion(
         [completion("2026-10-01", name) for name in names]
     )
     assert [name for name, result in zip(names, results, strict=True) if result == APPLIED] == ["IG", "FIRE"]
     assert [len(call.args[1]["rows"]) for call in plugin.request.call_args_list] == [4, 2]
 
 
-async def test_old_plugin_assigns_unless_the_trust_forbids_it(site: SandboxTotara) -> None:
-    site.settings.plugin_protocol = 5
-    forbidding = TotaraPlugin(new_plugin(site), "Europe/London", assigns=False)
-    assert [finding.code for finding in await forbidding.check()] == ["plugin-old"]
-    with pytest.raises(LmsMisconfiguredError):
-        await forbidding.record_completion([completion("2026-10-01")])
-    assert site.completions() == []
-    unset = TotaraPlugin(new_plugin(site), "Europe/London")
-    assert await unset.record_completion([completion("2026-10-01")]) == [APPLIED]
-    assert "without assigning" in (await unset.describe_plugin()).limits
-
-
-async def test_old_plugin_still_records_but_cannot_list(site: SandboxTotara, driver: TotaraPlugin) -> None:
-    site.settings.plugin_protocol = 1
-    assert await driver.check() == []
-    assert await driver.record_completion([completion("2026-10-01")]) == [APPLIED]
-    for listing in (driver.list_training("999-"), new_graphql(site, plugin=new_plugin(site)).list_accounts("999-")):
-        with pytest.raises(ListingUnsupportedError, match="Install the plugin"):
-            await anext(listing)
-
-
-@pytest.mark.parametrize("has_plugin", [True, False])
-async def test_site_is_listed_without_links(site: SandboxTotara, *, has_plugin: bool) -> None:
-    site.settings.plugin_protocol = 2
+async def test_site_is_listed_without_the_plugin(site: SandboxTotara) -> None:
     site.add_user(username="old", email="old@trust.example")
-    plugin = Mock(wraps=new_plugin(site))
-    accounts = new_graphql(site, plugin=plugin if has_plugin else None)
+    accounts = new_graphql(site)
     listed = {account.username: account.email async for page in accounts.list_site_accounts() for account in page}
     assert listed.keys() - {"apiservice"} == {"zoe", "tom", "old"}
-    assert listed["old"] == ("old@trust.example" if has_plugin else "")
-    assert await accounts.update_account([ZOE]) == [APPLIED]
+    assert not listed["old"]
     assert not await accounts.can_link()
     with pytest.raises(ListingUnsupportedError, match="nstall the"):
         await accounts.link_accounts([AccountLink("999-3", "6")])
-    assert {call.args[0] for call in plugin.request.call_args_list} <= {"site", "accounts"}
+
+
+async def test_outdated_plugin_is_sent_nothing_until_it_is_upgraded(site: SandboxTotara, driver: TotaraPlugin) -> None:
+    site.settings.plugin_protocol = 8
+    accounts = new_graphql(site, plugin=new_plugin(site))
+    calls = (
+        partial(driver.record_completion, [completion("2026-10-01")]),
+        partial(driver.add_evidence, [Evidence(ZOE.idnumber, "77", "Blood Transfusion", "2026-10-01", "")]),
+        partial(accounts.update_account, [replace(ZOE, last_name="Married")]),
+    )
+    assert [finding.code for finding in await driver.check()] == ["plugin-old"]
+    for call in calls:
+        with pytest.raises(LmsMisconfiguredError, match="Install the plugin"):
+            await call()
+    assert (site.completions(), site.evidence()) == ([], [])
+    site.settings.plugin_protocol = 9
+    assert [await call() for call in calls] == [[APPLIED]] * 3
 
 
 async def test_hr_import_reports_a_linked_account_by_its_key_after_a_restart(tmp_path: Path) -> None:
@@ -220,29 +212,18 @@ async def test_with_the_plugin_people_are_found_without_reading_everybody(site: 
     assert site.users()[1]["lastname"] == "Changed"
 
 
-async def test_plugin_without_a_health_report_says_so(site: SandboxTotara, driver: TotaraPlugin) -> None:
-    site.settings.plugin_protocol, site.settings.cron_stopped = 3, True
-    description = await driver.describe_plugin()
-    assert ("health" in description.limits, description.problems) == (True, ())
-    site.plugin.upgrade()
-    assert await driver.check() == []  # as after every failure
-    description = await driver.describe_plugin()
-    assert (description.limits, [problem.code for problem in description.problems]) == ("", ["cron-stopped"])
-
-
 async def test_version_is_asked_for_again_after_a_while_or_a_failure(site: SandboxTotara, monkeypatch) -> None:
     plugin = new_plugin(site)
-    site.settings.plugin_protocol = 4
-    assert await fetch_protocol_version(plugin) == 4
-    site.settings.plugin_protocol = 5
-    assert await fetch_protocol_version(plugin) == 4
+    await plugin.describe_site()
+    site.settings.plugin_protocol = 10
+    assert (await plugin.describe_site())["protocol"] == 9
     later = monotonic() + SITE_CACHE_SECONDS
     monkeypatch.setattr(plugin_client, "monotonic", lambda: later)
-    assert await fetch_protocol_version(plugin) == 5
-    site.settings.plugin_protocol = 3
-    with pytest.raises(LmsUnavailableError):
-        await plugin.request("health", {"capabilities": []})
-    assert await fetch_protocol_version(plugin) == 3
+    assert (await plugin.describe_site())["protocol"] == 10
+    site.settings.plugin_protocol = 11
+    with pytest.raises(LmsMisconfiguredError):
+        await plugin.request("health", {"unknown": True})
+    assert (await plugin.describe_site())["protocol"] == 11
 
 
 @pytest.mark.parametrize("capability", ["moodle/site:viewfullnames", "moodle/user:viewhiddendetails"])
@@ -257,18 +238,8 @@ async def test_hidden_fields_are_written_but_not_verified(site: SandboxTotara, c
         await anext(accounts.list_accounts("999-"))
 
 
-async def test_deleted_accounts_need_plugin_5(site: SandboxTotara, driver: TotaraPlugin) -> None:
-    site.settings.plugin_protocol, site.settings.cron_stopped = 4, True
-    description = await driver.describe_plugin()
-    assert ("deleted" in description.limits, len(description.problems)) == (True, 1)
-    for is_installed, plugin in ((True, new_plugin(site)), (False, new_plugin(site)), (False, None)):
-        site.settings.plugin = is_installed
+async def test_deleted_accounts_need_the_plugin(site: SandboxTotara) -> None:
+    site.settings.plugin = False
+    for plugin in (new_plugin(site), None):
         with pytest.raises(ListingUnsupportedError, match="nstall"):
             await new_graphql(site, plugin=plugin).find_deleted_accounts(["4"])
-
-
-@pytest.mark.parametrize("renews", [False, True])
-async def test_plugin_6_is_old_only_under_the_new_defaults(site: SandboxTotara, renews: bool) -> None:
-    site.settings.plugin_protocol = 6
-    driver = TotaraPlugin(new_plugin(site), "Europe/London", renews=renews)
-    assert (bool((await driver.describe_plugin()).limits), await driver.check()) == (renews, [])
