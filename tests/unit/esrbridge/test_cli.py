@@ -13,7 +13,7 @@ from esrbridge.cli import app
 LOADED_SERVICES_SCRIPT = """
 import importlib, sys
 from esrbridge.cli import LazyCommands
-LazyCommands()["admin", "serve"]
+LazyCommands("admin")["serve"]
 importlib.import_module("services.{service}.main")
 importlib.import_module("shared.platform.features.declaration").load_service("{service}")
 print(*sorted({{name.split(".")[1] for name in sys.modules if name.startswith("services.")}}))
