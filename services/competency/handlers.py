@@ -124,7 +124,7 @@ class CompetencyHandlers:
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Store people's states, rejected withdrawals and ESR's confirmations, and derive the people affected."""
-        received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+        received = [events.decode(message.type, message.body) for message in messages]
         listings = [event for event in received if isinstance(event, events.CertificationsListed)]
         if listings:
             await self._on_certifications_listed(listings)

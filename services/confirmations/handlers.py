@@ -55,11 +55,7 @@ class ConfirmationHandlers:
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Store sent items and other events, then match the items to confirmations that arrived first."""
-        received = [
-            (events.decode(message.type, message.body), self._published_at(message))
-            for message in messages
-            if message.type in events.TYPES
-        ]
+        received = [(events.decode(message.type, message.body), self._published_at(message)) for message in messages]
         sent = [(event, published_at) for event, published_at in received if isinstance(event, events.CompletionSent)]
         completed = [
             event

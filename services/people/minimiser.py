@@ -34,7 +34,7 @@ class Minimiser:
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Minimise whatever the completed files and earlier ones have stored, and delete posts that match nobody."""
-        received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+        received = [events.decode(message.type, message.body) for message in messages]
         for event in received:
             if isinstance(event, events.FileCompleted) and event.cause.stream == FEED_STREAM:
                 await self._minimise_trust(event.vpd, event.cause.file_no)

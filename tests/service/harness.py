@@ -7,16 +7,19 @@ from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import httpx2
 import uvicorn
 from fastapi import FastAPI
 from sqlalchemy.engine import make_url
 
+from shared.common.credentials import RELAY_HEADER, RELAY_KEY_HEADER
 from shared.common.structured_logging import configure_logging
 from shared.config import BridgeConfig
 from shared.db.migrate import login
 from shared.platform.service.runtime import make_app
+from shared.settings.config_source import StaticConfigSource
 from shared.settings.environment import Settings
 from tests.support.cli import run_cli
 from tests.support.serving import open_listener
@@ -24,16 +27,22 @@ from tests.support.trust_settings import build_trust_config
 from tests.support.waiting import eventually
 
 TOKEN = "a token for tests"
+RELAY_KEY = "the key with which the console vouches for its users"
 TRUSTS = ("991", "992")
 
 
 @dataclass(frozen=True, slots=True)
 class RunningService:
-    """A running service. ``client`` sends the token and ``anonymous`` sends none."""
+    """A running service.
+
+    ``client`` sends the shared token, and ``anonymous`` sends none. ``relayed`` calls as the console does for a user
+    whom it has verified, so it may decide, unless the service follows its settings.
+    """
 
     app: FastAPI
     client: httpx2.AsyncClient
     anonymous: httpx2.AsyncClient
+    relayed: httpx2.AsyncClient
 
     async def wait_for_json(self, path: str, accept: Callable[[Any], object]) -> Any:
         """Poll a route until ``accept`` is true of its body. Health routes have a body with status 503 too."""
@@ -81,14 +90,23 @@ async def running(
     )
     if not follows:
         config = config or BridgeConfig(trusts=tuple(build_trust_config(vpd=vpd) for vpd in TRUSTS))
-    app = make_app(service, import_module(f"services.{service}.main").build, settings, config)
+    with patch("shared.platform.service.runtime.StaticConfigSource", _create_static_source):
+        app = make_app(service, import_module(f"services.{service}.main").build, settings, config)
+    vouched = bearer(token) | {RELAY_HEADER: "console", RELAY_KEY_HEADER: RELAY_KEY}
     transport = httpx2.ASGITransport(app, raise_app_exceptions=False)
     async with (
         app.router.lifespan_context(app),
         httpx2.AsyncClient(transport=transport, base_url="http://service", headers=bearer(token)) as client,
         httpx2.AsyncClient(transport=transport, base_url="http://service") as anonymous,
+        httpx2.AsyncClient(transport=transport, base_url="http://service", headers=vouched) as relayed,
     ):
-        yield RunningService(app, client, anonymous)
+        yield RunningService(app, client, anonymous, relayed)
+
+
+def _create_static_source(config: BridgeConfig) -> StaticConfigSource:
+    source = StaticConfigSource(config)
+    source.relay_key = RELAY_KEY
+    return source
 
 
 def bearer(token: str) -> dict[str, str]:

@@ -5,7 +5,7 @@ from typing import Any
 
 from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_report
-from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 FOLDER = "/srv/esr"
 NAME = "CS_951_CST_CSC_20260309_00000006.DAT"
@@ -15,7 +15,8 @@ NO_ISSUES: dict[str, Any] = {
     "files": [{**FILE, "accounted": {"applied": 1, "unchanged": 1, "dead_lettered": 1}}],
     "late_steps": [], "absent": [], "needs_somebody": [], "dead_letters": {}, "dead_letter_list": [], "findings": [],
     "people": {}, "accounts": {}, "operator": {}, "certifications": {}, "evidence": {}, "completions": {},
-    "acknowledged": [], "decisions": {},
+    "acknowledged": [], "decisions": {}, "outcomes": [],
+    "tasks": {"open": 0, "due_today": 0, "overdue": 0, "set_aside": 0, "owners": {}, "kinds": {}},
 }  # fmt: skip
 
 
@@ -30,6 +31,4 @@ def printed(**trusts: dict[str, Any]) -> str:
 
 def with_issue(kind: IssueKind, code: str = "") -> dict[str, Any]:
     """Return the report data for a trust with one issue of this kind."""
-    return {
-        "needs_somebody": [{"what": kind, "meaning": kind.meaning, "advice": kind.advice, "number": 1, "code": code}]
-    }
+    return {"needs_somebody": [Issue("951", kind, 1, code).as_json]}

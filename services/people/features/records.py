@@ -90,7 +90,7 @@ def _build_event_handler(context: Context) -> Callable[[Sequence[Message]], Awai
 
     async def on_events(messages: Sequence[Message]) -> None:
         await minimise(messages)
-        received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+        received = [events.decode(message.type, message.body) for message in messages]
         for event in received:
             if isinstance(event, events.MonthStaffRequested):
                 await _publish_month_staff(context, event)

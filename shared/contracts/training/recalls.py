@@ -176,9 +176,8 @@ class CompletionRef(ResponseModel):
 
 
 class EsrCopy(CompletionRef):
-    """What ESR holds of a completion. ``file_no`` is the LMS file from which it was last published."""
+    """What ESR holds of a completion."""
 
-    file_no: int
     competence_id: str
     achieved_on: str
     presence: Presence

@@ -120,10 +120,8 @@ def objection_to_a_leaver(case, trust, has_left):
     assert is_suspended(trust, disputed) == has_left
 
 
-@row(IssueKind.REJECTION_UNCORRECTED, defaults="0.6")
-@row(IssueKind.REJECTION_UNCORRECTED, defaults="0.4")
-def rejected_expiry(case, trust, defaults):
-    trust.settings["defaults"] = defaults
+@row(IssueKind.REJECTION_UNCORRECTED)
+def rejected_expiry(case, trust):
     corrected, removed, left = people = case.go_live(3)
     assign_everyone(trust)
     day = trust.ago(20)
@@ -207,18 +205,14 @@ def former_student(case, trust, is_hired):
     assert "STU42" in str(trust.run("reconciliation overwritten", starter, "--reveal", "--json"))
 
 
-@row(IssueKind.ACCOUNT_UPDATES, reason="earlier-defaults")
-@row(IssueKind.ACCOUNT_UPDATES, reason="edited-since")
-def idnumber_that_a_link_did_not_cover(case, trust, reason):
-    if reason == "earlier-defaults":
-        trust.settings["defaults"] = "0.5"
+@row(IssueKind.ACCOUNT_UPDATES)
+def idnumber_that_a_link_did_not_cover(case, trust):
     establish(trust)
     person = trust.employ()
     user = add_old_account(trust, person)
     trust.lms.edit_account(user, idnumber="STU42")
     trust.run_nights()
-    if reason == "edited-since":
-        trust.lms.edit_account(user, idnumber="PAYROLL7")
+    trust.lms.edit_account(user, idnumber="PAYROLL7")
     trust.run("accounts link", person, user, *WHY, "--json")
     trust.run_nights()
     case.expect("Look at the values.", "Then approve or reject them.")

@@ -20,7 +20,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.network.service_client import ServiceClient
 from tests.support.responses import fill
-from tests.support.trust_settings import NEWEST_VERSION, build_bridge_config
+from tests.support.trust_settings import build_bridge_config
 
 MORNING = datetime(2026, 3, 4, 8, tzinfo=LONDON)
 
@@ -43,9 +43,9 @@ class NotifierRig:
     repairs: str = ""
     month_ends: dict = field(default_factory=dict)
 
-    def configure(self, *notify, name="Example Hospital", others=({"vpd": "992"},), defaults=NEWEST_VERSION, **console):
+    def configure(self, *notify, name="Example Hospital", others=({"vpd": "992"},), **console):
         """Set the channels of trust 991, the other trusts, and the ``console`` section."""
-        trusts = [{"vpd": "991", "name": name, "defaults": defaults, "notify": notify}, *others]
+        trusts = [{"vpd": "991", "name": name, "notify": notify}, *others]
         console = {"address": "https://bridge.example"} | console
         self.config = build_bridge_config({"trusts": trusts, "console": console})
         self.notifier = self.create_replica()

@@ -102,12 +102,12 @@ async def test_acknowledgement_covers_only_existing_occurrences(console, history
     ] == expected
 
 
-def test_task_fails_a_folder_of_earlier_defaults_only_until_acknowledged(tmp_path) -> None:
-    write_settings(tmp_path, {"999": FILES_LMS | {"defaults": "0.4"}})
+def test_a_folder_shows_a_task_only_until_it_is_acknowledged(tmp_path) -> None:
+    write_settings(tmp_path, {"999": FILES_LMS})
     story.put(tmp_path, "999", story.FULL, story.sample("999", story.FULL))
     story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
     arguments = (str(tmp_path), "--now", "2026-03-02T06:00")
-    assert "[answers-odd]" in run_cli("once", *arguments, code=1).stdout
+    assert "[answers-odd]" in run_cli("once", *arguments, code=0).stdout
     assert "answers-odd" in run_cli("admin", "acknowledge", *arguments, "duplicates", "--why", "test", code=2).stderr
     assert (
         "got worse"
@@ -121,4 +121,4 @@ def test_task_fails_a_folder_of_earlier_defaults_only_until_acknowledged(tmp_pat
         ("answers-odd", "sent before the restore")
     ]
     run_cli("admin", "acknowledge", *arguments, "answers-odd", "--undo", "--why", "ESR asks", code=0)
-    run_cli("status", *arguments, code=1)
+    assert "Acknowledged by" not in run_cli("status", *arguments, code=0).stdout

@@ -10,11 +10,12 @@ from typing import Literal, get_args, get_origin
 import pytest
 
 from esrbridge.documents.cli_page import list_commands
-from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS
+from services.console.web.access.rights import ROLES
 from shared.catalogue import list_commands as list_declared_commands
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts, plan
 from shared.contracts.reporting import compliance
+from shared.contracts.reporting.requirements import ACCEPT_CHANGES
 from shared.contracts.rights import Right
 from shared.platform.service import routing
 from tests.service.console.guarded_bridge import (
@@ -147,13 +148,8 @@ async def test_the_shared_token_decides_nothing_even_if_it_claims_to_be_the_cons
     assert (await send(site.connect(SHARED, "outbound"), plan.GET_PLAN_STATUS, "anna")).is_success
 
 
-async def test_without_the_setting_the_shared_token_decides_as_before(tmp_path):
-    async with open_guarded_bridge(tmp_path) as site:
-        for name, operation in DECISIONS.items():
-            response = await send(site.connect(SHARED, operation.service), operation, "anna")
-            is_refused = operation.service == "console" and operation.right not in SHARED_TOKEN_RIGHTS
-            assert (response.status_code == 403) == is_refused, name
-        assert {entry["credential"] for entry in await site.list_audit_entries()} == {"shared-token"}
+async def test_the_shared_token_cannot_accept_changed_requirements_behind_the_consoles_back(site):
+    assert (await send(site.connect(SHARED, "competency"), ACCEPT_CHANGES, "anna")).status_code == 403
 
 
 FIGURES = "Month,Overall\nMarch 2025,85\n"

@@ -334,15 +334,6 @@ async def test_a_failing_channel_of_the_hosting_team_is_no_trusts_issue(rig, mai
     assert await list_failing(rig) == []
 
 
-async def test_summary_reports_a_night_without_files_under_earlier_defaults(rig, mailbox):
-    rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings, defaults="0.4")
-    rig.files["991"] = [make_file(26, 999)]
-    await rig.advance()
-    assert mailbox.subjects(GOOD) == [
-        "ESR Bridge, Example Hospital, 4 Mar 2026: no files received (0 files, 0 records, 0 completions sent)"
-    ]
-
-
 async def test_acknowledged_issue_is_not_reported_as_resolved(rig, mailbox):
     rig.configure({"mail": [GOOD], "summary": ""}, mail=mailbox.settings)
     rig.issues["ingest"] = [issue("feed-silent")]

@@ -59,19 +59,12 @@ async def test_only_a_match_beyond_doubt_is_merged(rig, case):
     assert set(await list_states(rig)) == {"same" if case in MERGED else "open"}
 
 
-@pytest.mark.parametrize("rig", [{"defaults": "0.4"}], indirect=True)
-async def test_earlier_defaults_ask(rig):
-    await rig.process(leaver(), record("2"))
-    assert await list_states(rig) == ["open"]
-
-
-@pytest.mark.parametrize(("rig", "returns_on"), [({}, "2026-03-09"), ({"defaults": "0.4"}, "")], indirect=["rig"])
-async def test_return_after_a_short_break_is_published_except_under_earlier_defaults(rig, returns_on):
+async def test_return_after_a_short_break_is_published(rig):
     employed = record("1", effective_end="2026-02-28")
     away = leaver(effective_start="2026-03-01", effective_end="2026-03-08", actual_termination_date="2026-02-28")
     back = record("1", effective_start="2026-03-09", hire_date="2026-03-09")
     await rig.process(employed, away, back)
-    assert (await rig.person("1")).returns_on == returns_on
+    assert (await rig.person("1")).returns_on == "2026-03-09"
 
 
 async def test_second_return_is_audited_and_its_undo_lasts(rig):

@@ -19,10 +19,17 @@ from esrbridge.targets.target import Target
 from shared.config import BridgeConfig
 from shared.contracts.administration.console import GET_ATTENTION
 from shared.contracts.attention.issue_kinds import list_kinds
-from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind, list_alarms
 from shared.errors import ConfigurationError
 from tests.support.file_reports import FILE, NAME, printed, with_issue
 from tests.support.trust_settings import build_trust_config
+
+SERVED = {"is_served": True, "outcomes": [], "acknowledged": []}
+
+
+@pytest.mark.parametrize(("is_served", "alarms"), [(True, 0), (False, 1)])
+def test_a_task_changes_the_exit_code_only_where_there_is_no_list_of_tasks(is_served, alarms) -> None:
+    assert len(list_alarms(with_issue(IssueKind.SETTINGS) | {"is_served": is_served})) == alarms
 
 
 @pytest.mark.parametrize("what", [kind for kind in list_kinds() if kind.declaration.command])
@@ -50,8 +57,8 @@ def test_next_command_uses_the_consoles_address() -> None:
     screen = Screen(file=io.StringIO(), width=80)
     issues = with_issue(IssueKind.SUSPENSIONS)["needs_somebody"] + with_issue(IssueKind.DEAD_LETTERS)["needs_somebody"]
     trusts = {
-        "951": {"name": "Example Hospital", "needs_somebody": issues, "unread": ["people"]},
-        "952": {"name": "Example Clinic", "needs_somebody": [], "unread": []},
+        "951": SERVED | {"name": "Example Hospital", "needs_somebody": issues, "unread": ["people"]},
+        "952": SERVED | {"name": "Example Clinic", "needs_somebody": [], "unread": []},
     }
     print_service_report({"trusts": trusts}, screen, "https://bridge.example")
     assert isinstance(screen.file, io.StringIO)
@@ -82,10 +89,12 @@ def test_lms_findings_are_printed_with_their_messages() -> None:
 
 
 def test_report_ends_with_the_trusts_that_need_attention() -> None:
-    text = printed(t951={}, t952=with_issue(IssueKind.FILE_HELD, "F006"), t953={"accounts": {"waiting": 2}})
+    unfinished = {"files": [FILE | {"status": "splitting", "accounted": {}}]}
+    text = printed(t951={}, t952=with_issue(IssueKind.FILE_HELD, "F006"), t953=unfinished)
     assert text.partition("2 trusts need attention.\n")[2].splitlines() == [
         f"  952  {IssueKind.FILE_HELD.meaning}",
         "  953  processing is not finished",
+        *(f"  {vpd}  There are no open tasks." for vpd in (951, 952, 953)),
         "    next: esrbridge status /srv/esr --trust 952",
     ]
     assert "need attention" not in printed(t951={})
@@ -129,7 +138,7 @@ def test_finished_polls_of_the_lms_share_a_line() -> None:
 
 def test_status_of_the_services_shows_an_outcome_that_has_no_figures_yet() -> None:
     outcome = {"outcome": "starters-ready", "verified": False, "text": "Starters: not verified"}
-    trust = {"name": "New", "outcomes": [outcome], "needs_somebody": [], "unread": []}
+    trust = SERVED | {"name": "New", "outcomes": [outcome], "needs_somebody": [], "unread": []}
     screen = Console(record=True)
     print_service_report({"trusts": {"999": trust}}, screen, "https://bridge.example")
     assert "Starters: not verified" in screen.export_text()

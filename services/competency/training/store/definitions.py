@@ -108,8 +108,8 @@ DELETE FROM competency.competence_states WHERE (vpd, competence_id) = (:vpd, :ke
 _HELD_FIELDS: Final = ", ".join(f"COALESCE(f.data ->> '{field}', '')" for field in _STATE_FIELDS.values())
 
 # Every full file repeats every definition, so a state is stored only if it differs from the one before it, among those
-# stored and those at hand. The held fact takes part, because it may be older than this table, or may have been left out
-# as a repeat before an earlier file arrived. A record that is replayed replaces its own state, but keeps its day.
+# stored and those at hand. The held fact takes part, because it may have been left out as a repeat before an earlier
+# file arrived. A record that is replayed replaces its own state, but keeps its day.
 _REMEMBER: Final = text(f"""
 WITH incoming AS (
     SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:key AS text[]), CAST(:file_no AS bigint[]), CAST(:line AS int[]),

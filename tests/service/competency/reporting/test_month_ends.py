@@ -31,6 +31,7 @@ from shared.events.terms import NO_CAUSE
 from shared.platform.scheduler.runner import Scheduler
 from tests.service.competency.compliance_rig import FIRE, VPD, ComplianceRig, achieved, person, running_rig
 from tests.support.board_pack import read_text
+from tests.support.migrations import run_migration
 from tests.support.trust_settings import build_bridge_config
 
 MONTH_END = date(2026, 3, 31)
@@ -154,7 +155,7 @@ async def test_a_lost_page_is_requested_again_and_pages_may_come_in_any_order(ri
     assert "For 1 person in the trust, ESR's records begin after this day" in report["notes"][-1]
 
 
-async def test_a_month_that_an_earlier_release_stored_opens_and_can_be_restated(rig: ComplianceRig) -> None:
+async def test_a_month_without_levels_is_migrated_opens_and_can_be_restated(rig: ComplianceRig, database) -> None:
     counts = [1, 0, 0, 0, 0, 1, 2, 1, 0, 0, 0]
     group = {"organisation_id": "", "organisation_ids": [], "staff_group": "", "total": counts}
     rules = {"exclude_absent": False, "starter_grace_days": 0, "target_percent": 85, "esr_requirements": "first"}
@@ -165,8 +166,10 @@ async def test_a_month_that_an_earlier_release_stored_opens_and_can_be_restated(
         "subject_titles": {"resuscitation": "Resuscitation"},
     }
     async with rig.work.engine.begin() as connection:
-        row = {"vpd": VPD, "day": MONTH_END, "figures": content, "settings": {"rules": [], "unknown": 1}}
+        row = {"vpd": VPD, "day": MONTH_END, "figures": content, "settings": {"rules": []}}
         await connection.execute(insert(MONTH_ENDS).values(row | {"stored_at": datetime(2026, 4, 2, tzinfo=UTC)}))
+    await run_migration(database, "competency", "0038_month_remarks")
+    async with rig.work.engine.begin() as connection:
         history = await load_history(connection, VPD, ComplianceScope(MONTH_END), date(2026, 4, 2))
         [stored] = await load_month_ends(connection, VPD, MONTH_END, MONTH_END)
     charts = {"months": history.months, "starters": history.starters, "chart_notes": history.notes}
@@ -248,5 +251,5 @@ async def test_agreement_is_claimed_only_by_a_check_that_shows_it(rig: Complianc
         assert "verified" not in await describe(**counts)
     assert "apart from 2 completions on the way" in await describe(unconfirmed=2)
     assert "last verified to agree on 1 April" in await describe("2026-04-20")  # ESR has been silent since
-    stored_by_0_3 = {"day": MONTH_END, "accounts": 6, "training_records": 1, "differences": 0}
-    assert "verified" not in describe_verification(Verification(last_check=stored_by_0_3, last_agreement=stored_by_0_3))
+    only_counts = {"day": MONTH_END, "accounts": 6, "training_records": 1, "differences": 0}
+    assert "verified" not in describe_verification(Verification(last_check=only_counts, last_agreement=only_counts))

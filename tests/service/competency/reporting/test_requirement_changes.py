@@ -160,13 +160,12 @@ async def test_a_jump_stays_until_it_is_corrected_or_accepted(trust):
     assert await trust.run_night() == await trust.list_doubts() == []
 
 
-@pytest.mark.parametrize(("settings", "issues"), [({}, []), ({"defaults": "0.4"}, ["requirements-jump"])])
-async def test_starters_are_a_jump_only_under_earlier_defaults(trust, settings, issues):
-    trust.configure(FIRE_RULE, **settings)
+async def test_starters_are_no_jump(trust):
+    trust.configure(FIRE_RULE)
     await trust.employ(range(20))
     await trust.run_night()
     await trust.employ(range(20, 45))
-    assert await trust.run_night() == issues
+    assert await trust.run_night() == []
 
 
 async def test_one_of_eleven_subjects_is_a_jump(trust):

@@ -1,4 +1,4 @@
-"""A basis that is reported after its completion was published, as after an upgrade."""
+"""A basis that is reported after its completion was published."""
 
 from sqlalchemy import text
 

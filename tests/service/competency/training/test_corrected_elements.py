@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 
 from shared import events
-from shared.messaging.message import Message
 from tests.service.competency.compliance_rig import FIRE, achieved, completed, person, running_rig
 
 
@@ -30,12 +29,6 @@ async def test_mirror_ends_only_when_its_last_esr_record_is_deleted(
             await rig.deliver_records(("competency_element.delete", {"competency_element_id": key}))
             ended.append([event.ended for event in rig.published if isinstance(event, events.CompetenceMirrored)])
         assert ended == [[], [True]]
-
-
-async def test_event_type_of_a_newer_release_is_ignored(database: str, passwords: Mapping[str, str]) -> None:
-    later = Message(exchange="", type="people.SomethingNew", message_id="1", vpd="991", body=b"{}")
-    async with running_rig(database, passwords) as rig:
-        await rig.competency.on_events([later])
 
 
 async def test_reinstated_completion_is_sent_although_esr_still_shows_it(

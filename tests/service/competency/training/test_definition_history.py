@@ -41,7 +41,7 @@ async def test_any_order_of_files_gives_the_same_history(database, passwords):
         assert await rig.rows("competence_states", "competence_id, file_no") == stored
 
 
-async def test_definition_from_before_the_upgrade_keeps_its_meaning_and_period(database, passwords):
+async def test_definition_without_a_history_keeps_its_meaning_and_period(database, passwords):
     async with running_rig(database, passwords) as rig:
         await rig.deliver_records(define("700", NAMES[FIRE], "2"))
         async with rig.work.engine.begin() as connection:

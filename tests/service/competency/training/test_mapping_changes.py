@@ -62,7 +62,7 @@ async def test_edit_of_the_settings_takes_effect_only_once_it_passes_the_checks(
     assert "1 certification SGA-L3" in await rig.decisions()
 
 
-async def test_other_level_needs_confirmation_and_is_reported_if_an_earlier_release_applied_it(rig):
+async def test_other_level_needs_confirmation_and_is_reported_if_nobody_gave_it(rig):
     with pytest.raises(DecisionError, match="the levels differ"):
         await apply_draft(rig, ROW, OTHER_LEVEL)
     await apply_draft(rig, ROW, OTHER_LEVEL, confirmed=True)

@@ -12,7 +12,6 @@ from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import queue, summary
 from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events
-from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.errors import DecisionError
 from shared.formats.framework.meanings import Framework, load_built_in
@@ -277,7 +276,7 @@ def get_framework(vpd: str) -> Framework:
 
 async def publish_directions(rig: MappingRig) -> dict[str, str]:
     """Publish the one change, and return the direction that the LMS is to show for each certification."""
-    assert [await publish_changes(rig.work, NO_UPGRADE, get_framework) for _ in range(2)] == [1, 0]
+    assert [await publish_changes(rig.work, get_framework) for _ in range(2)] == [1, 0]
     async with rig.work.unit() as uow:
         await republish_mapped(uow, VPD, "", 1)
         [event] = [events.decode(message.type, message.body) for message in uow.messages]
@@ -313,13 +312,12 @@ async def test_published_direction_is_the_one_in_which_training_is_exchanged(
         assert await publish_directions(rig) == shown | {"COOK": "both", "BAKE": "to-esr"}
 
 
-async def test_mapped_certifications_are_published_once_after_an_upgrade_and_again_on_request(
+async def test_mapped_certifications_are_published_once_and_again_on_request(
     database: str, passwords: Mapping[str, str]
 ) -> None:
     async with running_rig(database, passwords) as rig:
         await rig.run_until_idle()
-        upgrades = (Upgrade({"ingest": "0.3.0"}), NO_UPGRADE, NO_UPGRADE)
-        assert [await publish_changes(rig.work, upgrade, get_framework) for upgrade in upgrades] == [0, 1, 0]
+        assert [await publish_changes(rig.work, get_framework) for _ in range(2)] == [1, 0]
         async with rig.work.unit() as uow:
             await republish_mapped(uow, VPD, "", 1)
             [event] = [events.decode(message.type, message.body) for message in uow.messages]

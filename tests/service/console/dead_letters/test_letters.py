@@ -30,6 +30,7 @@ from tests.service.console.dead_letters.rig import (
     record,
     running_rig,
 )
+from tests.support.migrations import run_migration
 
 
 @pytest.fixture
@@ -146,13 +147,15 @@ async def test_keyset_pagination_returns_each_letter_once(rig: DeadLetterRig) ->
             await list_page(connection, VPD, Search(), NOON, after="nowhere")
 
 
-async def test_letter_from_an_earlier_release_is_backfilled(rig: DeadLetterRig) -> None:
+async def test_migration_describes_a_letter_as_it_is_stored_today(rig: DeadLetterRig, database) -> None:
     [letter] = await rig.create_letters("A!")
-    async with rig.engine.begin() as connection:
-        await connection.execute(text("UPDATE console.dead_letters SET cause = '', staff = '{}', subject = ''"))
-    assert (await rig.first_replica.handlers.backfill(), await rig.first_replica.handlers.backfill()) == (1, 0)
+    hashes = (await rig.row(letter)).staff
+    undescribed = ("UPDATE console.dead_letters SET cause = '', staff = '{}'", "DELETE FROM console.letter_staff")
+    await run_migration(database, "console", "0019_describe_letters", *undescribed)
     row = await rig.row(letter)
-    assert (row.cause, len(row.staff), bool(row.subject)) == (f"R103:{QUEUE}:person.upsert", 2, True)
+    assert (row.cause, row.staff, len(hashes)) == (f"R103:{QUEUE}:person.upsert", hashes, 2)
+    async with rig.engine.begin() as connection:
+        assert sorted(await connection.scalars(text("SELECT hash FROM console.letter_staff"))) == hashes
 
 
 # --- defects reported in other products ---

@@ -102,11 +102,8 @@ def searches() -> Iterator[Search]:
         yield Search(**{name: RNG.choice(FILTER_VALUES[name]) for name in names})
 
 
-@pytest.mark.parametrize("described", [True, False])
-async def test_paged_search_returns_each_match_once_and_in_order(rig: DeadLetterRig, described: bool) -> None:
+async def test_paged_search_returns_each_match_once_and_in_order(rig: DeadLetterRig) -> None:
     own_letters = [random_letter_row(number) for number in range(160)]
-    for letter_row in own_letters[::20] if not described else []:
-        letter_row["cause"] = ""  # as an earlier release stored it
     others = [random_letter_row(number, "992") for number in range(160)]
     async with rig.engine.begin() as connection:
         await connection.execute(insert(LETTERS), [*own_letters, *others])

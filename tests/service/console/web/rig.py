@@ -34,7 +34,7 @@ from shared.messaging.message import Message
 from shared.network.service_client import ServiceClient
 from tests.service.console.dead_letters.rig import clear_audit_tables
 from tests.support.responses import fill_response
-from tests.support.trust_settings import NEWEST_VERSION, build_trust_config
+from tests.support.trust_settings import build_trust_config
 
 ADDRESS = "https://console.example"
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
@@ -243,12 +243,11 @@ async def open_console_rig(
     provider: IdentityProvider | None = None,
     base: str = ADDRESS,
     mode: str = "live",
-    defaults: str = NEWEST_VERSION,
 ) -> AsyncIterator[ConsoleRig]:
     """Open the console on the module's database, and clear its tables afterwards."""
     engine = make_engine(as_role(database, "console", password), name="test", pool=6)
     trusts = (
-        build_trust_config(vpd="991", name="Example Hospital", mode=mode, defaults=defaults),
+        build_trust_config(vpd="991", name="Example Hospital", mode=mode),
         build_trust_config(vpd="992", name="Other Hospital"),
     )
     config = BridgeConfig(trusts=trusts, console=console or ConsoleSettings(address=ADDRESS))

@@ -179,24 +179,12 @@ async def test_audit_records_filters_only_if_they_match_someone(site: ConsoleRig
         assert list(subjects) == ["due, Estates", "due"]
 
 
-async def test_form_of_earlier_releases_still_reveals_names_and_records_its_reason(site: ConsoleRig) -> None:
-    refused = await site.form(PAGE, PEOPLE, status="due", why=" ")
-    assert (refused.status_code, NAME in refused.text, await name_audit_events(site)) == (422, False, [])
-    assert NAME in (await site.form(PAGE, PEOPLE, status="due", why="reminders")).text
-    download = await site.form(PAGE, PEOPLE, status="due", why="reminders", **{"as": "xlsx"})
-    cells = list(load_workbook(io.BytesIO(download.content)).worksheets[0].iter_rows(values_only=True))
-    assert (cells[1][0], str(cells[1][8])) == (NAME, "2026-03-20 00:00:00")
-    assert [why for _, _, why in await name_audit_events(site)] == ["reminders"] * 2
-
-
 async def test_other_roles_cannot_see_names(site: ConsoleRig) -> None:
     site.browser.cookies.clear()
     await site.sign_in("viewer", "approver", "auditor", who="looks-only")
     masked = await get_text(site, PEOPLE)
     assert not any(value in masked for value in (NAME, "1000001", "E77", "Ward Manager", "Download all"))
     assert ("Ward 2" in masked, "People by subject" in await get_text(site, PAGE)) == (True, False)
-    response = await site.form(PAGE, PEOPLE, status="due", why="curious")
-    assert (response.status_code, NAME in response.text) == (403, False)
     for path in (f"{PEOPLE}/download", f"{PAGE}/people-matrix", f"{PAGE}/people-matrix/download"):
         await get_text(site, path, 403)
 

@@ -16,10 +16,10 @@ async def site(module_database, passwords):
 
 
 async def test_cited_page_opens_at_its_heading(site):
-    message = link_citations("<b>Ward</b>: see docs/runbook.md#upgradeunfinished, not docs/lost.md.")
+    message = link_citations("<b>Ward</b>: see docs/runbook.md#workstopped, not docs/lost.md.")
     url = re.search('href="(.+?)"', message)[1]
     assert message == f'&lt;b&gt;Ward&lt;/b&gt;: see <a href="{url}">Runbook</a>, not docs/lost.md.'
-    assert 'id="upgradeunfinished"' in (await site.browser.get(url)).text
+    assert 'id="workstopped"' in (await site.browser.get(url)).text
 
 
 @pytest.mark.parametrize("path", ["/manual/", "/manual/reference/performance.md"])

@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Mapping
 
 import pytest
-from sqlalchemy import delete, null, select, text, update
+from sqlalchemy import delete, select, text, update
 from sqlalchemy.exc import DBAPIError
 
 from services.console.schema import AUDIT_EVENTS, SESSIONS
@@ -251,14 +251,9 @@ async def test_audit_log_is_append_only(site: ConsoleRig) -> None:
             await connection.execute(text("TRUNCATE console.deeds"))
 
 
-async def test_a_session_keeps_a_managers_limit_and_hides_new_roles_from_earlier_releases(site: ConsoleRig) -> None:
+async def test_a_session_keeps_a_managers_limit(site: ConsoleRig) -> None:
     caller = Caller("m", "M", {"991": frozenset({"manager", "viewer"})}, {"991": ("1", "2")})
     cookie = await site.site.sessions.open(caller)
     session = await site.site.sessions.find(cookie, by_hand=False)
     assert session is not None
     assert session.caller == caller
-    async with site.site.work.engine.begin() as connection:
-        await connection.execute(update(SESSIONS).values(grants=null()))  # as an earlier release stores it
-    earlier = await site.site.sessions.find(cookie, by_hand=False)
-    assert earlier is not None
-    assert earlier.caller == Caller("m", "M", {"991": frozenset({"viewer"})})

@@ -10,7 +10,8 @@ from services.confirmations.deadlines import due_at, latest_overdue_day
 from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
 
-DAILY, WORKING = FileCalendar(), FileCalendar(days=("mon", "tue", "wed", "thu", "fri"), latest="09:30")
+DAILY = FileCalendar(days=WEEKDAYS)
+WORKING = FileCalendar(days=("mon", "tue", "wed", "thu", "fri"), latest="09:30")
 FRIDAY = date(2026, 3, 6)
 
 calendars = st.builds(
@@ -45,7 +46,7 @@ def test_the_deadline_is_uk_local_time_on_both_sides_of_a_clock_change() -> None
     ],
 )
 def test_a_latest_time_within_the_hour_of_a_clock_change_happens_once(sent: date, due: datetime) -> None:
-    assert due_at(FileCalendar(latest="01:30"), 1, sent) == due
+    assert due_at(FileCalendar(days=WEEKDAYS, latest="01:30"), 1, sent) == due
 
 
 def test_without_a_day_that_has_a_file_nothing_is_ever_due() -> None:

@@ -15,7 +15,7 @@ from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.task_wording import list_item_lines
 from shared.contracts.attention.tasks import SetAside, TaskCause, TaskItem
-from tests.support.trust_settings import NEWEST_VERSION, build_bridge_config
+from tests.support.trust_settings import build_bridge_config
 
 NOW = datetime(2026, 3, 2, 8, tzinfo=LONDON)
 TODAY = NOW.date()
@@ -213,17 +213,16 @@ def test_a_digest_needs_news_or_something_due_and_what_is_due_does_not_wait(hour
 
 
 @pytest.mark.parametrize(
-    ("defaults", "own", "hosting", "expected"),
+    ("own", "hosting", "expected"),
     [
-        (NEWEST_VERSION, [{}], [], ["esr hosting hr learning"]),
-        (NEWEST_VERSION, [], [{}], ["esr hosting hr learning"]),
-        (NEWEST_VERSION, [{}, {"tasks": ["hr"]}], [{}], ["esr learning", "hr", "hosting"]),
-        (NEWEST_VERSION, [{"alerts": [], "summary": ""}], [], [""]),
-        ("0.4", [{}, {"tasks": ["hr"]}], [{}], ["", "hr", ""]),
+        ([{}], [], ["esr hosting hr learning"]),
+        ([], [{}], ["esr hosting hr learning"]),
+        ([{}, {"tasks": ["hr"]}], [{}], ["esr learning", "hr", "hosting"]),
+        ([{"alerts": [], "summary": ""}], [], [""]),
     ],
 )
-def test_each_owner_has_a_channel(defaults, own, hosting, expected):
-    trust = {"vpd": "991", "defaults": defaults, "notify": [MAIL | more for more in own]}
+def test_each_owner_has_a_channel(own, hosting, expected):
+    trust = {"vpd": "991", "notify": [MAIL | more for more in own]}
     config = build_bridge_config({"trusts": [trust], "console": {"notify": [MAIL | more for more in hosting]}})
     owners = [list_owners(channel, config.trusts[0], config) for channel in list_channels(config)]
     assert [" ".join(sorted(teams)) for teams in owners] == expected

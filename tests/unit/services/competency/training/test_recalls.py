@@ -36,10 +36,8 @@ def approve_recall(**criteria):
 
 def test_a_file_does_not_select_the_completion_that_it_only_moved_into_the_history():
     renewed = derive(SENT, row(SECOND, 1), row(SECOND, 2, "history"), row(FIRST, 2))
-    as_in_release_0_3 = select(renewed, files={"lms": {2}}, published_from={("1", DECISION.key): 1})
     keep_arrivals(renewed, SENT)
-    assert select(renewed, files={"lms": {2}}) == as_in_release_0_3
-    assert [record.day for record in as_in_release_0_3] == [str(FIRST)]
+    assert [record.day for record in select(renewed, files={"lms": {2}})] == [str(FIRST)]
 
 
 def test_a_completion_stays_recalled_when_it_is_read_with_another_time():

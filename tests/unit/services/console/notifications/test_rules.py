@@ -11,13 +11,14 @@ from services.console.notifications.rules import IssueCause, Notification, Track
 from services.console.web.app import PAGES as ROUTES
 from shared.common.clock import LONDON
 from shared.config.console import ConsoleSettings
-from shared.config.notifications import URGENT_KINDS, NotificationChannel
+from shared.config.notifications import NotificationChannel
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 from tests.support.trust_settings import build_bridge_config
 
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
 SILENT = Issue("991", IssueKind.FEED_SILENT, 1)
+INCIDENTS = [kind for kind in list_kinds() if Issue("991", kind, 1).is_incident and kind is not IssueKind.TRUST_PAUSED]
 LETTERS = Issue("991", IssueKind.DEAD_LETTERS, 212)
 
 
@@ -34,7 +35,7 @@ def kinds(
     ]
 
 
-def test_urgent_issue_and_its_resolution_are_each_notified_once():
+def test_an_incident_and_its_resolution_are_each_notified_once():
     issues, alerted = [TrackedIssue(SILENT, NOON - timedelta(hours=2))], {("991", IssueKind.FEED_SILENT, "")}
     first = plan_notifications(make_channel(), issues, set(), [], None, NOON)
     assert ([notification.kind for notification in first.notifications], first.alerted) == (
@@ -49,7 +50,7 @@ def test_urgent_issue_and_its_resolution_are_each_notified_once():
     )
 
 
-def test_short_lived_and_non_urgent_issues_raise_no_alert():
+def test_short_lived_incidents_and_tasks_raise_no_alert():
     assert kinds([TrackedIssue(SILENT, NOON - timedelta(minutes=10) + timedelta(seconds=1))]) == []
     assert (
         kinds([TrackedIssue(Issue("991", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE"), NOON - timedelta(minutes=30))])
@@ -85,7 +86,7 @@ def test_one_summary_is_sent_every_morning_even_without_issues():
     assert summaries(morning - timedelta(minutes=1), yesterday) == summaries(NOON, today) == 0
 
 
-@given(st.lists(st.sets(st.sampled_from(URGENT_KINDS)), max_size=20))
+@given(st.lists(st.sets(st.sampled_from(INCIDENTS)), max_size=20))
 def test_each_start_and_end_of_an_issue_is_notified_exactly_once(days: list[set[IssueKind]]):
     alerted: set[IssueCause] = set()
     for active in days:
@@ -131,12 +132,6 @@ def test_notification_has_the_advice_for_its_code(issue: Issue, words: str):
     assert words in writer.write(Notification("alert", [issue]), NOON.date(), {}).lines[0]
 
 
-@pytest.mark.parametrize("listed", ["work-stopped", "file-stuck"])
-def test_a_channel_that_was_alerted_to_failing_records_under_their_earlier_kind_still_is(listed: str):
-    failing = TrackedIssue(Issue("991", IssueKind.RECORDS_FAILING, 15, "R102"), NOON - timedelta(hours=1))
-    assert kinds([failing], alerts=[listed]) == ["alert"]
-
-
 def test_the_hosting_teams_quiet_hours_survive_being_stored():
     console = ConsoleSettings(notify=(make_channel(quiet={"from": "20:00", "until": "07:00"}),))
     assert ConsoleSettings.model_validate(console.model_dump(mode="json", exclude_unset=True)) == console
@@ -155,11 +150,8 @@ def test_the_nightly_run_sends_a_summary_although_a_run_by_day_sent_one(hour):
     assert [notification.kind for notification in due.notifications] == ["summary"]
 
 
-@pytest.mark.parametrize(
-    ("incidents_only", "alerted"), [({"991"}, IssueKind.CHANGES_OVERDUE), (set(), IssueKind.SUSPENSIONS)]
-)
-def test_the_new_defaults_alert_to_incidents_and_the_old_ones_to_urgent_kinds(incidents_only, alerted):
-    kinds = (IssueKind.CHANGES_OVERDUE, IssueKind.SUSPENSIONS)
-    issues = [TrackedIssue(Issue("991", kind, 1), NOON - timedelta(days=1)) for kind in kinds]
-    due = plan_notifications(make_channel(), issues, set(), [], None, NOON, incidents_only=incidents_only)
-    assert list(due.alerted) == [("991", alerted, "")]
+def test_the_summary_has_tasks_only_where_there_is_no_list_of_them():
+    unserved = Issue("992", IssueKind.SETTINGS, 1)
+    issues = [TrackedIssue(issue, NOON) for issue in (SILENT, LETTERS, unserved)]
+    due = plan_notifications(make_channel(summary="07:30"), issues, set(), [], None, NOON, unserved={"992"})
+    assert [notification.issues for notification in due.notifications] == [[SILENT, unserved]]

@@ -56,17 +56,18 @@ def test_successful_night_needs_no_action() -> None:
 
 
 @pytest.mark.parametrize("what", list_kinds())
-def test_each_issue_kind_turns_one_section_red_and_is_explained(what: IssueKind) -> None:
+def test_each_incident_or_task_marks_one_section_and_is_explained(what: IssueKind) -> None:
     issue = Issue("999", what, 2, since=NOW - timedelta(days=1))
-    red = [section for section in sections(issues=[issue]).values() if section.state == "act"]
-    assert len(red) == 1
-    assert what is IssueKind.STEP_LATE or formatting.capitalise_first(what.meaning) in red[0].sentence
+    marked = [section for section in sections(issues=[issue]).values() if section.state in ("act", "task")]
+    expected = {"incident": ["act"], "task": ["task"], "note": []}[issue.category]
+    assert [section.state for section in marked] == expected
+    for section in marked:
+        assert what is IssueKind.STEP_LATE or formatting.capitalise_first(what.meaning) in section.sentence
 
 
 @pytest.mark.parametrize(
     ("key", "more"),
     [
-        ("files", {"files": []}),
         ("files", {"files": None}),
         ("accounted", {"files": None}),
         ("sent", {"nights": None}),
@@ -101,6 +102,7 @@ def test_section_without_data_is_red(key: str, more: dict[str, Any]) -> None:
             },
         ),
         ("letters", {"letters": {"R103": 1}}),
+        ("files", {"files": []}),
     ],
 )
 def test_work_in_progress_is_not_red(key: str, more: dict[str, Any]) -> None:
@@ -147,7 +149,7 @@ def test_resent_completions_count_as_overdue_at_most_once() -> None:
 )
 def test_issue_is_in_its_own_section_which_leads_to_its_page(kind, key, page):
     section = sections(issues=[Issue("999", kind, 1)])[key]
-    assert (section.state, section.page) == ("act", page)
+    assert (section.state, section.page) == ("task", page)
 
 
 def test_running_file_shows_its_progress() -> None:
@@ -166,7 +168,7 @@ def test_files_and_lines_are_those_of_the_last_24_hours_as_in_the_metrics() -> N
 def test_repairs_are_mentioned_with_or_without_an_issue() -> None:
     assert sections(repairs="140 repaired.")["reconciliation"].sentence == "140 repaired."
     held = sections(repairs="140 repaired.", issues=[Issue("999", IssueKind.REPAIRS, 3)])["reconciliation"]
-    assert (held.state, held.notes) == ("act", ["140 repaired."])
+    assert (held.state, held.notes) == ("task", ["140 repaired."])
 
 
 def test_the_day_of_a_file_is_read_from_its_name() -> None:

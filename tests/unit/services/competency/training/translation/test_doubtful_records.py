@@ -8,7 +8,6 @@ from msgspec.structs import replace
 from services.competency.training.translation.domain import Catalogue, PersonState, decide
 from services.competency.training.translation.history import summarise_history
 from services.competency.training.translation.holdings import compute_holdings
-from services.competency.training.translation.provenance import NO_PROVENANCE
 from shared.config.mappings import MappingSet
 from shared.events import ListedCertification
 from shared.facts import Version
@@ -123,12 +122,9 @@ def test_a_certification_that_the_lms_lists_is_not_taken_for_another():
     assert (person.for_esr, person.conflicts) == ({}, [])
 
 
-def test_what_an_earlier_release_left_unmapped_needs_attention_until_it_is_mapped():
+def test_an_unmapped_completion_takes_a_later_mapping_with_other_capitals():
     person = Person(build_catalogue()).receive(row("2026-02-09", 1, "fire"))
-    person.stored = {key: replace(item, provenance=NO_PROVENANCE) for key, item in person.stored.items()}
     person.catalogue = build_catalogue("FIRE")
-    assert (person.receive().for_esr, person.conflicts) == ({}, ["other-capitals"])
-    person.catalogue = build_catalogue("FIRE", "fire")
     assert (len(person.receive().for_esr), person.conflicts) == (1, [])
 
 

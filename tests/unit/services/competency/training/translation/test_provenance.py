@@ -214,17 +214,3 @@ def test_history_has_the_expiry_of_a_completion_that_is_no_longer_current():
     gone = replace(row(FIRST, 3), data=row(FIRST, 3, "gone").data | {"completed_at": None})
     rounds = Rounds(row(FIRST, 1, expires_on=EXPIRY), row(FIRST, 2, "history", expires_on=EXTENDED), gone)
     assert list_expiries(rounds) == [(EXTENDED, EXTENDED)]
-
-
-def test_extension_that_an_earlier_release_sent_stays_until_the_lms_takes_it_back():
-    history, extended = row(FIRST, 1, "history", expires_on=EXPIRY), row(FIRST, 2, "window-open", expires_on=EXTENDED)
-    rounds = Rounds(extended)
-    rounds.stored = {
-        key: replace(item, provenance=replace(item.provenance, ignores_extension=False))
-        for key, item in rounds.stored.items()
-    }
-    for later in ([], [row(FIRST, 3, "history", expires_on=EXPIRY, relisted="yes")]):
-        rounds.decide(history, extended, *later)
-        assert list_expiries(rounds) == [(EXTENDED, EXTENDED)]
-    rounds.decide(history, row(FIRST, 4, "window-open", expires_on=EXPIRY))
-    assert list_expiries(rounds) == [(EXPIRY, EXPIRY)]

@@ -1,0 +1,23 @@
+"""Runs one migration again, on rows that a test has put into the form in which it finds them."""
+
+from importlib import import_module
+
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+
+from tests.support.tables import engine_of
+
+
+async def run_migration(database, service, name, *statements):
+    """Undo the migration, run ``statements`` as the administrator, and apply it."""
+    migration = import_module(f"services.{service}.migrations.versions.{name}")
+
+    def run(connection):
+        with Operations.context(MigrationContext.configure(connection)):
+            migration.downgrade()
+            for statement in statements:
+                connection.exec_driver_sql(statement)
+            migration.upgrade()
+
+    async with engine_of(database) as engine, engine.begin() as connection:
+        await connection.run_sync(run)
