@@ -43,7 +43,7 @@ def create_database(state: Path, schema: str, settings: dict[str, str]) -> None:
     state.parent.mkdir(parents=True, exist_ok=True)
     with transaction(state) as connection:
         for statement in filter(str.strip, schema.split(";")):
-            _apply_statement(connection, statement)
+            connection.execute(statement)
         for name, value in settings.items():
             connection.execute("insert or ignore into meta (name, value) values (?, ?)", (name, value))
             (stored,) = connection.execute("select value from meta where name = ?", (name,)).fetchone()
@@ -51,14 +51,6 @@ def create_database(state: Path, schema: str, settings: dict[str, str]) -> None:
                 raise ConfigurationError(
                     f"This sandbox state file was created with {name} {stored}, not {value}. Use a different file."
                 )
-
-
-def _apply_statement(connection: sqlite3.Connection, statement: str) -> None:
-    try:
-        connection.execute(statement)
-    except sqlite3.OperationalError as error:
-        if "duplicate column" not in str(error):  # SQLite has no "add column if not exists"
-            raise
 
 
 def next_number(connection: sqlite3.Connection, name: str, first: int = 1) -> int:

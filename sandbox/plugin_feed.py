@@ -14,10 +14,8 @@ SCHEMA: Final = """
 create table if not exists plugin_status (
     id integer primary key autoincrement, userid integer not null, certifid integer not null, user text not null,
     certification text not null, status text not null, completed integer not null, expires integer not null,
-    opens integer not null, origin text not null, replaces text not null, noticed integer not null);
-alter table plugin_status add column basis text not null default '';
-alter table plugin_status add column uncounted integer not null default 0;
-alter table plugin_status add column uncounted_basis text not null default '';
+    opens integer not null, origin text not null, replaces text not null, noticed integer not null,
+    basis text not null default '', uncounted integer not null default 0, uncounted_basis text not null default '');
 create index if not exists plugin_status_user on plugin_status (userid);
 create table if not exists plugin_link (
     id integer primary key autoincrement, userid integer not null, key text not null unique);

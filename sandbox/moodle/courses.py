@@ -23,12 +23,11 @@ FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 SCHEMA: Final = """
 create table if not exists course (
     id integer primary key autoincrement, idnumber text not null, shortname text not null, criteria text not null,
-    aggregation integer not null, tracks_completion integer not null, has_manual_enrolment integer not null);
-alter table course add column created integer not null default 0;
-alter table course add column is_hidden integer not null default 0;
+    aggregation integer not null, tracks_completion integer not null, has_manual_enrolment integer not null,
+    created integer not null default 0, is_hidden integer not null default 0);
 create table if not exists enrolment (
-    course integer not null, user integer not null, method text not null, primary key (course, user, method));
-alter table enrolment add column created integer not null default 0;
+    course integer not null, user integer not null, method text not null,
+    created integer not null default 0, primary key (course, user, method));
 create table if not exists unenrolment (
     course integer not null, user integer not null, time integer not null, primary key (user, course));
 create index if not exists enrolment_user on enrolment (user);

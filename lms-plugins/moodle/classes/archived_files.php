@@ -38,16 +38,6 @@ final class archived_files {
     }
 
     /**
-     * Copies the files of the archives that earlier releases made.
-     */
-    public static function keep_all(): void {
-        global $DB;
-        foreach ($DB->get_fieldset(resets::TABLE, 'id', ['state' => resets::DONE]) as $id) {
-            self::keep(resets::read_content($DB->get_record(resets::TABLE, ['id' => $id])));
-        }
-    }
-
-    /**
      * Returns the copies of content's files.
      *
      * @param array $content

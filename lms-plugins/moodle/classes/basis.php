@@ -48,7 +48,7 @@ final class basis {
     /** @var string The register said that they attended, and was corrected. */
     public const REVOKED = 'revoked';
 
-    /** @var string A release before 5.0 stored the record, and no comparison has seen it since. */
+    /** @var string The record was stored without a basis, and the next comparison finds it. */
     public const UNCHECKED = 'unchecked';
 
     /**

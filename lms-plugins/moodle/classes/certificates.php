@@ -75,7 +75,7 @@ final class certificates {
     }
 
     /**
-     * Returns whether a record is a certain renewal on this site. Installing or upgrading reissues nothing for past ones.
+     * Returns whether a record is a certain renewal on this site. Installing reissues nothing for past ones.
      *
      * @param ledger $ledger
      * @param \stdClass $record
@@ -85,7 +85,7 @@ final class certificates {
         return $record->origin !== 'bridge'
             && $record->basis !== basis::UNKNOWN
             && $record->timecompleted > min(array_column($ledger->get_present(), 'timecompleted'))
-            && $record->timecompleted >= (int) get_config('local_esrbridge', 'reissuefrom')
+            && !$record->keepscertificate
             && !$ledger->get_rules()->is_before_installation($record->timecompleted);
     }
 

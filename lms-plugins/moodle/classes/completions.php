@@ -128,7 +128,7 @@ final class completions {
         $ledger->remove($record, $state);
         $earlier = $ledger->get_own();
         if ($record->basis === basis::UNKNOWN && $earlier?->state === ledger::RESET && !$ledger->get_rules()->is_due($earlier)) {
-            $earlier->state = ledger::HISTORY; // Releases before 5.0 took a recalculation for a reset.
+            $earlier->state = ledger::HISTORY; // What looked like its reset was a recalculation.
         }
         if ($isearned && $ledger->timeshown && !$ledger->has_own_work()) {
             resets::clear_removed($ledger, $record);

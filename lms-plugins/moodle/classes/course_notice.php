@@ -153,7 +153,7 @@ final class course_notice {
      * @return string[]
      */
     private function explain_todo(array $parts): array {
-        $timelooks = $this->ledger->get_rules()->get_look_time($this->ledger->get_leading());
+        $timelooks = $this->ledger->get_rules()->get_reset_time($this->ledger->get_leading());
         if ($this->progress->needsonlylooks && $timelooks > time() && !$this->ledger->get_own()?->timecleared) {
             return [self::get_text('earlylook', clock::display($timelooks))];
         }

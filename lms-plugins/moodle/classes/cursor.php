@@ -36,13 +36,13 @@ final class cursor {
     /** @var int A cursor whose token was replaced longer ago than this restarts the feed. */
     private const TOKEN_SECONDS = 400 * DAYSECS;
 
-    /** @var string[] The numbers after the token. Releases before 5.0 issued all but the last. */
+    /** @var string[] The numbers after the token. */
     private const FIELDS = ['afterid', 'issuedms', 'skipremovalsbeforems', 'compareduserid', 'relistedbeforems', 'afterbasisid'];
 
     /** @var int The last row read. */
     public int $afterid = 0;
 
-    /** @var int The same for rows with a basis, which a bridge reads again once it is upgraded and asks for that. */
+    /** @var int The same for rows with a basis, if the caller has asked for those. */
     public int $afterbasisid = 0;
 
     /** @var int When the feed was last read to the end. */
@@ -69,7 +69,7 @@ final class cursor {
     public static function parse(string $text): self {
         global $DB;
         $cursor = new self();
-        $isvalid = preg_match('/^([0-9a-z]{32})((?:\.-?\d{1,18}){5,6})$/iD', $text, $parts);
+        $isvalid = preg_match('/^([0-9a-z]{32})((?:\.-?\d{1,18}){6})$/iD', $text, $parts);
         foreach ($isvalid ? explode('.', substr($parts[2], 1)) : [] as $index => $number) {
             $cursor->{self::FIELDS[$index]} = (int) $number;
         }

@@ -103,9 +103,7 @@ final class ledger {
      */
     public static function get_site_rules(?int $now = null, ?int $renewaldays = null): ledger_rules {
         $installed = (int) get_config('local_esrbridge', 'timeinstalled');
-        $upgraded = (int) get_config('local_esrbridge', 'timeupgraded');
-        $hasstrictviews = site_options::is_on(site_options::STRICT_VIEWS);
-        return new ledger_rules($now ?? time(), $renewaldays ?? courses::get_renewal_days(), $installed, $upgraded, $hasstrictviews);
+        return new ledger_rules($now ?? time(), $renewaldays ?? courses::get_renewal_days(), $installed);
     }
 
     /**
@@ -244,6 +242,15 @@ final class ledger {
     }
 
     /**
+     * Returns the time before which the learner's work has been judged, so that only a teacher can still count it, or 0.
+     *
+     * @return int
+     */
+    public function get_judged_time(): int {
+        return (int) max([0, ...array_column($this->records, 'timejudged')]);
+    }
+
+    /**
      * Returns the record that the course should show.
      *
      * @return \stdClass|null
@@ -266,7 +273,7 @@ final class ledger {
             'timecompleted' => $time, 'timelimit' => $timelimit, 'timereplaced' => 0, 'completionid' => 0, 'earned' => 0,
             'noticedms' => clock::milliseconds(), 'basis' => '',
             'timecleared' => 0, 'timeuncounted' => 0, 'uncountedbasis' => '', 'timedecided' => 0,
-            'progress' => null,
+            'progress' => null, 'timejudged' => $this->get_judged_time(), 'keepscertificate' => 0,
         ];
         $this->update_expiry($record);
         return $record;

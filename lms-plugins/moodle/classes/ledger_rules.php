@@ -35,8 +35,6 @@ final class ledger_rules {
      * @param int $now
      * @param int $renewaldays
      * @param int $timeinstalled
-     * @param int $timeupgraded
-     * @param bool $hasstrictviews
      */
     public function __construct(
         /** @var int The current time. */
@@ -44,11 +42,7 @@ final class ledger_rules {
         /** @var int How many days before its expiry a course is reset. */
         private readonly int $renewaldays,
         /** @var int When the plugin was installed. */
-        private readonly int $timeinstalled,
-        /** @var int When a release before 5.2 last compared everyone, or 0. */
-        private readonly int $timeupgraded = 0,
-        /** @var bool Whether only opening activities renews nothing before the renewal days. */
-        private readonly bool $hasstrictviews = false
+        private readonly int $timeinstalled
     ) {
     }
 
@@ -85,16 +79,6 @@ final class ledger_rules {
     }
 
     /**
-     * Returns from when only opening activities can renew a record, or 0 if that is no later than other work can.
-     *
-     * @param \stdClass $record
-     * @return int
-     */
-    public function get_look_time(\stdClass $record): int {
-        return $this->hasstrictviews ? $this->get_reset_time($record) : 0;
-    }
-
-    /**
      * Returns whether a pass still counts towards the renewal of a record, so that the reset leaves it.
      *
      * @param \stdClass $record
@@ -124,26 +108,6 @@ final class ledger_rules {
      */
     public function is_before_installation(int $time): bool {
         return $time < $this->timeinstalled;
-    }
-
-    /**
-     * Returns whether a release before 5.2 has judged the work of a time.
-     *
-     * @param int $time
-     * @return bool
-     */
-    public function is_before_upgrade(int $time): bool {
-        return $time < $this->timeupgraded;
-    }
-
-    /**
-     * Returns whether something happened while the plugin was noting doubtful work. Years of old comments are no such work.
-     *
-     * @param int $time
-     * @return bool
-     */
-    public function was_observed(int $time): bool {
-        return !$this->is_before_installation($time) && !$this->is_before_upgrade($time);
     }
 
     /**

@@ -36,16 +36,14 @@ final class mapping_notice {
             return '';
         }
         $competences = [];
-        $followsids = true;
         foreach ($lists as $vpd => $list) {
-            $followsids = $followsids && $list->followsids;
             foreach ($list->mappings as $mapping) {
                 $competences[] = self::describe_mapping($mapping, count($lists) > 1 ? (string) $vpd : '');
             }
         }
         return implode(' ', [
             self::get_text('mapped', implode('; ', array_unique($competences))),
-            self::get_text($followsids ? 'rename' : 'renamebyidnumber'),
+            self::get_text('rename'),
             self::get_text('delete'),
         ]);
     }

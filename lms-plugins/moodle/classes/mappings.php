@@ -46,7 +46,6 @@ final class mappings {
         $list = [
             'digest' => hash('sha256', $content),
             'console' => preg_match('~^https?://~', $console) ? clean_param($console, PARAM_URL) : '',
-            'followsids' => !empty($sent['follows_ids']),
             'mappings' => array_map(self::read_mapping(...), array_values($sent['mappings'])),
         ];
         set_config("mappings_$vpd", json_encode($list), 'local_esrbridge');
@@ -76,7 +75,7 @@ final class mappings {
      * Returns the lists that name a course, each with only that course's mappings. Cached settings need no query.
      *
      * @param int $courseid
-     * @return \stdClass[] console, followsids and mappings, by the trust's VPD
+     * @return \stdClass[] console and mappings, by the trust's VPD
      */
     public static function list_for_course(int $courseid): array {
         $settings = (array) get_config('local_esrbridge');

@@ -56,6 +56,9 @@ final class marks {
                           FROM {assign_grades} a
                          WHERE i.itemmodule = 'assign' AND a.assignment = i.iteminstance AND a.userid = g.userid
                                AND a.grade >= 0) AS timeassessed,
+                       (SELECT COALESCE(MAX(r.timejudged), 0)
+                          FROM {local_esrbridge_record} r
+                         WHERE g.overridden > 0 AND r.userid = g.userid) AS timejudged,
                        CASE WHEN " . self::IS_ENTERED . " THEN 1 ELSE 0 END AS isentered $from";
         foreach ($DB->get_records_sql($sql, $params) as $grade) {
             $this->grades[$grade->userid][$grade->itemid] = $grade;
@@ -130,7 +133,7 @@ final class marks {
 
     /**
      * Gives the latest attempt the mark that a teacher has since entered in the gradebook, if the activity has none for it.
-     * Releases before 6.0 left such a mark to a teacher, so one from before the upgrade stays theirs to decide.
+     * A mark that has been judged without being counted stays a teacher's to decide.
      *
      * @param int $userid
      * @param int $itemid
@@ -143,8 +146,7 @@ final class marks {
         if (!$latest || $latest->score !== null) {
             return $attempts;
         }
-        $timefrom = max($latest->time, (int) get_config('local_esrbridge', 'gradebookmarksfrom'));
-        if ($grade->overridden < $timefrom) {
+        if ($grade->overridden < max($latest->time, $grade->timejudged)) {
             return $attempts;
         }
         $marked = new result($latest->time, $latest->basis, $latest->timestarted, self::get_score($grade));

@@ -71,7 +71,7 @@ final class reminder_rule {
     public function is_listed(\stdClass $record): bool {
         $times = $this->list_times($record);
         // Opening the course ahead of time would not renew it, so it waits for its own reminder.
-        $waits = renewal_progress::read($record)->needsonlylooks && $this->rules->get_look_time($record);
+        $waits = renewal_progress::read($record)->needsonlylooks;
         return $times
             && min($times) <= ($waits ? $this->now : clock::add($this->now, self::DAYS_AHEAD . ' day'))
             && $this->rules->get_halfway_time($record) <= $this->now;

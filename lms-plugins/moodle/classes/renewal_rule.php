@@ -51,7 +51,7 @@ final class renewal_rule {
     public function find_renewal(): ?result {
         $found = $this->is_idle() ? null : $this->derive_renewal();
         $isshown = $this->ledger->timeshown && !$this->ledger->get_current();
-        return $found && !$isshown && $this->was_ignored($found) ? null : $found;
+        return $found && !$isshown && $this->was_judged($found) ? null : $found;
     }
 
     /**
@@ -65,7 +65,9 @@ final class renewal_rule {
         }
         $rules = $this->ledger->get_rules();
         $newest = $this->ledger->get_newest();
-        $criteria = $this->criteria->with_doubts(fn($doubt) => $rules->was_observed($doubt->time));
+        // Years of old comments are no doubtful work.
+        $isopen = fn($doubt) => !$rules->is_before_installation($doubt->time) && $doubt->time >= $this->ledger->get_judged_time();
+        $criteria = $this->criteria->with_doubts($isopen);
         $found = (new self($this->ledger, $criteria))->derive_renewal();
         $isusable = $found && $found->basis !== basis::UNKNOWN && self::is_later_day($found->time, $newest);
         if (!$isusable || $rules->has_expired($this->ledger->create_record($found->time, 'lms'))) {
@@ -195,7 +197,7 @@ final class renewal_rule {
     }
 
     /**
-     * Returns the basis of a record that an earlier release stored. A renewal that nothing explains is unknown.
+     * Returns the basis of a record that is unchecked. A renewal that nothing explains is unknown.
      *
      * @param \stdClass $record
      * @return string
@@ -292,16 +294,16 @@ final class renewal_rule {
     }
 
     /**
-     * Returns whether an earlier release saw some work and did not count it. An upgrade must not send it unasked.
+     * Returns whether some work has been judged without being counted, so that it is not sent unasked.
      *
      * A mark or a register can arrive long after the work, so those are not known to have been seen.
      *
      * @param result $result
      * @return bool
      */
-    private function was_ignored(result $result): bool {
+    private function was_judged(result $result): bool {
         $islate = in_array($result->basis, [basis::MARK, basis::ATTENDANCE, basis::SIGN_OFF], true);
-        return !$islate && $this->ledger->get_rules()->is_before_upgrade($result->time);
+        return !$islate && $result->time < $this->ledger->get_judged_time();
     }
 
     /**
@@ -359,7 +361,7 @@ final class renewal_rule {
         if ($this->criteria->has_nested_result(fn($result) => !$result->islook && $counts($result))) {
             return $counts;
         }
-        $timefrom = min($this->ledger->get_rules()->get_look_time($leading), $last->timecleared ?: PHP_INT_MAX);
+        $timefrom = min($this->ledger->get_rules()->get_reset_time($leading), $last->timecleared ?: PHP_INT_MAX);
         return fn($result) => $counts($result) && $result->time >= $timefrom;
     }
 

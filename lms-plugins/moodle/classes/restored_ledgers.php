@@ -125,7 +125,7 @@ final class restored_ledgers {
         $shown = $ledger->records[clock::day($time)] ?? null;
         if (!$shown && $time >= ($ledger->get_newest()->timecompleted ?? 0)) {
             if ($time && $time === clock::midnight(clock::day($time))) {
-                // The bridge writes midnight, and backups from earlier releases have no records.
+                // The bridge writes midnight, and a backup may have no records.
                 $ledger->add($ledger->create_record($time, ''));
             }
             $ledger->save();

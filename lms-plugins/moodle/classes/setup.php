@@ -34,7 +34,7 @@ final class setup {
     /** @var int The longest time before the expiry in which a course can be renewed. */
     public const MAX_RENEWAL_DAYS = 180;
 
-    /** @var int A new site's days to renew. An upgraded site keeps its own, which may be none. */
+    /** @var int The days to renew, until an administrator chooses others. */
     public const DEFAULT_RENEWAL_DAYS = 60;
 
     /** @var int The highest limit for a night's resets. */

@@ -30,11 +30,8 @@ final class site_options {
     /** @var string The plugin resets courses, and replaces certificates. */
     public const RESETS = 'resets';
 
-    /** @var string Before the renewal days, only opening activities renews nothing. */
-    public const STRICT_VIEWS = 'strictviews';
-
-    /** @var string[] A new site has them all. */
-    public const ALL = [self::REMINDERS, self::RESETS, self::STRICT_VIEWS];
+    /** @var string[] Each is on until an administrator turns it off. */
+    public const ALL = [self::REMINDERS, self::RESETS];
 
     /**
      * Returns whether an option is on.

@@ -33,7 +33,7 @@ require_once($CFG->libdir . '/clilib.php');
 
 $defaults = [
     'months' => '', 'renewal-days' => null, 'reset-limit' => null, 'framework' => '0', 'new-token' => false, 'confirm' => false,
-    'reminders' => null, 'resets' => null, 'strict-views' => null, 'help' => false,
+    'reminders' => null, 'resets' => null, 'help' => false,
 ];
 [$options, $unknown] = cli_get_params($defaults, ['h' => 'help']);
 if ($unknown) {
@@ -68,7 +68,7 @@ foreach (['renewal-days' => setup::MAX_RENEWAL_DAYS, 'reset-limit' => setup::MAX
         cli_error("--$name: " . get_string('numberinvalid', 'local_esrbridge', $max));
     }
 }
-$switches = ['reminders' => site_options::REMINDERS, 'resets' => site_options::RESETS, 'strict-views' => site_options::STRICT_VIEWS];
+$switches = ['reminders' => site_options::REMINDERS, 'resets' => site_options::RESETS];
 $chosen = [];
 foreach ($switches as $name => $option) {
     if (!in_array($options[$name], [null, 'yes', 'no'], true)) {

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8" ?>
-<XMLDB PATH="local/esrbridge/db" VERSION="20270105" COMMENT="Tables of the ESR Bridge plugin"
+<XMLDB PATH="local/esrbridge/db" VERSION="20270108" COMMENT="Tables of the ESR Bridge plugin"
     xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
     xsi:noNamespaceSchemaLocation="../../../lib/xmldb/xmldb.xsd"
 >
@@ -24,6 +24,8 @@
         <FIELD NAME="timeuncounted" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The time of later work that may have renewed it, or 0"/>
         <FIELD NAME="uncountedbasis" TYPE="char" LENGTH="12" NOTNULL="false" SEQUENCE="false" COMMENT="What that work was; see the class basis"/>
         <FIELD NAME="timedecided" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The time of the last such work that a teacher decided on, or 0"/>
+        <FIELD NAME="timejudged" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Work from before this time has been judged, so only a teacher can still count it; or 0"/>
+        <FIELD NAME="keepscertificate" TYPE="int" LENGTH="1" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Whether it leaves the learner's certificates as they are"/>
         <FIELD NAME="progress" TYPE="text" NOTNULL="false" SEQUENCE="false" COMMENT="JSON: what its renewal still needs; see the class renewal_progress"/>
       </FIELDS>
       <KEYS>

@@ -15,7 +15,7 @@
 // along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
 
 /**
- * The plugin's notifications. Installing and upgrading leave "reset" disabled, and reminders are an option of the set-up.
+ * The plugin's notifications. Installing leaves "reset" disabled, and reminders are an option of the set-up.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors

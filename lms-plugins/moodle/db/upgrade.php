@@ -59,7 +59,10 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         local_esrbridge_upgrade_tables();
         local_esrbridge\reset_message::disable();
         set_config('reissuefrom', time(), 'local_esrbridge');
-        local_esrbridge\archived_files::keep_all();
+        foreach ($DB->get_fieldset('local_esrbridge_reset', 'id', ['state' => 'done']) as $id) {
+            $archive = $DB->get_record('local_esrbridge_reset', ['id' => $id]);
+            local_esrbridge\archived_files::keep(local_esrbridge\resets::read_content($archive));
+        }
         upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
     }
     if ($oldversion < 2026123101) {
@@ -69,19 +72,68 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
     if ($oldversion < 2027010200) {
         local_esrbridge_upgrade_tables();
         // This release counts work that earlier ones did not. What they have already seen is left to a teacher.
-        $task = core\task\manager::get_scheduled_task(local_esrbridge\task\expire_training::class);
-        set_config('timeupgraded', ($task ? $task->get_last_run_time() : 0) ?: time(), 'local_esrbridge');
+        set_config('timeupgraded', local_esrbridge_upgrade_get_last_night(), 'local_esrbridge');
         upgrade_plugin_savepoint(true, 2027010200, 'local', 'esrbridge');
     }
     if ($oldversion < 2027010500) {
         local_esrbridge_upgrade_tables();
         local_esrbridge_upgrade_services('get_changes', ['set_mappings']);
-        // The other options would send messages or judge work differently, so the site chooses them.
-        local_esrbridge\site_options::set(local_esrbridge\site_options::RESETS, true);
-        set_config('gradebookmarksfrom', time(), 'local_esrbridge');
+        set_config('resets', 1, 'local_esrbridge');
+        set_config('gradebookmarksfrom', local_esrbridge_upgrade_get_last_night(), 'local_esrbridge');
         upgrade_plugin_savepoint(true, 2027010500, 'local', 'esrbridge');
     }
+    if ($oldversion < 2027010800) {
+        local_esrbridge_upgrade_tables();
+        local_esrbridge_upgrade_stamp_records();
+        local_esrbridge_upgrade_options();
+        foreach (['timeupgraded', 'gradebookmarksfrom', 'reissuefrom', 'strictviews'] as $name) {
+            unset_config($name, 'local_esrbridge');
+        }
+        upgrade_plugin_savepoint(true, 2027010800, 'local', 'esrbridge');
+    }
     return true;
+}
+
+/**
+ * Returns when the nightly task last compared everyone.
+ *
+ * @return int
+ */
+function local_esrbridge_upgrade_get_last_night(): int {
+    $task = core\task\manager::get_scheduled_task(local_esrbridge\task\expire_training::class);
+    return ($task ? $task->get_last_run_time() : 0) ?: time();
+}
+
+/**
+ * Stamps the records whose work and certificates a release before 6.0 has dealt with, so that none is judged again.
+ */
+function local_esrbridge_upgrade_stamp_records(): void {
+    global $DB;
+    $config = get_config('local_esrbridge');
+    $timejudged = (int) max($config->timeupgraded ?? 0, $config->gradebookmarksfrom ?? 0);
+    $DB->set_field_select('local_esrbridge_record', 'timejudged', $timejudged, 'timejudged < ?', [$timejudged]);
+    $DB->set_field_select('local_esrbridge_record', 'keepscertificate', 1, 'timecompleted < ?', [$config->reissuefrom ?? 0]);
+}
+
+/**
+ * Gives the site a new one's options, unless an administrator has changed them.
+ *
+ * The set-up stores every option, so "off" and 0 days are a choice only on a site that began with another value.
+ */
+function local_esrbridge_upgrade_options(): void {
+    $config = get_config('local_esrbridge');
+    $lacksdays = isset($config->timeupgraded) && empty($config->renewaldays);
+    $lacksreminders = isset($config->gradebookmarksfrom) && empty($config->reminders);
+    if (!$lacksdays && !$lacksreminders) {
+        return;
+    }
+    // The first night makes up for the reminders that learners have missed, because it may reset their courses.
+    $days = $lacksdays ? 60 : (int) ($config->renewaldays ?? 0);
+    set_config('timereminded', time() - (max($days, 30) + 1) * DAYSECS, 'local_esrbridge');
+    set_config('renewaldays', $days, 'local_esrbridge');
+    if ($lacksreminders) {
+        set_config('reminders', 1, 'local_esrbridge');
+    }
 }
 
 /**

@@ -21,7 +21,7 @@ final class completions {
     public static function record(array $input): array {
         self::load_libraries();
         $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
-        $assigns = (bool) ($input['assign'] ?? true);
+        $assigns = !empty($input['assign']);
         return operations::run_locked(function() use ($rows, $assigns) {
             $outcomes = [];
             $pending = self::sort_by_time(self::resolve($rows, $outcomes));
@@ -60,7 +60,7 @@ final class completions {
         $assigned = assignments::find_assigned(array_column(array_column($resolved, 'user'), 'id'));
         foreach (self::sort_by_time($resolved) as $index => $row) {
             $decision = $records[$index]->decide($row);
-            $assigns = ($input['assign'] ?? true) && $decision->completion && !isset($assigned[$row->user->id][$row->program->id]);
+            $assigns = !empty($input['assign']) && $decision->completion && !isset($assigned[$row->user->id][$row->program->id]);
             if ($assigns) {
                 $assigned[$row->user->id][$row->program->id] = true;
             }

@@ -19,7 +19,7 @@ final class cursor {
 
     const RELISTING = -1;
 
-    /** The numbers after the token. Protocol 1 issued only the first. */
+    /** The numbers after the token. */
     const FIELDS = [
         'afterid', 'afterremovalid', 'issuedms', 'skipremovalsbeforems', 'compareduserid', 'relistedbeforems', 'afterbasisid',
     ];
@@ -27,10 +27,10 @@ final class cursor {
     /** @var int the last row read */
     public $afterid = 0;
 
-    /** @var int the same for removals, which a protocol 1 bridge leaves unread until it is upgraded */
+    /** @var int the same for removals */
     public $afterremovalid = 0;
 
-    /** @var int the same for rows with a basis, which a bridge reads again once it is upgraded and asks for that */
+    /** @var int the same for rows with a basis, if the caller has asked for those */
     public $afterbasisid = 0;
 
     /** @var int when removals were last read to the end */
@@ -54,7 +54,7 @@ final class cursor {
         if ($text === '') {
             return $cursor;
         }
-        $isvalid = preg_match('/^([0-9a-z]{1,32})((?:\.-?\d{1,18}){1,7})$/iD', $text, $parts);
+        $isvalid = preg_match('/^([0-9a-z]{1,32})((?:\.-?\d{1,18}){7})$/iD', $text, $parts);
         foreach ($isvalid ? explode('.', substr($parts[2], 1)) : [] as $index => $number) {
             $cursor->{self::FIELDS[$index]} = (int) $number;
         }
@@ -82,12 +82,10 @@ final class cursor {
     /**
      * Moves past a page. After the last one, the next read starts with a new comparison.
      */
-    public function advance(int $lastid, bool $withremovals, bool $withbasis, bool $more): void {
+    public function advance(int $lastid, bool $withbasis, bool $more): void {
         $this->afterid = max($this->afterid, $lastid);
-        if ($withremovals) {
-            $this->afterremovalid = max($this->afterremovalid, $lastid);
-            $this->issuedms = $more ? $this->issuedms : clock::milliseconds();
-        }
+        $this->afterremovalid = max($this->afterremovalid, $lastid);
+        $this->issuedms = $more ? $this->issuedms : clock::milliseconds();
         if ($withbasis) {
             $this->afterbasisid = max($this->afterbasisid, $lastid);
         }

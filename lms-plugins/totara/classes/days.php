@@ -27,7 +27,7 @@ final class days {
     const DEFAULTS = [
         'userid' => 0, 'certifid' => 0, 'timecompleted' => 0, 'timeexpires' => 0, 'state' => self::PRESENT, 'origin' => 'lms',
         'timereplaced' => 0, 'currentid' => 0, 'historyid' => 0, 'windowopen' => 0, 'priorstate' => 0, 'priortimedue' => 0,
-        'noticedms' => 0, 'basis' => null,
+        'noticedms' => 0, 'basis' => null, 'timeextended' => 0,
     ];
 
     /** Totara's values of renewalstatus. */
@@ -44,13 +44,10 @@ final class days {
 
     /**
      * Stores the site's completions with an unknown origin, because an earlier installation may have written them.
-     *
-     * @param bool $werereported whether an earlier version has reported their expiry dates, including extensions
      */
-    public static function record_existing(bool $werereported = false): void {
+    public static function record_existing(): void {
         global $DB;
-        $expiry = $werereported ? 'timeexpires'
-            : 'CASE WHEN baselinetimeexpires BETWEEN 1 AND timeexpires THEN baselinetimeexpires ELSE timeexpires END';
+        $expiry = 'CASE WHEN baselinetimeexpires BETWEEN 1 AND timeexpires THEN baselinetimeexpires ELSE timeexpires END';
         $now = clock::milliseconds();
         $DB->execute("INSERT INTO {local_esrbridge_day}
                              (userid, certifid, timecompleted, timeexpires, currentid, historyid, windowopen, state, noticedms)
@@ -69,13 +66,13 @@ final class days {
     /**
      * Returns a row's expiry without any extension, which gives time to retrain and does not prolong the training.
      *
-     * Versions before 4.0 stored and reported extensions. Those stay, so that an upgrade changes nothing in ESR.
+     * An extension that ESR has already been given stays.
      *
      * @param \stdClass $row timeexpires and baselinetimeexpires
      * @param \stdClass|null $day the row's stored day
      */
     public static function calculate_expiry(\stdClass $row, ?\stdClass $day): int {
-        $reported = $day && $day->state === self::PRESENT ? $day->timeexpires : 0;
+        $reported = $day && $day->state === self::PRESENT ? $day->timeextended : 0;
         return (int) min($row->timeexpires, max($row->baselinetimeexpires ?: $row->timeexpires, $reported));
     }
 

@@ -188,7 +188,7 @@ final class evidence {
     }
 
     /**
-     * Adds items to the plugin's table, including any that an earlier version wrote.
+     * Adds items to the plugin's table, including any that an earlier installation wrote.
      */
     private static function register(array $items): void {
         global $DB;

@@ -51,7 +51,7 @@ final class evidence_name {
     }
 
     /**
-     * Returns whether a stored name is this one. Versions before 7.2 stored ESR's own, and those items are left alone.
+     * Returns whether a stored name is this one. ESR's own form of it counts too, so that such an item is not written again.
      */
     public function matches(string $name): bool {
         return in_array($name, [$this->format_for_storage(), $this->format(), $this->append_expiry($this->competence)], true);

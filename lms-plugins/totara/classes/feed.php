@@ -23,24 +23,11 @@ final class feed {
      */
     public static function read_changes(array $input): array {
         return operations::run_locked(function() use ($input) {
-            return self::read($input, true) + ['mappings_digest' => mappings::get_digest($input)];
+            return self::read($input) + ['mappings_digest' => mappings::get_digest($input)];
         });
     }
 
-    /**
-     * Returns the next changes as protocol 1 does, without removals, origins and replaced days.
-     */
-    public static function read_standings(array $input): array {
-        $page = operations::run_locked(function() use ($input) {
-            return self::read($input, false);
-        });
-        foreach ($page['items'] as &$item) {
-            unset($item['origin'], $item['replaces'], $item['relisted'], $item['basis']);
-        }
-        return $page;
-    }
-
-    private static function read(array $input, bool $withremovals): array {
+    private static function read(array $input): array {
         $limit = min(self::MAX_ROWS, max(1, (int) ($input['limit'] ?? self::MAX_ROWS)));
         $prefix = (string) ($input['prefix'] ?? '');
         $withbasis = !empty($input['with_basis']);
@@ -60,10 +47,10 @@ final class feed {
             if ($cursor->relistedbeforems === cursor::RELISTING) {
                 $cursor->relistedbeforems = clock::milliseconds() + 1;
             }
-            $rows = self::select_rows($cursor, $prefix, $limit, $withremovals, $withbasis);
+            $rows = self::select_rows($cursor, $prefix, $limit, $withbasis);
             self::mark_relisted($rows, $cursor->relistedbeforems);
             $more = count($rows) === $limit;
-            $cursor->advance($rows ? (int) end($rows)->id : 0, $withremovals, $withbasis, $more);
+            $cursor->advance($rows ? (int) end($rows)->id : 0, $withbasis, $more);
         }
         return [
             'items' => array_map([self::class, 'format_row'], array_values($rows)),
@@ -109,15 +96,14 @@ final class feed {
         return array_keys($DB->get_records_sql($sql, $params, 0, comparison::USERS_PER_BATCH));
     }
 
-    private static function select_rows(cursor $cursor, string $prefix, int $limit, bool $withremovals, bool $withbasis): array {
+    private static function select_rows(cursor $cursor, string $prefix, int $limit, bool $withbasis): array {
         global $DB;
-        $unread = "status <> 'removed' AND id > :afterid";
-        $params = ['afterid' => $cursor->afterid, 'firstid' => $cursor->afterid];
-        if ($withremovals) {
-            $unread = "($unread) OR (status = 'removed' AND id > :afterremovalid AND noticedms >= :skipbefore)";
-            $params['firstid'] = min($cursor->afterid, $cursor->afterremovalid);
-            $params += ['afterremovalid' => $cursor->afterremovalid, 'skipbefore' => $cursor->skipremovalsbeforems];
-        }
+        $unread = "(status <> 'removed' AND id > :afterid)
+                   OR (status = 'removed' AND id > :afterremovalid AND noticedms >= :skipbefore)";
+        $params = [
+            'firstid' => min($cursor->afterid, $cursor->afterremovalid), 'afterid' => $cursor->afterid,
+            'afterremovalid' => $cursor->afterremovalid, 'skipbefore' => $cursor->skipremovalsbeforems,
+        ];
         if ($withbasis) {
             $unread = "($unread) OR (basis <> '' AND id > :afterbasisid)";
             $params['firstid'] = min($params['firstid'], $cursor->afterbasisid);

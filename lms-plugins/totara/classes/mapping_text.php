@@ -15,12 +15,10 @@ final class mapping_text {
     public static function describe_certification(int $programid): string {
         global $DB;
         $byvpd = [];
-        $followsids = true;
         foreach (mappings::list_trusts() as $trust) {
             foreach ($trust->is_visible() && !$trust->has_left() ? $trust->mappings ?? [] : [] as $mapping) {
                 if ($mapping->id === $programid) {
                     $byvpd[$trust->vpd][] = $mapping;
-                    $followsids = $followsids && $trust->followsids;
                 }
             }
         }
@@ -39,7 +37,7 @@ final class mapping_text {
         return implode(' ', array_filter([
             get_string('mapped', 'local_esrbridge', implode('; ', array_unique($competences))),
             $lacksidnumber ? \html_writer::tag('strong', get_string('idnumbermissing', 'local_esrbridge')) : '',
-            get_string($followsids ? 'mappedrename' : 'mappedrenamebyidnumber', 'local_esrbridge'),
+            get_string('mappedrename', 'local_esrbridge'),
             get_string('mappeddelete', 'local_esrbridge'),
         ]));
     }

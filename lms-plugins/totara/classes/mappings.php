@@ -35,7 +35,6 @@ final class mappings {
         $list = [
             'digest' => hash('sha256', $content),
             'console' => preg_match('~^https?://~', $console) ? clean_param($console, PARAM_URL) : '',
-            'followsids' => !empty($sent['follows_ids']),
             'mappings' => array_map([self::class, 'read_mapping'], array_values($sent['mappings'])),
         ];
         set_config("mappings_$suffix", json_encode($list), 'local_esrbridge');

@@ -30,7 +30,6 @@ final class operations {
         'account_list' => [listing::class, 'list_accounts'],
         'training_list' => [listing::class, 'list_training'],
         'changes' => [feed::class, 'read_changes'],
-        'standings' => [feed::class, 'read_standings'],
         'record_completions' => [completions::class, 'record'],
         'withdraw_completions' => [completions::class, 'withdraw'],
         'assignment_list' => [own_assignments::class, 'list_page'],

@@ -26,16 +26,12 @@ final class trust {
     /** @var string the URL at which the mappings are changed, or empty */
     public $console;
 
-    /** @var bool whether a certification keeps its mappings when its ID number is edited */
-    public $followsids;
-
     public function __construct(string $vpd, int $tenantid, int $timecalled, ?\stdClass $list) {
         $this->vpd = $vpd;
         $this->tenantid = $tenantid;
         $this->timecalled = $timecalled;
         $this->mappings = $list->mappings ?? null;
         $this->console = $list->console ?? '';
-        $this->followsids = $list->followsids ?? false;
     }
 
     /**

@@ -31,11 +31,11 @@ final class window {
             $DB->transaction(function () use ($current, $progress, $resetids) {
                 self::open($current, $progress, $resetids);
             });
-            self::send_legacy_message($row);
+            self::send_program_message($row);
         }
     }
 
-    private static function send_legacy_message(\stdClass $row): void {
+    private static function send_program_message(\stdClass $row): void {
         global $DB;
         $user = $DB->get_record('user', ['id' => $row->user->id, 'suspended' => 0]);
         if (!$user || !class_exists('prog_messages_manager')) {

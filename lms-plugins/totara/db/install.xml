@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8" ?>
-<XMLDB PATH="local/esrbridge/db" VERSION="20270105" COMMENT="Tables of the ESR Bridge plugin"
+<XMLDB PATH="local/esrbridge/db" VERSION="20270108" COMMENT="Tables of the ESR Bridge plugin"
     xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
     xsi:noNamespaceSchemaLocation="../../../lib/xmldb/xmldb.xsd"
 >
@@ -57,6 +57,7 @@
         <FIELD NAME="priortimedue" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The due date before the bridge recorded it"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When it entered this state, in milliseconds"/>
         <FIELD NAME="basis" TYPE="char" LENGTH="20" NOTNULL="false" SEQUENCE="false" COMMENT="What the completion rests on; null until examined, empty if nothing records it"/>
+        <FIELD NAME="timeextended" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="An extended expiry that ESR has been given, or 0"/>
       </FIELDS>
       <KEYS>
         <KEY NAME="primary" TYPE="primary" FIELDS="id"/>

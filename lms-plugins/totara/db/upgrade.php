@@ -6,6 +6,8 @@ defined('MOODLE_INTERNAL') || die();
 function xmldb_local_esrbridge_upgrade($oldversion) {
     global $DB;
     $manager = $DB->get_manager();
+    $issameday = 'c.userid = {local_esrbridge_day}.userid AND c.certifid = {local_esrbridge_day}.certifid
+                  AND c.timecompleted = {local_esrbridge_day}.timecompleted';
 
     if ($oldversion < 2026122600) {
         $table = new xmldb_table('local_esrbridge_standing');
@@ -25,7 +27,14 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
             }
         }
         $DB->delete_records('local_esrbridge_day'); // An interrupted upgrade may have filled it.
-        \local_esrbridge\days::record_existing(true);
+        \local_esrbridge\days::record_existing();
+        // Release 1.0 has reported these expiries with their extensions.
+        foreach (['certif_completion', 'certif_completion_history'] as $name) {
+            $later = "FROM {" . $name . "} c WHERE $issameday AND c.timeexpires > {local_esrbridge_day}.timeexpires";
+            $DB->execute("UPDATE {local_esrbridge_day}
+                             SET timeexpires = (SELECT MAX(c.timeexpires) $later)
+                           WHERE EXISTS (SELECT 1 $later)");
+        }
         upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');
     }
 
@@ -53,6 +62,24 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
             $manager->install_one_table_from_xmldb_file(__DIR__ . '/install.xml', 'local_esrbridge_reason');
         }
         upgrade_plugin_savepoint(true, 2027010500, 'local', 'esrbridge');
+    }
+
+    if ($oldversion < 2027010800) {
+        $table = new xmldb_table('local_esrbridge_day');
+        $field = new xmldb_field('timeextended', XMLDB_TYPE_INTEGER, '10', null, XMLDB_NOTNULL, null, '0');
+        if (!$manager->field_exists($table, $field)) {
+            $manager->add_field($table, $field);
+        }
+        // Releases before 4.0 reported extensions. Those stay, so that the upgrade changes nothing in ESR.
+        $isextended = 'c.baselinetimeexpires > 0 AND c.baselinetimeexpires < {local_esrbridge_day}.timeexpires';
+        foreach (['certif_completion', 'certif_completion_history'] as $name) {
+            $DB->execute("UPDATE {local_esrbridge_day}
+                             SET timeextended = timeexpires
+                           WHERE state = 'present'
+                                 AND EXISTS (SELECT 1 FROM {" . $name . "} c
+                                              WHERE $issameday AND $isextended AND c.timeexpires > c.baselinetimeexpires)");
+        }
+        upgrade_plugin_savepoint(true, 2027010800, 'local', 'esrbridge');
     }
 
     return true;

@@ -25,7 +25,7 @@ final class capabilities_test extends tests\testcase {
         $queries = [
             'site' => '', 'certifications' => '', 'catalogue' => '', 'health' => '{}', 'accounts' => '{}',
             'deleted_accounts' => '{ids: []}', 'account_list' => '{}', 'site_accounts' => '{}', 'training_list' => '{}',
-            'changes' => '{}', 'standings' => '{}', 'assignment_list' => '{}', 'requirement_list' => '{}',
+            'changes' => '{}', 'assignment_list' => '{}', 'requirement_list' => '{}',
             'job_list' => '{idnumbers: []}', 'preview_completions' => '{rows: []}',
         ];
         $mutations = array_fill_keys([

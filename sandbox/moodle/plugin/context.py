@@ -29,12 +29,10 @@ create table if not exists plugin_record (
     user integer not null, course integer not null, completed integer not null, origin text not null,
     noticed integer not null, esr_expires integer not null, expires integer not null, state text not null,
     replaces text not null, completion_id integer not null, is_earned integer not null, day text not null,
+    basis text not null default 'unchecked', cleared integer not null default 0,
+    uncounted integer not null default 0, uncounted_basis text not null default '',
+    decided integer not null default 0,
     primary key (user, course, day));
-alter table plugin_record add column basis text not null default 'unchecked';
-alter table plugin_record add column cleared integer not null default 0;
-alter table plugin_record add column uncounted integer not null default 0;
-alter table plugin_record add column uncounted_basis text not null default '';
-alter table plugin_record add column decided integer not null default 0;
 create table if not exists plugin_confirmation (
     course integer not null, user integer not null, name text not null, passed integer not null,
     primary key (course, user, name));
@@ -43,8 +41,7 @@ create table if not exists plugin_evidence (
     user integer not null, reference text not null, name text not null, completed integer not null,
     expires integer not null, primary key (user, reference));
 create table if not exists plugin_enrolment (
-    user integer not null, course integer not null, primary key (user, course));
-alter table plugin_enrolment add column created integer not null default 0;
+    user integer not null, course integer not null, created integer not null default 0, primary key (user, course));
 create table if not exists recompletion_archive (
     user integer not null, course integer not null, completed integer not null, primary key (user, course, completed));
 """

@@ -16,7 +16,7 @@ ABSENCE: Final = "absence"
 REVOKED: Final = "revoked"
 """The register said that the learner attended, and was corrected."""
 UNCHECKED: Final = "unchecked"
-"""A plugin before 5.0 stored the record."""
+"""The record was stored without a basis, and the next comparison finds it."""
 
 ASSESSED: Final = (ATTEMPT, MARK, ATTENDANCE, SIGN_OFF)
 ABSENT: Final = (ABSENCE, REVOKED)
@@ -36,6 +36,8 @@ class Result(NamedTuple):
 
     time: int
     basis: str
+    is_look: bool = False
+    """Whether the learner only opened a page."""
 
 
 class Criterion(NamedTuple):
@@ -128,7 +130,8 @@ def _list_results(db: sqlite3.Connection, course: int, user: int, name: str) -> 
         source = "done, :basis from activity where"
         basis = UNKNOWN if kind == courses.FORUM else VIEW
     query = f"select {source} course = :course and user = :user and name = :name"
-    return [Result(*row) for row in db.execute(query, {"basis": basis, "course": course, "user": user, "name": name})]
+    rows = db.execute(query, {"basis": basis, "course": course, "user": user, "name": name})
+    return [Result(time, basis, is_look=kind == courses.PAGE) for time, basis in rows]
 
 
 def _choose_best(results: Iterable[Result]) -> Result | None:

@@ -61,7 +61,7 @@ class RenewalRule:
         return Result(time, "" if found.basis == UNKNOWN else found.basis)
 
     def find_basis(self, record: Record) -> str:
-        """Return the basis of a record that an earlier release stored."""
+        """Return the basis of a record that is unchecked."""
         reset = [other for other in self._ledger.present.values() if other.origin != "bridge" and other.state == RESET]
         is_archived = any(other.completed >= record.completed and self._ledger.is_due(other) for other in reset)
         if record.origin == "bridge" or not record.is_earned or is_archived:
@@ -113,7 +113,12 @@ class RenewalRule:
             is_enough = result.basis in ASSESSED or (result.basis == VIEW and not self._needed_more_than_view(last))
             return is_enough and not _is_practice(result, opening) and self._is_new(last, result)
 
-        found = self._criteria.find_result(counts) if opening else None
+        # People open a leaflet to look something up, so an early look counts only beside other new work.
+        results = (result for member in self._criteria.members for result in member.results)
+        has_work = any(counts(result) and not result.is_look for result in results)
+        looks_from = self._ledger.get_reset_time(leading)
+        first = 0 if has_work else min(looks_from, last.cleared or looks_from)
+        found = self._criteria.find_result(lambda result: counts(result) and result.time >= first) if opening else None
         if not found or self._ledger.has_own_work:
             return found
         reset = self._ledger.get_reset_time(last)

@@ -13,9 +13,8 @@ from sandbox.totara.certifications.rules import RenewalTerms
 SCHEMA: Final = """
 create table if not exists certif (
     id integer primary key autoincrement, idnumber text not null, shortname text not null, method integer not null,
-    active text not null, minimum text not null, window text not null);
-alter table certif add column created integer not null default 0;
-alter table certif add column is_hidden integer not null default 0;
+    active text not null, minimum text not null, window text not null, created integer not null default 0,
+    is_hidden integer not null default 0);
 -- Programmes and plain courses
 create table if not exists learning (
     id integer primary key autoincrement, kind text not null, idnumber text not null, shortname text not null,
@@ -43,8 +42,8 @@ create table if not exists course_work (
     route text not null, completes integer not null, is_archived integer not null default 0);
 create index if not exists course_work_user on course_work (userid, certifid);
 create table if not exists certif_exception (
-    id integer primary key autoincrement, userid integer not null, certifid integer not null);
-alter table certif_exception add column is_dismissed integer not null default 0;
+    id integer primary key autoincrement, userid integer not null, certifid integer not null,
+    is_dismissed integer not null default 0);
 -- The completion log's entries for unassignments and dismissed exceptions
 create table if not exists certif_end (userid integer not null, certifid integer not null, time integer not null);
 create table if not exists certif_completion (

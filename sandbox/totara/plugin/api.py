@@ -151,7 +151,7 @@ def _process_rows(process: Handler, comparison: Comparison, params: Json) -> Jso
 
 
 def _record_completions(comparison: Comparison, params: Json) -> Json:
-    record = partial(UserWriter.record_completion, may_assign=params.get("assign", True))
+    record = partial(UserWriter.record_completion, may_assign=bool(params.get("assign")))
     return _write_rows(record, comparison, params)
 
 
@@ -162,7 +162,7 @@ def _preview_completions(comparison: Comparison, params: Json) -> Json:
     for key in {row["user"] for row in params["rows"]}:
         if not tables.find_user(db, key):
             state.insert(db, "user", {"idnumber": key, "username": f"preview {key}"})
-    store = partial(UserWriter.store_completion, may_assign=params.get("assign", True))
+    store = partial(UserWriter.store_completion, may_assign=bool(params.get("assign")))
     response = _write_rows(store, comparison, params)
     db.execute("rollback to preview")
     return response

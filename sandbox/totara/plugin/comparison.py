@@ -70,7 +70,7 @@ class Comparison:
         update_bases(self.db, self.calendar, user["id"], self._read_log)
 
     def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:
-        observed = self._observe_days(records, stored)
+        observed = self._observe_days(records)
         purges = state.find(self.db, "cert_event", name=certs.PURGE_EVENT, **key) if stored.keys() - observed else []
         purged_at = max((int(purge["text"]) for purge in purges), default=-1)
         stored = {
@@ -104,23 +104,18 @@ class Comparison:
                 row["replaces"] = ""
         return days
 
-    def _observe_days(self, records: list[sqlite3.Row], stored: Days) -> Days:
+    def _observe_days(self, records: list[sqlite3.Row]) -> Days:
         """Merge the rows of each day. The current record's dates count, or else those with the latest expiry."""
         days: Days = {}
         for row in sorted(records, key=lambda row: (row["is_current"], row["expires"])):
             if row["completed"]:
                 day = days.setdefault(self.calendar.to_day(row["completed"]), {"historyid": 0})
                 day |= {name: row[name] for name in ("completed", "is_current")}
-                day["expires"] = self._calculate_expiry(row, stored)
+                day["expires"] = calculate_expiry(row)
                 day["window_open"] = int(row["is_current"] and row["state"] == certs.WINDOW_OPEN)
                 if not row["is_current"]:
                     day["historyid"] = row["id"]
         return days
-
-    def _calculate_expiry(self, row: sqlite3.Row, days: Days) -> int:
-        day = days.get(self.calendar.to_day(row["completed"]))
-        reported = day["expires"] if day and day["state"] == PRESENT else 0
-        return calculate_expiry(row, reported)
 
     def _find_edits(self, key: Json, present: Days, removed: Days, added: Days) -> dict[str, str]:
         """Return the added days that are edits, by the removed day that each had before."""
@@ -166,7 +161,7 @@ class Comparison:
     def _list_statuses(self, records: list[sqlite3.Row], days: Days) -> Iterator[Json]:
         for row in sorted(records, key=lambda row: (not row["is_current"], row["completed"], row["expires"])):
             day = days.get(self.calendar.to_day(row["completed"]), NO_DATES)
-            values = {"completed": row["completed"], "expires": self._calculate_expiry(row, days), "noticed": 0}
+            values = {"completed": row["completed"], "expires": calculate_expiry(row), "noticed": 0}
             values |= {"origin": day["origin"], "replaces": day["replaces"]}
             if row["is_current"]:
                 yield values | {"status": _STATUS[row["state"]], "opens": row["opens"]}

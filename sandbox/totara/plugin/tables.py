@@ -45,15 +45,15 @@ SELECT_COMPLETIONS: Final = (
 )
 
 
-def calculate_expiry(row: sqlite3.Row, reported: int) -> int:
-    """Return a row's expiry without any extension, except one that was ``reported`` before protocol 4."""
-    return int(min(row["expires"], max(row["baseline"] or row["expires"], reported)))
+def calculate_expiry(row: sqlite3.Row) -> int:
+    """Return a row's expiry without any extension."""
+    return int(min(row["expires"], row["baseline"] or row["expires"]))
 
 
 def record_existing_days(db: sqlite3.Connection, calendar: SiteCalendar) -> None:
     """Record the site's completions with an unknown origin, as installing the plugin does."""
     for row in db.execute(SELECT_COMPLETIONS.format("completed > 0")).fetchall():
-        expires = calculate_expiry(row, 0)
+        expires = calculate_expiry(row)
         db.execute(
             "insert into plugin_day (userid, certifid, day, completed, expires, is_current, historyid) "
             "values (?, ?, ?, ?, ?, ?, ?) on conflict do update set historyid = excluded.historyid",

@@ -28,7 +28,7 @@ final class reminder_rule_test extends \PHPUnit\Framework\TestCase {
     public function test_a_course_that_needs_only_a_view_is_not_named_before_a_view_counts(): void {
         $record = self::create_record(0, 12);
         $record->progress = '{"needsonlylooks":true}';
-        $create = fn($now) => new reminder_rule(new ledger_rules($now, 60, 0, hasstrictviews: true), 0, $now);
+        $create = fn($now) => new reminder_rule(new ledger_rules($now, 60, 0), 0, $now);
         $this->assertFalse($create(self::get_time(60))->is_listed($record));
         $this->assertTrue($create(self::get_time(59))->is_listed($record));
     }

@@ -50,6 +50,12 @@ final class days_test extends \PHPUnit\Framework\TestCase {
         return cases::load('totara_days', 'statuses');
     }
 
+    public function test_extension_that_esr_was_given_stays_and_does_not_grow(): void {
+        $row = (object) ['timeexpires' => 300, 'baselinetimeexpires' => 100];
+        $expire = fn($given) => days::calculate_expiry($row, (object) (['timeextended' => $given] + days::DEFAULTS));
+        $this->assertSame([100, 200, 300], array_map($expire, [0, 200, 400]));
+    }
+
     private static function update_days(array $case): array {
         $stored = array_map(fn($day) => (object) ([
             'state' => $day['state'],

@@ -38,7 +38,7 @@ final class mapping_list extends base {
     public static function set_mappings_parameters(): external_function_parameters {
         $content = new external_value(
             PARAM_RAW,
-            'JSON object of console (a URL or empty), follows_ids and mappings. Each mapping has id (of the course, or 0), ' .
+            'JSON object of console (a URL or empty) and mappings. Each mapping has id (of the course, or 0), ' .
             'key, competence, title, direction (both, to-lms or to-esr), starts and until'
         );
         return new external_function_parameters(self::values(['prefix', 'content' => $content]));
