@@ -40,15 +40,13 @@ class FileAccountant:
             for message in messages:
                 try:
                     report = outcomes.decode_outcomes(message.body)
-                    spans += [((report.vpd, report.file), span) for span in report.known()]
+                    spans += [((report.vpd, report.file), span) for span in report.ranges]
                     codes += [(report.vpd, report.file, line, code) for line, code in report.codes]
                     service = message.type.partition(".")[0]
                     event_counts[report.vpd, report.file] += [events.Told(service, *counts) for counts in report.told]
-                except (msgspec.DecodeError, ValueError):
+                except msgspec.DecodeError:
                     uow.publish_dead_letter(
-                        message,
-                        QUEUE,
-                        RecordError(MessageCode.R901, "the message contains no outcomes that this release can read"),
+                        message, QUEUE, RecordError(MessageCode.R901, "the message contains no readable outcomes")
                     )
             await save_error_codes(uow.connection, codes)
             await record_outcomes(uow, self._work, spans, sorted(event_counts), event_counts)

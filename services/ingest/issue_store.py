@@ -130,7 +130,7 @@ GROUP BY f.vpd, f.code
 FULL_FILE_NEEDED: Final = f"""
 SELECT f.vpd, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS}
-    AND ({LEAVES_GAP} AND NOT {IS_REPLACED} OR f.vpd = ANY(CAST(:incidents_only AS text[])) AND {SKIPS_CHANGES})
+    AND ({LEAVES_GAP} AND NOT {IS_REPLACED} OR {SKIPS_CHANGES})
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd
@@ -160,7 +160,7 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.
 # A late or silent alarm is stored once, and is active until a newer file arrives.
 FILE_LATE: Final = f"""
 SELECT a.vpd, count(*) AS number, min(a.raised_at) AS since, max(a.raised_at) AS latest,
-    CASE WHEN a.vpd = ANY(CAST(:incidents_only AS text[])) AND CAST(:now AS timestamptz) AT TIME ZONE 'Europe/London'
+    CASE WHEN CAST(:now AS timestamptz) AT TIME ZONE 'Europe/London'
         >= CAST(min(a.subject) AS date) + interval '{MISSED_NIGHT_AFTER}' THEN 'missed-night' END AS code
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT COALESCE(max(f.number), 0) / {SEQUENCE_SPAN} AS day FROM ingest.files f

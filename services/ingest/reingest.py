@@ -5,12 +5,9 @@ checked. Otherwise an older list could be applied after a newer one.
 """
 
 import asyncio
-import filecmp
 import os
 import time
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import suppress
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
@@ -21,14 +18,11 @@ from services.ingest import store
 from services.ingest.arrival import records
 from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.records import ArrivalRecord
-from services.ingest.lms.batch import file_name, to_csv_bytes
+from services.ingest.migrations.archived_batches import write_missing_records
 from services.ingest.schema import FILES
-from services.ingest.store import Arrival
 from shared import events
-from shared.common.inboxes import INBOX_FOLDERS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
-from shared.lms.files import FIELDS, WITHDRAWN
 
 JOB: Final = "reingest"
 
@@ -80,8 +74,10 @@ class ArchiveReingester:
     async def _reingest(self, vpd: str) -> int:
         async with self._work.reading() as connection:
             rows = (await connection.execute(select(FILES.c.sha256, FILES.c.name).where(FILES.c.vpd == vpd))).all()
+        folder, checksums = self._archive.folder(vpd), {row.sha256 for row in rows}
         try:
-            missing = await asyncio.to_thread(_find_missing, self._archive.folder(vpd), self._files / vpd, vpd, rows)
+            await asyncio.to_thread(write_missing_records, folder, self._files / vpd, vpd, checksums)
+            missing = await asyncio.to_thread(_find_missing, folder, vpd, rows)
         except OSError as error:
             raise StorageUnavailableError(f"could not read the archive: {error.strerror}") from error
         if not missing:
@@ -101,7 +97,7 @@ class ArchiveReingester:
         return added
 
 
-def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequence[str]]) -> list[ArrivalRecord]:
+def _find_missing(folder: Path, vpd: str, stored: Collection[Sequence[str]]) -> list[ArrivalRecord]:
     """Return the arrivals that are not in ``stored`` (checksum and name pairs), in primary key order."""
     record_names = _list_names(folder / records.FOLDER, ".json")
     checksums = {name.removesuffix(".dat") for name in _list_names(folder, ".dat")}
@@ -117,23 +113,7 @@ def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequ
             continue
         if (record.arrival.vpd, record.arrival.sha256) == (vpd, sha256):
             missing.append(record)
-    described = {sha256 for sha256, _ in stored} | {record.arrival.sha256 for record in missing}
-    batches = (_recognise_batch(folder / f"{sha256}.dat", vpd) for sha256 in checksums - described)
-    missing += [record for record in batches if record and not _is_in_inbox(record.arrival, folder, inboxes)]
     return sorted(missing, key=lambda record: (record.arrival.name, record.arrival.sha256))
-
-
-def _is_in_inbox(arrival: Arrival, folder: Path, inboxes: Path) -> bool:
-    """Return whether an identical file is still in the inbox.
-
-    An inbox file can look like an HTTP batch, but the scanner must ingest it under its real name.
-    """
-    inbox, archived = inboxes / INBOX_FOLDERS[arrival.origin], folder / f"{arrival.sha256}.dat"
-    for name in _list_names(inbox, ""):
-        with suppress(OSError):
-            if filecmp.cmp(inbox / name, archived, shallow=False):
-                return True
-    return False
 
 
 def _list_names(folder: Path, suffix: str) -> set[str]:
@@ -142,33 +122,3 @@ def _list_names(folder: Path, suffix: str) -> set[str]:
             return {entry.name for entry in entries if entry.name.endswith(suffix)}
     except (FileNotFoundError, NotADirectoryError):
         return set()
-
-
-def _recognise_batch(path: Path, vpd: str) -> ArrivalRecord | None:
-    """Reconstruct the arrival record of an HTTP batch archived by an earlier release.
-
-    Those releases wrote no records, but a batch's name can be derived from its checksum.
-    """
-    try:
-        with path.open("rb") as file:
-            headers = _list_batch_headers()
-            origin = headers.get(file.readline(max(map(len, headers))))
-        stat = path.stat()
-    except FileNotFoundError:  # purged meanwhile
-        return None
-    if origin is None:
-        return None
-    arrival = Arrival(vpd, file_name(path.stem[:32]), path.stem, origin, stat.st_size, mtime_ns=0)
-    return ArrivalRecord(arrival, datetime.fromtimestamp(stat.st_mtime, UTC))
-
-
-def _list_batch_headers() -> dict[bytes, str]:
-    """Return the header lines of HTTP batches, each with its origin."""
-    from services.ingest.non_staff import batch  # noqa: PLC0415 - reads a profile
-
-    return {
-        to_csv_bytes(FIELDS, []): "lms",
-        to_csv_bytes((*FIELDS, WITHDRAWN), []): "lms",
-        to_csv_bytes(tuple(batch.COLUMNS_WITHOUT_PLACEMENTS), []): "trust",
-        to_csv_bytes(tuple(batch.COLUMNS), []): "trust",
-    }

@@ -4,8 +4,6 @@ Start with ``load_profile``. ``check_structure`` checks that a file is readable,
 ``write_records`` writes one, and ``prove_file`` verifies it before it is sent.
 """
 
-import sys
-
 from shared.esr.contract import check_vpd, prove_file
 from shared.esr.faults import Fault, FileCode, RecordCode
 from shared.esr.profile import Column, FileName, Kind, Profile, RecordLayout, load_profile
@@ -19,7 +17,6 @@ from shared.esr.reader import (
     check_structure,
     read_records,
 )
-from shared.esr.specification import control, file_names, kinds, layout, parts, syntax, yaml_source
 from shared.esr.specification.control import Control
 from shared.esr.validate import Validation, validate_file
 from shared.esr.writer import write_file, write_records
@@ -50,16 +47,3 @@ __all__ = [
     "write_file",
     "write_records",
 ]
-
-_LEGACY_MODULE_ALIASES = {
-    "control": control,
-    "file_names": file_names,
-    "layout": layout,
-    "profile_kinds": kinds,
-    "profile_parts": parts,
-    "syntax": syntax,
-    "yaml_source": yaml_source,
-}
-"""Module aliases that keep imports written for release 0.1.0 working."""
-
-sys.modules.update({f"{__name__}.{name}": module for name, module in _LEGACY_MODULE_ALIASES.items()})

@@ -1,6 +1,6 @@
 """Persistent state for drivers whose LMS cannot be queried: JSON values by namespace and key."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any, Final, Protocol, Self
 
 StateEntries = Mapping[str, Any]
@@ -31,12 +31,9 @@ class DriverState:
             self._namespaces.setdefault(namespace, {})[key] = value
 
     @classmethod
-    async def open(cls, storage: DriverStateStorage, load_legacy: Callable[[], StateEntries]) -> Self:
-        """Load the stored state. If there is none, migrate an earlier release's state from ``load_legacy``."""
-        stored = await storage.load()
-        if not stored and (stored := load_legacy()):
-            await storage.save(stored)
-        return cls(storage, stored)
+    async def open(cls, storage: DriverStateStorage) -> Self:
+        """Load the stored state."""
+        return cls(storage, await storage.load())
 
     def get_namespace(self, name: str) -> Mapping[str, Any]:
         """Return the entries of a namespace by key."""

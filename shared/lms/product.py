@@ -51,10 +51,6 @@ class Capability(Flag):
     """The driver does not see the training that other drivers wrote, so changing to it writes that again."""
     KEEPS_AUTH = auto()
     """The driver sets an account's authentication method only when it creates the account."""
-    ASSIGNS = auto()
-    """Recording training can assign the person, which makes it required."""
-    ALWAYS_LINKED = auto()
-    """The driver linked its own accounts before 0.5 too, so an edited idnumber was never repaired."""
     NO_REQUIREMENTS = auto()
     """The LMS cannot assign training, so a starter is ready without any."""
 
@@ -95,14 +91,6 @@ class Driver(ABC, Generic[SettingsT]):
     def reports_accounts_later(self, settings: SettingsT) -> bool:
         """Return whether accounts are created asynchronously and reported later by the writer."""
         return False
-
-    def is_assigning_unset(self, settings: SettingsT) -> bool:
-        """Return whether the trust can choose if recording training assigns people, and has not."""
-        return False
-
-    def enable_assigning(self, settings: SettingsT) -> SettingsT:
-        """Return the settings of a trust that has chosen to assign people."""
-        return settings
 
     def get_batch_size(self, settings: SettingsT) -> int:
         """Return the number of operations per sync pass when ``lms.batch`` is not set."""

@@ -86,7 +86,7 @@ class KnownCompletion:
     criterion: int = 0
     """When the course's criteria were met; 0 if unknown."""
     read_at: int = 0
-    """When it was read; 0 if by a release that did not verify ``second``."""
+    """When it was read; 0 if ``second`` has not been verified."""
     is_replaced: bool = False
     """Whether its time has since been corrected."""
 

@@ -142,7 +142,7 @@ async def test_a_list_may_omit_many_leavers_and_cannot_bring_back_an_erased_one(
     assert await search_tables(trust.url, [number(20)]) == {}
 
 
-async def test_a_ward_keeps_its_id_through_an_upgrade_a_growing_namesake_and_a_move(trust):
+async def test_a_ward_keeps_its_id_through_a_missing_register_a_growing_namesake_and_a_move(trust):
     def put_list(acute, division="Community"):
         wards = [row(person, "Therapies", level_1="Acute" if person in acute else division) for person in STAFF[:4]]
         trust.put_list([*wards, *map(row, STAFF[4:])])
@@ -152,7 +152,7 @@ async def test_a_ward_keeps_its_id_through_an_upgrade_a_growing_namesake_and_a_m
     await trust.run()
     acute = list_jobs(trust, 4)
     async with trust.bridge.components["ingest"].work.unit() as uow:
-        await save_register(uow.connection, VPD, {})  # as the last release leaves it
+        await save_register(uow.connection, VPD, {})
 
     for division in ("Community", "Out of Hospital"):
         put_list(acute=[3, 4], division=division)

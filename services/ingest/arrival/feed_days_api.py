@@ -1,4 +1,4 @@
-"""Routes that report the outcome of each day's ESR file, and how far the feed has been applied."""
+"""Routes that report the outcome of each day's ESR file."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -7,11 +7,10 @@ from itertools import product
 from typing import Final
 
 from fastapi import APIRouter
-from sqlalchemy import func, select
+from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.feed_days import FeedFile, assess_day
-from services.ingest.arrival.unread import UnreadCheck
 from services.ingest.domain import FEED_STREAM
 from services.ingest.esr.feed import build_feed_calendar
 from services.ingest.schema import FEEDS, FILES
@@ -20,7 +19,6 @@ from shared.accounting import Fate
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.feeds import ingest as contract
-from shared.contracts.reporting.month_ends import GET_FEED_PROGRESS, FeedProgress
 from shared.db.conditions import one_of
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.platform.service.component import Context
@@ -29,8 +27,8 @@ from shared.platform.service.routing import Vpd, handle, require_trust
 _IN_PROGRESS: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 
 
-def make_feed_days_router(context: Context, has_unread: UnreadCheck | None) -> APIRouter:
-    """Return the routes. ``has_unread`` looks for files that are not listed yet."""
+def make_feed_days_router(context: Context) -> APIRouter:
+    """Return the routes."""
     router = APIRouter(tags=["ingest"])
 
     @handle(router, contract.LIST_ALL_FEED_DAYS)
@@ -45,20 +43,6 @@ def make_feed_days_router(context: Context, has_unread: UnreadCheck | None) -> A
         trust = require_trust(context.config, vpd)
         async with context.reader.trust(vpd) as connection:
             return await list_feed_days(connection, [trust], query.days, context.clock.now())
-
-    @handle(router, GET_FEED_PROGRESS)
-    async def get_feed_progress(vpd: Vpd) -> FeedProgress:
-        """Show whether any file is unread or in progress or a feed file is held, and the dates that are applied."""
-        is_unread = has_unread is not None and await has_unread(vpd)  # first, so that one that moves on is not missed
-        is_feed = FILES.c.stream == FEED_STREAM
-        is_waiting = FILES.c.status.in_(_IN_PROGRESS) | (is_feed & (FILES.c.status == "held"))
-        is_applied = is_feed & (FILES.c.status == "complete")
-        ends = (end(FILES.c.number).filter(is_applied) for end in (func.min, func.max))
-        async with context.reader.trust(vpd) as connection:
-            query = select(func.count().filter(is_waiting), *ends).where(FILES.c.vpd == vpd)
-            waiting, *numbers = (await connection.execute(query)).one()
-        first, last = (date.fromisoformat(str(number // SEQUENCE_SPAN)) if number else None for number in numbers)
-        return FeedProgress(is_waiting=is_unread or waiting > 0, first_file_on=first, last_file_on=last)
 
     return router
 

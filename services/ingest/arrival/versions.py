@@ -34,7 +34,7 @@ async def assign_name(connection: AsyncConnection, arrival: Arrival) -> Arrival:
         return _with_name(arrival, lost.name)
     if all(version.status in _FAILED and version.name == arrival.name for version in versions):
         return arrival
-    # exclude files that earlier releases refused with F014
+    # A file that was refused for having this name is not yet a version of it.
     if known and known[0].name == versions[0].name and known[0].code != FileCode.F014:
         return _with_name(arrival, known[0].name)
     return await name_next_version(connection, arrival, len({version.name for version in versions}) + 1)

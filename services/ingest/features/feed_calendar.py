@@ -51,7 +51,7 @@ async def _list_alarms(request: StatusRequest) -> Json:
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.ingest.arrival.feed_days_api import make_feed_days_router
 
-    router.routes += make_feed_days_router(context, context.share(build_unread_check)).routes
+    router.routes += make_feed_days_router(context).routes
 
 
 FEATURE: Final = Feature(

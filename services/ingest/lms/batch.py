@@ -127,7 +127,7 @@ def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[Batch
 
 
 def _completions_csv(items: Sequence[Mapping[str, str]]) -> bytes:
-    """Return completions as CSV. The withdrawn column is omitted if unused, so older batches keep their bytes."""
+    """Return completions as CSV. An unused withdrawn column is left out, and stored receipts depend on that."""
     has_withdrawals = any(WITHDRAWN in fields for fields in items)
     return to_csv_bytes((*FIELDS, WITHDRAWN) if has_withdrawals else FIELDS, items)
 

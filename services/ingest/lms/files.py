@@ -82,8 +82,6 @@ class LmsFileSource:
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""
-        if not start.offset:
-            start = FileOffset()  # earlier releases stored no offset; resending is harmless
         profile = self._profile_for(name)
         rows = read_completions(path, profile, self._vpd, offset=start.offset, line=start.line, position=start.position)
         for row in rows:

@@ -12,7 +12,7 @@ COLUMNS: Final = {field.header: field.name for field in non_staff_profile().fiel
 """Maps the field names used in files and requests to internal names."""
 
 COLUMNS_WITHOUT_PLACEMENTS: Final = {header: name for header, name in COLUMNS.items() if name not in PLACEMENT_FIELDS}
-"""A batch without placements is stored as earlier releases stored it, so that resending it finds the same receipt."""
+"""For a batch without placements. Its bytes name its receipt, so these must not change."""
 
 _MAX_FIELD_NAME_CHARS: Final = 64
 

@@ -30,6 +30,6 @@ def _add_list(source: StaffListSource, register: UnitRegister, path: Path, previ
     if previous and members.keys() - list_current_ids(register).keys():
         with suppress(FileNotFoundError, FileRefusedError):  # it has expired, or had other headings
             earlier = source.read_members(previous)
-    if not register:  # an earlier release may have applied the last list
+    if not register:  # a list that was applied without a register has given its first IDs
         register = register_units(register, earlier, {})
     return register_units(register, members, earlier)

@@ -50,7 +50,6 @@ async def load_marks(connection: AsyncConnection, sources: TrustSources, now: da
     params = {
         "vpd": vpd,
         "vpds": [vpd],
-        "incidents_only": [],
         "now": now,
         "since": now - RECENT,
         "newest_on": position.newest_on if position else date.max,

@@ -191,7 +191,7 @@ class FileSplitter:
         """Checkpoint the confirmed records, with the outcomes of those that were not sent.
 
         The lease is extended by ``seconds``, or released. ``ended`` means the whole file is confirmed, possibly with
-        fewer records than an earlier release counted. Returns how many of the file's records have an outcome, or None
+        fewer records than its check had counted. Returns how many of the file's records have an outcome, or None
         if the lease expired and another replica has taken over.
         """
         done = ended or sent.after.position >= lease.records

@@ -33,11 +33,9 @@ class Outcomes(msgspec.Struct, frozen=True, omit_defaults=True):
         """Build a message body from line outcomes and their error codes."""
         return cls(vpd, file, to_ranges(fates), sorted((codes or {}).items()), list(told))
 
-    def known(self) -> list[Range]:
-        """Return the ranges. Raises ValueError for an outcome that this release does not know."""
+    def __post_init__(self) -> None:
         for _, _, fate, _ in self.ranges:
-            Fate(fate)
-        return self.ranges
+            Fate(fate)  # the decoder reports its ValueError as an invalid message
 
 
 _DECODER: Final = msgspec.json.Decoder(Outcomes)

@@ -60,7 +60,7 @@ def add_digest(slug: str, *context: str) -> str:
 
 
 def _choose_first_ids(members: Members) -> dict[UnitPath, str]:
-    """These are the IDs that earlier releases gave in every list, so a register can start from their last one."""
+    """These depend on the list alone, so a register can start from any list that was applied without one."""
     namesakes = _group_by_name(path for path in members if len(path) > 1)
     ids = {}
     for path in members:

@@ -52,7 +52,7 @@ class Framework:
 
     @cached_property
     def checksum(self) -> str:
-        """Tells it from others. That of the built-in one is empty, so that an upgrade derives nobody again."""
+        """Tells it from others. That of the built-in one is empty, so that editing it derives nobody again."""
         return "" if self is load_built_in() else sha256(self.document.model_dump_json().encode()).hexdigest()
 
     def is_national(self, name: str) -> bool:
@@ -107,7 +107,7 @@ class Framework:
         return spelt if self.has_level(described, spelt) else written
 
     def normalise_topic(self, topic: str) -> str:
-        """Return a rule's topic in lower case. Release 0.4 read a name's words for no period as a part of it."""
+        """Return a rule's topic in lower case, without the words by which a name says that it has no period."""
         parts = fold_text(topic).strip().casefold().split(" - ")
         return " - ".join(part for part in parts if part not in self._no_period)
 

@@ -1,6 +1,6 @@
 """Gives the harmless spellings in a framework file one form.
 
-The ``subjects`` of the requirements do not pass through here, because released rules name their levels as written.
+The ``subjects`` of the requirements do not pass through here, because stored rules name their levels as written.
 """
 
 import re

@@ -59,7 +59,7 @@ async def test_every_record_of_a_file_is_sent_once_and_in_order(ingest: Splitter
     assert await ingest.splitter().run() == 0
 
 
-async def test_record_count_from_an_earlier_release_is_corrected(ingest: SplitterRig) -> None:
+async def test_wrong_record_count_is_corrected(ingest: SplitterRig) -> None:
     await ingest.admit("A", 5)
     (ingest.folder / "A").write_text("3")
     await ingest.splitter().run()

@@ -105,7 +105,7 @@ async def test_right_account_replaces_the_wrong_one_between_two_polls(site: Tota
     assert [record["completed_at"][:10] for record in site.records if record["status"] == "removed"] == ["2026-03-02"]
 
 
-def test_file_archived_by_an_earlier_release_still_parses(tmp_path: Path) -> None:
+def test_file_without_the_optional_columns_parses(tmp_path: Path) -> None:
     path = tmp_path / "statuses.csv"
     path.write_text(
         "user_idnumber,certification_idnumber,status,completed_at,expires_on,window_opens_on,read\n"

@@ -1,5 +1,5 @@
 # The files in which the bridge archives what the Totara plugin reports: people's certification statuses, earlier
-# completions and removals. No LMS exports this format. Files archived by earlier releases lack the optional columns.
+# completions and removals. No LMS exports this format. An archived file may lack the optional columns.
 lms_profile: totara-standings
 profile_version: "1"
 subject: standings

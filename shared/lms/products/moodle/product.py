@@ -54,9 +54,7 @@ class PluginDriver(_TokenDriver):
     """Uses the ESR Bridge plugin, which records course completions and stores links."""
 
     name = "moodle-plugin"
-    capabilities = (
-        _TokenDriver.capabilities | Capability.LINKS | Capability.ALWAYS_LINKED | Capability.REWRITES_TRAINING
-    )
+    capabilities = _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING
 
     async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":
         from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter

@@ -29,7 +29,7 @@ class ReportHistory:
             del by_second[completion.second]
 
     def has_row(self, row: ReportRow) -> bool:
-        """Whether the row needs no lookup. Earlier releases stored the last criterion's time, which may be wrong."""
+        """Whether the row needs no lookup. A time that was never verified must be the one that the row shows."""
         return any(
             known.row == row and (known.read_at or is_shown_as(known.second, row.shown, self._zone))
             for known in self._list(row)

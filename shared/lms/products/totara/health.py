@@ -64,6 +64,8 @@ def describe_problems(reported: Iterable[tuple[str, str]]) -> Sequence[SiteProbl
         if code in _CERTIFICATION_SENTENCES:
             problems += (SiteProblem(code, _CERTIFICATION_SENTENCES[code].format(name), name) for name in names)
         else:
-            sentence = _SITE_SENTENCES.get(code, "The plugin reports a problem that only a newer bridge can explain.")
+            sentence = _SITE_SENTENCES.get(
+                code, "The plugin reports a problem that the bridge does not know. See its manual."
+            )
             problems.append(SiteProblem(code, sentence.format(", ".join(names)), count=len(names)))
     return problems

@@ -66,7 +66,7 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence through the ESR Bridge plugin."""
 
     name = "totara-plugin"
-    capabilities = Capability.LEARNING | Capability.LINKS | Capability.ASSIGNS | _HTTPS
+    capabilities = Capability.LEARNING | Capability.LINKS | _HTTPS
     companion = GraphqlDriver.name
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
@@ -78,13 +78,6 @@ class PluginDriver(Driver[TotaraSiteSettings]):
         if settings.plugin_secret is None:
             raise ValueError(f"driver '{self.name}' needs 'graphql.client_id' with its secret, or 'token_file'")
 
-    def is_assigning_unset(self, settings: TotaraSiteSettings) -> bool:
-        return settings.plugin.assign is None
-
-    def enable_assigning(self, settings: TotaraSiteSettings) -> TotaraSiteSettings:
-        plugin = settings.plugin.model_copy(update={"assign": True})
-        return settings.model_copy(update={"plugin": plugin})
-
     def list_secret_files(self, settings: TotaraSiteSettings) -> Mapping[str, Path | None]:
         return {"graphql.client_secret_file" if settings.graphql.client_id else "token_file": settings.plugin_secret}
 
@@ -93,7 +86,7 @@ class CompletionUploadDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence to files for an administrator to upload."""
 
     name = "totara-completion-upload"
-    capabilities = Capability.LEARNING | Capability.MANUAL_UPLOAD | Capability.ASSIGNS
+    capabilities = Capability.LEARNING | Capability.MANUAL_UPLOAD
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.completion_upload.factory import create_upload_writer

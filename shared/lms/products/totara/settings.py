@@ -76,11 +76,8 @@ class PluginSettings(Section):
 
     every_minutes: int = Field(default=60, ge=1)
     """How often to poll the plugin for changes to people's certifications."""
-    assign: bool | None = None
-    """Whether recording training also assigns the person to the certification, which makes it required for good.
-
-    If unset, only a trust that recorded training before 0.4 does.
-    """
+    assign: bool = False
+    """Whether recording training also assigns the person to the certification, which makes it required for good."""
 
 
 class TotaraSiteSettings(SiteSettings):

@@ -34,7 +34,7 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
         settings.time_zone,
         context.records.load_links,
         capabilities,
-        assigns=bool(settings.plugin.assign),
+        assigns=settings.plugin.assign,
         vpd=context.vpd,
     )
 

@@ -72,7 +72,7 @@ async def test_earlier_completion_of_a_twin_account_is_not_a_correction(moodle_r
     assert (len(await moodle_rig.imported()), await moodle_rig.corrections()) == (2, [])
 
 
-async def test_completions_of_an_earlier_release_are_not_repeated_and_a_wrong_day_is_corrected(
+async def test_unverified_completions_are_not_repeated_and_a_wrong_day_is_corrected(
     moodle_rig: MoodleRig,
 ) -> None:
     shown = {1: "Thursday, 5 March 2026, 6:00 AM", 2: "Tuesday, 3 March 2026, 6:00 AM"}

@@ -18,7 +18,7 @@ LINE_OUTCOMES = [
 def test_outcomes_round_trip() -> None:
     decoded = outcomes.decode_outcomes(outcomes.encode_outcomes(Outcomes.of("999", "A.DAT", LINE_OUTCOMES)))
     assert (decoded.vpd, decoded.file) == ("999", "A.DAT")
-    assert decoded.known() == to_ranges(LINE_OUTCOMES)
+    assert decoded.ranges == to_ranges(LINE_OUTCOMES)
 
 
 def test_a_whole_file_that_was_applied_is_one_range() -> None:
@@ -26,15 +26,14 @@ def test_a_whole_file_that_was_applied_is_one_range() -> None:
     assert report.ranges == [(1, 5000, Fate.APPLIED, 1)]
 
 
-def test_outcome_of_a_newer_release_is_refused() -> None:
-    decoded = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,2,239,1]]}')
-    with pytest.raises(ValueError, match="239"):
-        decoded.known()
+def test_unknown_outcome_is_refused() -> None:
+    with pytest.raises(msgspec.ValidationError, match="239"):
+        outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,2,239,1]]}')
 
 
 def test_field_added_by_a_newer_release_is_ignored() -> None:
     decoded = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,1,16,1]],"new":true}')
-    assert decoded.known() == [(1, 1, Fate.APPLIED, 1)]
+    assert decoded.ranges == [(1, 1, Fate.APPLIED, 1)]
 
 
 @pytest.mark.parametrize("body", [b"", b"[]", b'{"vpd":"999"}', b'{"vpd":"9","file":"A","ranges":[[1,1]]}'])

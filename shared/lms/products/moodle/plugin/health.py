@@ -85,7 +85,9 @@ def describe_site(site: Site) -> PluginDescription:
 
 def _describe_problem(problem: Problem) -> SiteProblem:
     """A course with a period or training from ESR is meant for the bridge, whichever mappings the caller knows of."""
-    template = _SENTENCES.get(problem.code, "A newer plugin reports this problem. See its manual.")
+    template = _SENTENCES.get(
+        problem.code, "The plugin reports a problem that the bridge does not know. See its manual."
+    )
     # A teacher chose the name, and it goes to a terminal and into JSONB, which refuses a NUL.
     detail = "".join(character if character.isprintable() else " " for character in problem.detail)
     return SiteProblem(

@@ -5,6 +5,7 @@ from shared.lms.driver_state import DriverStateStorage
 from shared.lms.products.totara.completion_upload.state import UploadState
 from shared.lms.products.totara.completion_upload.writer import CompletionUpload
 from shared.lms.products.totara.drop_folder import create_drop_folder
+from shared.lms.products.totara.migrations.state_files import migrate_completion_upload
 from shared.lms.products.totara.settings import TotaraSiteSettings
 
 
@@ -15,5 +16,6 @@ async def create_upload_writer(
     folder, settings = context.folder / "completion-upload", context.settings.completion_upload
     (folder / "ready").mkdir(parents=True, exist_ok=True)
     drop_folder = create_drop_folder(settings.connection, folder / "ready", folder / "ready")
-    state = await UploadState.load(storage, folder / "memory.json")
+    await migrate_completion_upload(folder, storage)
+    state = await UploadState.load(storage)
     return CompletionUpload(settings, context.vpd, drop_folder, context.clock, context.records.get_account, state=state)

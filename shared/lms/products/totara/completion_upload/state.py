@@ -3,15 +3,12 @@
 Rows are stored as digests, so the state contains no names, idnumbers or dates.
 """
 
-import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from pathlib import Path
-from typing import Any, Self
+from typing import Self
 
-from shared.errors import ConfigurationError
-from shared.lms.driver_state import DriverState, DriverStateStorage, StateEntries
+from shared.lms.driver_state import DriverState, DriverStateStorage
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,12 +27,9 @@ class UploadState:
         self._state = state or DriverState()
 
     @classmethod
-    async def load(cls, storage: DriverStateStorage, legacy_path: Path) -> Self:
-        """Load the stored state. ``legacy_path`` is the file that earlier releases used.
-
-        Raises ConfigurationError if that file is needed and is invalid.
-        """
-        return cls(await DriverState.open(storage, lambda: read_legacy_file(legacy_path)))
+    async def load(cls, storage: DriverStateStorage) -> Self:
+        """Load the stored state."""
+        return cls(await DriverState.open(storage))
 
     async def flush(self) -> None:
         """Persist the changes."""
@@ -80,26 +74,3 @@ class UploadState:
         for digest in digests:
             if not self.was_sent(digest):
                 self._state.put("evidence", digest, True)
-
-
-def read_legacy_file(path: Path) -> StateEntries:
-    """Read an earlier release's state file; empty if there is none.
-
-    Raises ConfigurationError if it is invalid.
-    """
-    if not path.exists():
-        return {}
-    try:
-        stored: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-        files = stored.get("files", [])
-        if stored.get("pending"):  # the oldest format had a single pending file and no groups
-            files = [{"name": stored["name"], "rows": stored["pending"], "groups": []}]
-        pending = {
-            f"file/{entry['name']}": [[*map(str, entry["rows"])], [*map(str, entry["groups"])]] for entry in files
-        }
-        sent = {f"evidence/{digest}": True for digest in stored["evidence"]}
-        return {"last/number": int(stored["number"])} | pending | sent
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
-        raise ConfigurationError(
-            f"{path} is not a valid state file for the completion upload driver. Remove it"
-        ) from None

@@ -146,8 +146,6 @@ class CompletionUpload:
         for file in state.files:
             if not (file.name in pending or await self._drop_folder.publish(file.name)):
                 state.remove_file(file)
-            elif f"-{EVIDENCE}-" in file.name:
-                state.record_evidence(file.rows)  # earlier releases recorded evidence only after delivery
         await state.flush()
 
     async def _deliver_file(self, kind: str, rows: Sequence[UploadRow]) -> None:

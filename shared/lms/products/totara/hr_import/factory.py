@@ -6,6 +6,7 @@ from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.lms.products.totara.hr_import.plugin_writer import PluginHrImport
 from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.products.totara.migrations.state_files import migrate_hr_import
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.products.totara.writers import get_writer_client
 
@@ -22,7 +23,8 @@ async def create_hr_import_writer(
     # contains only suspensions.
     columns = (*hr_import.columns, *(f"customfield_{field.to}" for field in context.fields))
     settings = context.settings.model_copy(update={"hr_import": hr_import.model_copy(update={"columns": columns})})
-    state = await ImportState.load(storage, folder / "memory.json")
+    await migrate_hr_import(folder, storage)
+    state = await ImportState.load(storage)
     if has_plugin:
         return PluginHrImport(
             settings,

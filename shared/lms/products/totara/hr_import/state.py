@@ -5,15 +5,12 @@ contains no names or e-mail addresses.
 """
 
 import hashlib
-import json
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import astuple, dataclass
-from pathlib import Path
 from typing import Any, Final, Literal, Self
 
-from shared.errors import ConfigurationError
-from shared.lms.driver_state import DriverState, DriverStateStorage, StateEntries
+from shared.lms.driver_state import DriverState, DriverStateStorage
 
 STARTED: Final = time.time()
 """The start time of this process."""
@@ -44,21 +41,9 @@ class ImportState:
         self._state = state or DriverState()
 
     @classmethod
-    async def load(cls, storage: DriverStateStorage, legacy_path: Path) -> Self:
-        """Load the stored state. ``legacy_path`` is the file that earlier releases used.
-
-        Raises ConfigurationError if that file is needed and is invalid.
-        """
-        import_state = cls(await DriverState.open(storage, lambda: read_legacy_file(legacy_path)))
-        import_state._backfill_users()
-        return import_state
-
-    def _backfill_users(self) -> None:
-        """Mark users as existing if an earlier release, which did not track that, sent them without rejection."""
-        if not self.items("user"):
-            pending_keys = {entry.key for file in self.pending_files("user") for entry in file}
-            for key in self._state.get_namespace("user").keys() - pending_keys:
-                self.record_item("user", key, exists=True)
+    async def load(cls, storage: DriverStateStorage) -> Self:
+        """Load the stored state."""
+        return cls(await DriverState.open(storage))
 
     async def flush(self) -> None:
         """Persist the changes."""
@@ -147,31 +132,3 @@ class ImportState:
 
     def _log_value(self, name: str, default: Any) -> Any:  # noqa: ANN401 - JSON
         return self._state.get_namespace("log").get(name, default)
-
-
-def read_legacy_file(path: Path) -> StateEntries:
-    """Read an earlier release's state file; empty if there is none.
-
-    Raises ConfigurationError if it is invalid.
-    """
-    if not path.exists():
-        return {}
-    try:
-        stored: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-        heard = [LoggedResult(**entry) for entry in stored.get("heard", [])]
-        log = {"last": int(stored["last_log_id"]), "time": int(stored["last_time"]), "heard": [*map(astuple, heard)]}
-        sent = {
-            f"sent/{element}": [[astuple(SentRow(**row)) for row in file] for file in files]
-            for element, files in stored["shipments"].items()
-        }
-        rows = {_legacy_key(name): [str(text), int(seconds)] for name, (text, seconds) in stored["rows"].items()}
-        items = {_legacy_key(name, "-there"): bool(exists) for name, exists in stored["items"].items()}
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
-        raise ConfigurationError(f"{path} is not a valid state file for the HR Import driver. Remove it") from None
-    return {f"log/{name}": value for name, value in log.items()} | sent | rows | items
-
-
-def _legacy_key(name: str, suffix: str = "") -> str:
-    """Convert an earlier release's ``<element>:<key>`` name to the current state key."""
-    element, _, key = name.partition(":")
-    return f"{element}{suffix}/{key}"

@@ -139,11 +139,6 @@ def test_reading_resumes_from_an_offset(tmp_path: Path) -> None:
     assert [read(tmp_path, *rows, start=line.after) for line in lines] == [lines[n:] for n in range(1, 9)]
 
 
-def test_zero_byte_offset_starts_at_the_beginning(tmp_path: Path) -> None:
-    rows = [HEADER, *(ROW.replace("r1", f"r{number}") for number in range(3))]
-    assert read(tmp_path, *rows, start=FileOffset(0, 2, 1)) == read(tmp_path, *rows)
-
-
 def test_resuming_does_not_reread_earlier_rows(tmp_path: Path) -> None:
     offset = read(tmp_path, HEADER, ROW, ROW)[0].after
     path = write_file(tmp_path, HEADER, ROW, ROW.replace("r1", "r2"))

@@ -161,9 +161,9 @@ class ImportSite:
         self.drop_folder = FlakyDropFolder(self.ready, self.reports)
         self.storage = MemoryDriverStorage()
 
-    async def start(self, former: Path = Path("none")) -> HrImport:
+    async def start(self) -> HrImport:
         """Return a new driver, as after a restart, with the state that the previous one saved."""
-        return HrImport(IMPORT, self.drop_folder, self.clock, state=await ImportState.load(self.storage, former))
+        return HrImport(IMPORT, self.drop_folder, self.clock, state=await ImportState.load(self.storage))
 
     def run(self) -> None:
         """Run the site's scheduled import and export tasks."""

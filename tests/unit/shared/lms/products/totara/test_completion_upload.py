@@ -25,6 +25,7 @@ from shared.lms.products.totara.completion_upload.rows import COLUMNS, completio
 from shared.lms.products.totara.completion_upload.state import UploadState
 from shared.lms.products.totara.completion_upload.writer import ACCEPTED, FILE_PATTERN, CompletionUpload
 from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, RemoteDropFolder
+from shared.lms.products.totara.migrations.state_files import migrate_completion_upload
 from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account, Certification, Evidence, OperationResult
 from shared.network.transport.remote import make_remote
@@ -70,7 +71,8 @@ class UploadSite:
 
     async def start(self) -> CompletionUpload:
         """Return a new driver, as after a restart, with the state that the previous one saved."""
-        return self._create_driver(await UploadState.load(self.storage, self.folder / "memory.json"))
+        await migrate_completion_upload(self.folder, self.storage)
+        return self._create_driver(await UploadState.load(self.storage))
 
     def _create_driver(self, state: UploadState) -> CompletionUpload:
 
@@ -520,3 +522,11 @@ async def test_state_file_of_an_earlier_release_is_migrated_once(site: UploadSit
     assert len(site.files()) == 1
     assert await driver.record_completion([fire(BOB, "2026-06-01")]) == [ACCEPTED]
     assert site.files()[1].name.endswith("-000003.csv")
+
+
+async def test_pending_evidence_in_a_state_file_is_not_sent_again_once_it_is_collected(site: UploadSite) -> None:
+    file = {"name": "esrbridge-evidence-999-20261122-120000-000002.csv", "rows": RELEASED["evidence"], "groups": []}
+    (site.folder / "memory.json").write_text(json.dumps({"number": 2, "files": [file], "evidence": []}))
+    driver = await site.start()
+    assert await driver.add_evidence([Evidence(AMY, "E1", "Tea", "2026-06-01", "")]) == [ACCEPTED]
+    assert site.files() == []

@@ -155,7 +155,7 @@ async def test_hr_import_reports_a_linked_account_by_its_key_after_a_restart(tmp
     userid = rig.site.add_user(idnumber="HR1", username="old", totarasync=1, timemodified=1)
 
     async def start() -> PluginHrImport:
-        state = await ImportState.load(rig.storage, tmp_path / "none")
+        state = await ImportState.load(rig.storage)
         plugin = new_plugin(rig.site)
         return PluginHrImport(IMPORT, rig.drop_folder, rig.clock, plugin=plugin, link=LinkSettings(), state=state)
 

@@ -145,7 +145,7 @@ TEXTS = [
     ("Custom field errors: \nesrnumber: This value has already been used.\n", "field-taken"),
     ("Field ffff should be less than 100 characters", "value-too-long"),
     ("Tried to create job assignment idnumber which is not unique for this user", "job-taken"),
-    ("A text of a later release", "refused"),
+    ("An unknown text", "refused"),
 ]
 
 

@@ -75,9 +75,7 @@ async def test_file_that_could_not_be_written_is_not_recorded_as_sent(import_sit
             await super().deliver(name, content)
 
     drop_folder = FullDiskFolder(import_site.ready, import_site.reports)
-    driver = HrImport(
-        IMPORT, drop_folder, import_site.clock, state=await ImportState.load(import_site.storage, Path("none"))
-    )
+    driver = HrImport(IMPORT, drop_folder, import_site.clock, state=await ImportState.load(import_site.storage))
     with pytest.raises(LmsUnavailableError):
         await driver.suspend(["999-1"])
     assert json.loads(import_site.storage.entries["sent/user"]) == []

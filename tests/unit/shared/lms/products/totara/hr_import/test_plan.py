@@ -129,7 +129,7 @@ def result_for(info: str, kind: str = "error", element: str = "user", key: str =
          "value-too-long"),
         ("Skipped user P1 as their HR Import setting is disabled.", "not-owned-by-import"),
         ("deleted user P1", "account-deleted"),
-        ("A text of a later release. Skipped user P1", "refused"),
+        ("An unknown text. Skipped user P1", "refused"),
     ],
 )  # fmt: skip
 def test_lines_about_users_become_codes(info: str, code: str) -> None:

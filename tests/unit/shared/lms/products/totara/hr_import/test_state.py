@@ -8,6 +8,7 @@ import pytest
 from shared.errors import ConfigurationError
 from shared.lms.products.totara.hr_import import state as memory
 from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.products.totara.migrations.state_files import migrate_hr_import
 from shared.lms.writer_port import AccountSearchCriteria, ProfileField
 from tests.support.lms.totara import RELEASED
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite
@@ -72,12 +73,14 @@ async def test_state_file_of_an_earlier_release_is_migrated_once(
 ) -> None:
     legacy_file = tmp_path / "memory.json"
     legacy_file.write_text(released)
-    driver = await import_site.start(legacy_file)
+    await migrate_hr_import(tmp_path, import_site.storage)
     legacy_file.write_text("no more")
+    await migrate_hr_import(tmp_path, import_site.storage)
+    driver = await import_site.start()
     await driver.ensure_account([ZOE])
     assert [row["timemodified"] for row in rows(import_site, "user")] == ["1795328100"]
     import_site.run()
-    assert await results_by_key(await import_site.start(legacy_file)) == {"999-1": APPLIED}
+    assert await results_by_key(await import_site.start()) == {"999-1": APPLIED}
     assert await driver.put_hierarchy([ward("W2", "W1")]) == [ACCEPTED]
 
 
@@ -89,9 +92,9 @@ async def test_saved_state_has_no_names_or_emails(import_site: ImportSite, drive
 
 
 async def test_invalid_state_file_is_refused(import_site: ImportSite, tmp_path: Path) -> None:
-    (tmp_path / "other.json").write_text("[]")
+    (tmp_path / "memory.json").write_text("[]")
     with pytest.raises(ConfigurationError, match=r"not a valid state file for the HR Import driver\. Remove it"):
-        await import_site.start(tmp_path / "other.json")
+        await migrate_hr_import(tmp_path, import_site.storage)
     assert import_site.storage.entries == {}
 
 
@@ -107,7 +110,7 @@ async def test_site_that_deletes_users_has_a_finding_until_it_is_fixed(
     assert [finding.code for finding in await (await import_site.start()).check()] == [
         "delete-mode"
     ]  # other replicas see it too
-    state = await memory.ImportState.load(import_site.storage, Path("none"))
+    state = await memory.ImportState.load(import_site.storage)
     keep_mode_driver = HrImport(settings(delete_mode="keep"), import_site.drop_folder, import_site.clock, state=state)
     assert await keep_mode_driver.check() == []  # this mode suspends without requesting a deletion
     monkeypatch.setattr(memory, "STARTED", memory.time.time())

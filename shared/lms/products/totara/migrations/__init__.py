@@ -1,0 +1,1 @@
+"""Converts what earlier releases of Totara's drivers stored outside the database."""
