@@ -75,7 +75,7 @@ class Bridge:
     @property
     def clock(self) -> Clock:
         """The business clock shared by all services."""
-        return self.components["ingest"].work.clock
+        return self.components["people"].work.clock
 
     @property
     def _has_waiting_input(self) -> str:

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Final
 
 from sqlalchemy import text
-from sqlalchemy.exc import ProgrammingError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder import STATE
@@ -15,18 +14,10 @@ from esrbridge.local.postgres import postgres
 from shared.config import BridgeConfig
 from shared.db.conditions import any_of, has_rows
 from shared.db.engine import autocommit, make_engine
-from shared.db.releases import MIGRATION_PACKAGES, SERVICES, get_head_revision
+from shared.db.releases import SERVICES, is_migrated
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.settings import live_trusts, pauses
 
-_REVISIONS: Final = ", ".join(
-    f"(SELECT max(version_num) FROM {schema}.alembic_version)"  # noqa: S608 - made of constants
-    for schema in MIGRATION_PACKAGES
-)
-_STATE: Final = text(
-    f"SELECT concat_ws(' ', {_REVISIONS}), shobj_description(oid, 'pg_database') "  # noqa: S608 - made of constants
-    "FROM pg_database WHERE datname = current_database()"
-)
 _HAS_OVERRIDES: Final = text("SELECT " + any_of(has_rows("settings.live_trusts"), has_rows("settings.pauses")))
 
 
@@ -43,23 +34,13 @@ async def open_database(folder: Path) -> AsyncIterator[AsyncEngine]:
 
 
 async def migrate_if_behind(database: AsyncEngine) -> None:
-    """Migrate a folder's database, unless a migration to this release has run to its end.
-
-    The revisions alone do not show that, because roles get their rights afterwards and the process may be killed in
-    between. So the database's comment repeats the revisions once everything is done.
-    """
-    revisions = " ".join(map(get_head_revision, MIGRATION_PACKAGES))
-    try:
-        async with autocommit(database) as connection:
-            if tuple((await connection.execute(_STATE)).one()) == (revisions, revisions):
-                return
-    except ProgrammingError:  # a new database has no tables
-        pass
+    """Migrate a folder's database if that is due. Raises ConfigurationError if it is a later release's."""
+    async with autocommit(database) as connection:
+        if await is_migrated(connection):
+            return
     from shared.db.migrate import migrate_at  # noqa: PLC0415 - rarely needed and slow to import
 
-    await _set_comment(database, "")
     await migrate_at(get_url(database), _create_passwords())
-    await _set_comment(database, revisions)
 
 
 async def reset_passwords(database: AsyncEngine) -> dict[str, str]:
@@ -79,11 +60,6 @@ def get_url(database: AsyncEngine) -> str:
 
 def _create_passwords() -> dict[str, str]:
     return {service: secrets.token_urlsafe(24) for service in SERVICES}
-
-
-async def _set_comment(database: AsyncEngine, comment: str) -> None:
-    async with autocommit(database) as connection:
-        await connection.exec_driver_sql(f"COMMENT ON DATABASE {database.url.database} IS '{comment}'")
 
 
 async def apply_go_lives(database: AsyncEngine, config: BridgeConfig) -> BridgeConfig:

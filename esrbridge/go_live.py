@@ -226,7 +226,7 @@ class GoLive:
 async def _fetch_doubts(session: Session) -> FeedDoubts:
     try:
         return await session.call(GET_FEED_DOUBTS)
-    except BridgeError as error:  # such as an earlier release, whose plan is still worth showing
+    except BridgeError as error:  # the plan is still worth showing
         typer.echo(f"ESR's files could not be checked for sense: {error}", err=True)
         return FeedDoubts(doubts=[])
 

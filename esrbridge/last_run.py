@@ -34,7 +34,7 @@ def record_run(folder: Path, clock: Clock) -> None:
 
 
 def read_last_run(folder: Path) -> LastRun | None:
-    """Return the last run, or None if none is on record. Earlier releases recorded none."""
+    """Return the last run, or None if none is on record."""
     try:
         business_time, machine_time = map(datetime.fromisoformat, (folder / _FILE).read_text().split())
     except (FileNotFoundError, ValueError):

@@ -15,8 +15,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.folder import CONFIG, STATE, archive_of
+from esrbridge.folder_database import get_url, open_database
 from esrbridge.folder_lock import lock_folder
-from esrbridge.local.postgres import postgres
 from esrbridge.moving import trust_files
 from esrbridge.moving.export_file import (
     ARCHIVE_PREFIX,
@@ -33,6 +33,7 @@ from shared.common.inboxes import display_name
 from shared.common.release import RELEASE
 from shared.db.engine import make_engine
 from shared.db.export_trust import TrustTable, copy_rows, list_trust_tables, read_revisions
+from shared.db.releases import require_this_release
 from shared.errors import ConfigurationError
 from shared.network.transport.local import translate_storage_errors
 
@@ -43,8 +44,11 @@ async def export_folder(folder: Path, vpd: str, file: Path, why: str, now: datet
     """Export a trust from a one-shot folder, with or without its raw files. Raises ConfigurationError."""
     if not (folder / STATE / "postgres").is_dir():
         raise ConfigurationError(f"{folder} has no data. Give the folder that contains {CONFIG} and '{STATE}'")
-    with lock_folder(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
-        return await export_trust(server.url, archive_of(folder) if raw else None, vpd, file, why, now, folder)
+    with lock_folder(folder):
+        async with open_database(folder) as database:
+            return await export_trust(
+                get_url(database), archive_of(folder) if raw else None, vpd, file, why, now, folder
+            )
 
 
 async def export_trust(
@@ -53,6 +57,8 @@ async def export_trust(
     """Export a trust from the database at ``url``, as ``write_export`` does."""
     engine = make_engine(url, name="esrbridge-export", statement_seconds=None)
     try:
+        async with engine.connect() as connection:
+            await require_this_release(connection)
         return await write_export(engine, vpd, file, why, now, archive, files)
     finally:
         await engine.dispose()

@@ -1,18 +1,23 @@
 """CLI command for validating settings."""
 
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from esrbridge.commands.options import JsonOption, exit_on_error, print_json, returns
+from esrbridge.commands.options import JsonOption, Now, exit_on_error, print_json, returns, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+
+if TYPE_CHECKING:
+    from esrbridge.upgrade.report import TrustPlan
 
 
 @returns(
-    note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`. Before "
-    "an upgrade, also `upgrade`, with each change's `vpd`, `code`, `text`, `remedy`, `count` and `is_certain`. For "
+    note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`. With "
+    "`--upgrade`, also `upgrade`: for each trust and kind of item in its plan, `vpd`, `stage`, `code`, `text`, `count` "
+    "and `items`. The code is `no-plan` if none could be made. For "
     "trusts with their own ESR profile, also `profiles`, each with `vpd`, `profile`, `limits` and `rehearsal` (`step`, "
     "`status` and `text`)"
 )
@@ -22,8 +27,10 @@ def check(
         bool, typer.Option(help="Also check secret files. Turn off in a pipeline that has no secrets.")
     ] = True,
     upgrade: Annotated[
-        bool, typer.Option("--upgrade", help="List what the upgrade changes even if no database shows that one is due.")
+        bool, typer.Option("--upgrade", help="Also show what this release would write to each LMS and send to ESR.")
     ] = False,
+    trust: Annotated[str, typer.Option(help="With --upgrade, plan only for the trust with this VPD.")] = "",
+    now: Now = None,
     json_: JsonOption = False,
     samples: Annotated[
         Path | None, typer.Option(help="Write the rehearsal's invented ESR files into this folder.", file_okay=False)
@@ -31,16 +38,15 @@ def check(
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
 
-    Lists each error with its file, line and remedy. The exit code is 1 if there are errors. It contacts neither ESR
-    nor an LMS; `esrbridge doctor` tests the connections.
+    Lists each error with its file, line and remedy. The exit code is 1 if there are errors. Without --upgrade it
+    contacts neither ESR nor an LMS; `esrbridge doctor` tests the connections.
 
     For a trust's own ESR profile, it names every missing fact, says which features it cannot offer, and rehearses a
     hire, a completion, a correction, a withdrawal, a rejection and a leaver in memory.
 
-    If the folder's database, or the one at ESRBRIDGE_ADMIN_DATABASE_URL, is from an earlier release, it also lists what
-    the upgrade will change for each trust. The database is only read, and the list does not change the exit code.
-
-    For a trust whose `defaults` are not the latest, it says what raising them would change.
+    With --upgrade, it migrates a temporary copy of the folder's database, or of the one at
+    ESRBRIDGE_ADMIN_DATABASE_URL, and shows each trust's plan. The database and the LMSs are only read. The exit code is
+    also 1 if a trust's plan cannot be made.
 
     Warnings do not change the exit code. They include two trusts on one LMS site without a shared-site or merger
     agreement, such an agreement between different sites, and an agreement that the other trust does not match.
@@ -64,11 +70,15 @@ def check(
     for profile in profiles:
         errors += profile.errors
         warnings += profile.warnings
+    plans = _plan_upgrade(file, trust, now) if upgrade and not errors else []
     if json_:
         report = {"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]}
         report |= {"profiles": [profile.to_json() for profile in profiles]} if profiles else {}
+        report |= {"upgrade": [change for plan in plans for change in plan.list_changes()]} if upgrade else {}
         print_json(report)
     else:
+        for plan in plans:
+            typer.echo("\n".join(plan.describe()))
         for profile in profiles:
             typer.echo(str(profile))
         if samples:
@@ -79,7 +89,14 @@ def check(
             typer.echo(str(replace(warning, place=f"warning: {warning.place}")))
         warning_count = f", warnings: {len(warnings)}" if warnings else ""
         typer.echo(f"trusts: {len(trusts)}, errors: {len(errors)}{warning_count}")
-    raise typer.Exit(ATTENTION if errors else SUCCESS)
+    raise typer.Exit(ATTENTION if errors or any(plan.problem for plan in plans) else SUCCESS)
+
+
+def _plan_upgrade(file: Path, vpd: str, now: datetime | None) -> list["TrustPlan"]:
+    from esrbridge.folder import clock_at
+    from esrbridge.upgrade.planning import plan_upgrade
+
+    return run_async(plan_upgrade(file, vpd, clock_at(now)))
 
 
 def _to_json(error: Any) -> dict[str, Any]:  # noqa: ANN401 - its class is imported lazily

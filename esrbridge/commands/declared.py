@@ -49,7 +49,6 @@ def build_function(command: Command) -> Callable[..., None]:
             values = {option.field: _convert(option, entered[option.field], fields) for option in options}
             values |= {**command.fixed, **({"who": destination.who} if _needs_actor(command) else {})}
             values = {name: value for name, value in values.items() if value is not None}
-            # Defaults are not sent, because an earlier release of a service rejects a field that it does not know.
             request = {name: value for name, value in values.items() if name in fields}
             request = {name: value for name, value in request.items() if value != fields[name].default}
             _validate(command, options, request)

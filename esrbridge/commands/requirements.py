@@ -44,12 +44,10 @@ def export_(target: TargetArgument, trust: Trust = "", version: Version = None, 
             document = state.draft.content if state.draft else state.in_force
         else:
             document = await session.call(contract.GET_VERSION.at(version))
-        content = requirements_from_json(document, stored=True)
+        content = requirements_from_json(document)
         if content.rules or content.uses_lms:
             return content.to_explicit_json()
         subjects = (await session.call(contract.LIST_CHOICES)).default_subjects
-        if subjects is None:  # a service of an earlier release
-            return content.to_explicit_json()
         return content.to_explicit_json() | {"rules": [{"subject": subject} for subject in subjects]}
 
     requirements = run_async(create_target(target, trust).run_reads(read))

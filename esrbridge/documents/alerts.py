@@ -60,7 +60,7 @@ def _list_alerts() -> Iterator[tuple[IssueKind, Alert]]:
 
 
 def _render_incident_rule() -> str:
-    """Return the critical alert for the incidents whose own alert was released as a warning."""
+    """Return the critical alert for the incidents whose own alert is only a warning."""
     critical = "|".join(kind for kind in list_kinds() if kind.declaration.alert.critical)
     incidents = f'esrbridge_attention_category{{category="incident", what!~"{critical}"}}'
     return _RULE.format(

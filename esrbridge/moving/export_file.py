@@ -16,7 +16,7 @@ from shared.errors import ConfigurationError
 
 MANIFEST: Final = "manifest.json"
 CONTENTS: Final = "contents.json"
-"""Describes every other member. Releases before 0.4 did not write it."""
+"""Describes every other member. An export may lack it."""
 ARCHIVE_PREFIX: Final = "raw"
 FOLDER_PREFIX: Final = "files"
 CHUNK_BYTES: Final = 256 * 1024
@@ -34,7 +34,7 @@ class Member(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Description(msgspec.Struct, frozen=True):
-    """The content of ``manifest.json``. Releases before 0.4 did not write the keys that have defaults."""
+    """The content of ``manifest.json``. An export may lack the keys that have defaults."""
 
     vpd: str
     exported_at: datetime

@@ -19,7 +19,7 @@ from shared.common.clock import Clock
 from shared.config import load_config
 from shared.db import locks
 from shared.db.engine import make_engine
-from shared.db.releases import MIGRATION_PACKAGES, is_schema_current
+from shared.db.releases import require_this_release
 from shared.errors import ConfigurationError
 from shared.messaging.audit import AuditEntry
 
@@ -66,18 +66,12 @@ async def open_home(request: Request) -> AsyncIterator[AsyncEngine]:
         engine = make_engine(url, name="esrbridge-move", statement_seconds=None)
         stack.push_async_callback(engine.dispose)
         holder = await stack.enter_async_context(engine.execution_options(isolation_level="AUTOCOMMIT").connect())
-        await _require_this_release(holder)
+        await require_this_release(holder)
         key = locks.make_move_key(request.vpd)
         if not await locks.try_lock_for_session(holder, key):
             raise ConfigurationError(f"another command is moving trust {request.vpd}. Wait until it has finished")
         stack.push_async_callback(locks.unlock_for_session, holder, key)
         yield engine
-
-
-async def _require_this_release(connection: AsyncConnection) -> None:
-    for schema in MIGRATION_PACKAGES:
-        if not await is_schema_current(connection, schema):
-            raise ConfigurationError("the database is not up to date. Run `esrbridge admin migrate` first")
 
 
 async def audit(connection: AsyncConnection, vpd: str, action: str, why: str, now: datetime) -> None:

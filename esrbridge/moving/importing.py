@@ -10,7 +10,7 @@ from sqlalchemy import delete
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder_database import get_url
-from esrbridge.moving import earlier_releases, withdrawals
+from esrbridge.moving import migration, withdrawals
 from esrbridge.moving.export_file import ExportFile, open_export
 from esrbridge.moving.home import Disks, Request, audit, open_home
 from esrbridge.moving.later_decisions import LaterDecision, list_later_decisions
@@ -89,7 +89,7 @@ class _Importer:
         """Compare the export with what is stored. Raises ConfigurationError if it cannot be imported here."""
         manifest, vpd = self._export.manifest, self._vpd
         async with self._engine.connect() as connection:
-            self._needs_conversion = await earlier_releases.needs_conversion(connection, manifest)
+            self._needs_conversion = await migration.needs_conversion(connection, manifest)
             # Running services would work on its rows with default settings, in which no training is mapped.
             if not (self._request.is_folder or await is_in_settings(connection, vpd)):
                 raise ConfigurationError(
@@ -119,7 +119,7 @@ class _Importer:
             if self._needs_conversion:
                 converted = files.scratch / "converted.zip"
                 url = get_url(self._engine) if request.is_folder else str(request.location)
-                await earlier_releases.convert(self._engine, url, self._export, converted)
+                await migration.convert(self._engine, url, self._export, converted)
                 tables = stack.enter_context(open_export(converted))
             async with self._stop_services():
                 if keep:

@@ -32,6 +32,15 @@ def get_stage(status: PlanStatus, stage: PlanStage) -> StageStatus:
 def describe_plan(plan: Plan, examples: Sequence[PlanItem]) -> Iterator[str]:
     """Yield the lines of a plan: each stage's counts, with the first items of each kind."""
     yield f"Plan {plan.number}"
+    yield from describe_stages(plan, examples)
+    yield ""
+    if any(MASK in (item.before, item.after) for item in examples):
+        yield "Names and other values of accounts are hidden. Add --reveal to 'esrbridge go-live plan' to see them."
+    yield from plan.notes
+
+
+def describe_stages(plan: Plan, examples: Sequence[PlanItem]) -> Iterator[str]:
+    """Yield each stage's counts, with its examples."""
     empty = ": nothing is listed, but see the warning below" if DOUBTS_HEADING in plan.notes else ": nothing to do"
     for stage, label in STAGE_LABELS.items():
         yield f"\n{label}{'' if plan.counts[stage] else empty}"
@@ -40,10 +49,6 @@ def describe_plan(plan: Plan, examples: Sequence[PlanItem]) -> Iterator[str]:
             yield from (
                 f"{'':13}{_describe_item(item)}" for item in examples if (item.stage, item.kind) == (stage, kind)
             )
-    yield ""
-    if any(MASK in (item.before, item.after) for item in examples):
-        yield "Names and other values of accounts are hidden. Add --reveal to 'esrbridge go-live plan' to see them."
-    yield from plan.notes
 
 
 def describe_unfinished(plan: Plan) -> str:

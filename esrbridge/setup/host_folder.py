@@ -78,7 +78,7 @@ def open_host_folder(path: Path, data: Path | None) -> HostFolder:
         )
     if (path / FileKind.SECRET / "admin_database_url").exists():
         raise ConfigurationError(
-            f"{path / FileKind.SECRET} has the database's passwords, as in release 0.5. First move to one folder of "
+            f"{path / FileKind.SECRET} has the database's passwords. First move to one folder of "
             "settings: see docs/hosting/upgrade-notes.md"
         )
     if not os.path.lexists(path / CONFIG):

@@ -54,7 +54,7 @@ class RemoteSession(Session):
         return holder.name if holder and holder.name else who
 
     async def _fetch_holder(self) -> TokenHolder | None:
-        """Ask once. Other services and earlier consoles have no such route, and any other error will recur."""
+        """Ask once. Other services have no such route, and any other error will recur."""
         if self._holder is None:
             try:
                 self._holder = await self.client.call(GET_CALLER.at(self.vpd))
@@ -69,8 +69,7 @@ class RemoteSession(Session):
         if error.status == HTTPStatus.NOT_FOUND and error.detail in (None, "Not Found"):
             return BridgeError(
                 "the service returned HTTP 404: it does not know your token, or does not offer this request. Use the "
-                "console's address and, if that is public, a token of your own that has not been removed or replaced. "
-                "During an upgrade, try again when the console has been replaced"
+                "console's address and, if that is public, a token of your own that has not been removed or replaced"
             )
         if error.status:
             return BridgeError(f"the service returned HTTP {error.status}: {error.detail or 'no reason given'}")

@@ -37,12 +37,9 @@ def parse_yaml(model: type[Model], text: str, noun: str) -> Model:
     return parsed
 
 
-def parse_json(model: type[Model], data: object, noun: str, *, stored: bool = False) -> Model:
-    """Parse JSON. Raises DecisionError naming each invalid key.
-
-    With ``stored``, unknown keys are ignored, because a newer release may have written them.
-    """
+def parse_json(model: type[Model], data: object, noun: str) -> Model:
+    """Parse JSON. Raises DecisionError naming each invalid key."""
     try:
-        return model.model_validate(data, extra="ignore" if stored else None)
+        return model.model_validate(data)
     except ValidationError as error:
         raise DecisionError(f"the {noun} are not valid: {explain(error)}") from None

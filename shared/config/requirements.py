@@ -66,6 +66,6 @@ def requirements_from_yaml(text: str) -> RequirementSet:
     return requirements
 
 
-def requirements_from_json(data: object, *, stored: bool = False) -> RequirementSet:
+def requirements_from_json(data: object) -> RequirementSet:
     """Parse requirements from JSON. Raises DecisionError naming each invalid key."""
-    return parse_json(RequirementSet, data, "requirements", stored=stored)
+    return parse_json(RequirementSet, data, "requirements")

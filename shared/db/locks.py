@@ -1,7 +1,6 @@
 """PostgreSQL advisory locks and their keys.
 
-Never change a key. During an upgrade the previous release runs alongside this one, and mutual exclusion works only if
-both use the same keys. This is also why there are three different ways of deriving keys.
+The key of the migration's lock never changes, so that two releases cannot migrate at once.
 
 Work under a lock is fenced: once the lock's session is lost, it can neither commit nor write outside the database.
 """

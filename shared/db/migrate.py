@@ -1,13 +1,13 @@
 """Migrates the database: one schema, login role and Alembic history per service, and a schema for settings.
 
-``esrbridge admin migrate`` runs this with an administrator's login while the services are running. A table change waits
-for the table's users and blocks everyone behind it, so it uses a short lock timeout and retries.
-docs/reference/postgresql.md says what a migration may do.
+``esrbridge admin migrate`` runs this with an administrator's login. One release runs at a time, so it first waits for
+the services of any other to stop.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
+from time import monotonic
 from typing import Final
 
 from alembic import command, context
@@ -16,35 +16,50 @@ from sqlalchemy import Connection, MetaData, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from shared.common.transient_errors import classify_error, get_sqlstate
+from shared.common.release import RELEASE
+from shared.common.transient_errors import get_sqlstate
 from shared.db import locks
 from shared.db.engine import make_engine
-from shared.db.releases import MIGRATION_PACKAGES, SERVICES, SETTINGS, is_schema_current
+from shared.db.releases import (
+    MIGRATION_PACKAGES,
+    SERVICES,
+    SETTINGS,
+    build_later_release_error,
+    build_stamp,
+    get_head_revision,
+    is_migrated,
+)
 from shared.db.rights import grants
 from shared.db.rights.roles import DEFAULT_ROLES, Roles, claim_roles
 from shared.errors import ConfigurationError, DatabaseBusyError
 
-__all__ = ["build_alembic_config", "login", "migrate", "migrate_at", "run_environment"]
+POLL_SECONDS: Final = 0.25
 
-LOCK_TIMEOUT_MILLISECONDS: Final = 500
-"""How long a change waits for a table, blocking others behind it."""
+STOP_TIMEOUT_SECONDS: Final = 120.0
+"""How long the services of another release may take to stop. Compose and Kubernetes kill them sooner."""
 
-RETRY_DELAY_SECONDS: Final = 1.0
-"""The delay before a change is retried, which lets the blocked statements run."""
+LOCK_TIMEOUT_SECONDS: Final = 600.0
+"""How long a change waits for a table, such as one that a backup is reading."""
 
-MAX_ATTEMPTS: Final = 400
-"""About ten minutes of retries."""
+# The sessions of a lost machine stay open for hours, so silent ones do not count. Only a privileged login sees that.
+_OTHER_RELEASES: Final = text("""
+SELECT DISTINCT application_name FROM pg_stat_activity WHERE datname = current_database()
+    AND split_part(application_name, ' ', 1) = ANY(:names) AND split_part(application_name, ' ', 2) <> :release
+    AND (state = 'idle' AND state_change < now() - interval '5 minutes') IS NOT TRUE ORDER BY 1
+""")
 
+_LOCK_NOT_AVAILABLE: Final = "55P03"
 _INSUFFICIENT_PRIVILEGE: Final = "42501"
 
 
 async def migrate(engine: AsyncEngine, passwords: Mapping[str, str], services: Sequence[str] = SERVICES) -> None:
-    """Migrate the database to this release. Idempotent, and safe while the previous release is running.
+    """Migrate the database to this release. Idempotent.
 
     It uses the default roles without checking which database owns them, so it is for copies on a server that is not
-    shared; use ``migrate_at`` for an installation. Raises DatabaseBusyError if a table stays locked for too long.
+    shared; use ``migrate_at`` for an installation. Raises DatabaseBusyError if another release keeps running, or a
+    table stays locked, and ConfigurationError for a later release's database.
     """
-    async with _hold_migration_lock(engine):
+    async with _take_database(engine):
         await _migrate_schemas(engine, DEFAULT_ROLES, passwords, services)
 
 
@@ -56,102 +71,94 @@ def login(service: str) -> str:
 async def _migrate_schemas(
     engine: AsyncEngine, roles: Roles, passwords: Mapping[str, str], services: Sequence[str]
 ) -> None:
-    for service in services:
-        await _migrate_service(engine, roles, service, passwords[service])
-    await _migrate_settings(engine, roles)
+    async with engine.connect() as connection:
+        try:
+            await _execute(connection, f"SET lock_timeout = {round(LOCK_TIMEOUT_SECONDS * 1000)}")
+            for service in services:
+                await _migrate_service(connection, roles, service, passwords[service])
+            await _migrate_settings(connection, roles)
+            await _execute(connection, f"COMMENT ON SCHEMA {SETTINGS} IS '{build_stamp()}'")
+        except DBAPIError as error:
+            if get_sqlstate(error) != _LOCK_NOT_AVAILABLE:
+                raise
+            raise DatabaseBusyError(
+                "timed out waiting to lock a table. Check pg_stat_activity for a long-running transaction, then "
+                "migrate again"
+            ) from None
+        finally:
+            await connection.invalidate()  # the next user must not inherit the lock timeout
 
 
 @asynccontextmanager
-async def _hold_migration_lock(engine: AsyncEngine) -> AsyncIterator[None]:
-    """Stop other hosts from migrating. Waiters hold no transaction, because building an index waits for all of them."""
+async def _take_database(engine: AsyncEngine) -> AsyncIterator[None]:
+    """Wait until nothing else uses the database. Waiters hold no transaction, which would block an index's build."""
     async with engine.connect() as holder:
         await holder.execution_options(isolation_level="AUTOCOMMIT")
         while True:
             if await locks.try_lock_for_session(holder, locks.MIGRATIONS):
                 break
-            await asyncio.sleep(RETRY_DELAY_SECONDS / 4)
+            await asyncio.sleep(POLL_SECONDS)
         try:
+            await refuse_later_revisions(holder)
+            if not await is_migrated(holder):
+                await _wait_for_other_releases(holder)
             yield
         finally:
             await locks.unlock_for_session(holder, locks.MIGRATIONS)
 
 
-async def _migrate_service(engine: AsyncEngine, roles: Roles, service: str, password: str) -> None:
-    """Migrate one schema. Each migration, and each table's grants, has its own transaction."""
-
-    async def prepare(connection: AsyncConnection) -> None:
-        async with connection.begin():
-            await grants.prepare_roles(connection, roles, service, password)
-
-    async def upgrade(connection: AsyncConnection) -> None:
-        await _upgrade_if_behind(connection, service)
-
-    async def grant_missing(connection: AsyncConnection) -> None:
-        async with connection.begin():
-            missing_grants = await grants.list_missing_grants(connection, roles, service)
-        for statements in missing_grants:
-            async with connection.begin():
-                for statement in statements:
-                    await connection.execute(text(statement))
-
-    for step in (prepare, upgrade, grant_missing):
-        await _retry_on_lock_timeout(engine, service, step)
+async def refuse_later_revisions(connection: AsyncConnection) -> None:
+    """Raise ConfigurationError for a later release's tables. Its migration leaves no stamp if it is interrupted."""
+    for schema in MIGRATION_PACKAGES:
+        if await read_revision(connection, schema) > get_head_revision(schema):
+            raise build_later_release_error("a later release")
 
 
-async def _migrate_settings(engine: AsyncEngine, roles: Roles) -> None:
-    """Migrate the schema that all services share."""
-
-    async def prepare(connection: AsyncConnection) -> None:
-        async with connection.begin():
-            if await connection.scalar(text("SELECT to_regnamespace(:name)"), {"name": SETTINGS}) is None:
-                await connection.execute(text(f"CREATE SCHEMA {SETTINGS}"))
-
-    async def upgrade(connection: AsyncConnection) -> None:
-        await _upgrade_if_behind(connection, SETTINGS)
-
-    async def share(connection: AsyncConnection) -> None:
-        async with connection.begin():
-            for statement in await grants.list_missing_shared_grants(connection, roles, SETTINGS, SERVICES):
-                await connection.execute(text(statement))
-
-    for step in (prepare, upgrade, share):
-        await _retry_on_lock_timeout(engine, SETTINGS, step)
+async def _wait_for_other_releases(connection: AsyncConnection) -> None:
+    """Wait for other releases' services to stop. Those of this release only wait for the stamp."""
+    deadline = monotonic() + STOP_TIMEOUT_SECONDS
+    parameters = {"names": [f"esrbridge-{service}" for service in SERVICES], "release": RELEASE}
+    while running := (await connection.scalars(_OTHER_RELEASES, parameters)).all():
+        if monotonic() >= deadline:
+            raise DatabaseBusyError(
+                f"another release is still running: {', '.join(running)}. Nothing was changed. Stop its services and "
+                "migrate again. If they have stopped, end their sessions with pg_terminate_backend"
+            )
+        await asyncio.sleep(POLL_SECONDS)
 
 
-async def _retry_on_lock_timeout(
-    engine: AsyncEngine, schema: str, step: Callable[[AsyncConnection], Awaitable[None]]
-) -> None:
-    """Run a step, retrying while it conflicts with other locks. Committed parts are not repeated."""
-    for _ in range(MAX_ATTEMPTS):
-        try:
-            async with engine.connect() as connection:
-                await _set_lock_timeout(connection, LOCK_TIMEOUT_MILLISECONDS)
-                try:
-                    await step(connection)
-                except BaseException:
-                    await connection.invalidate()  # the next user must not inherit our lock timeout
-                    raise
-                await connection.rollback()  # ends the transaction that read the revision
-                await _set_lock_timeout(connection, 0)
-        except DBAPIError as error:
-            if classify_error(error) is not DatabaseBusyError or get_sqlstate(error) not in _LOCK_CONFLICTS:
-                raise
-        else:
-            return
-        await asyncio.sleep(RETRY_DELAY_SECONDS)
-    raise DatabaseBusyError(
-        f"timed out waiting to lock a table in '{schema}'. Check pg_stat_activity for a long-running transaction, "
-        "then migrate again"
-    )
+async def read_revision(connection: AsyncConnection, schema: str) -> str:
+    """Return a schema's last migration, or an empty string if it has had none."""
+    table = f"{schema}.alembic_version"
+    if await connection.scalar(text("SELECT to_regclass(:table)"), {"table": table}) is None:
+        return ""
+    return await connection.scalar(text(f"SELECT max(version_num) FROM {table}")) or ""
 
 
-_LOCK_CONFLICTS: Final = frozenset({"40P01", "55P03"})
-"""The SQLSTATEs of a deadlock and of a lock timeout."""
-
-
-async def _set_lock_timeout(connection: AsyncConnection, milliseconds: int) -> None:
+async def _migrate_service(connection: AsyncConnection, roles: Roles, service: str, password: str) -> None:
+    """Migrate one schema. Each migration has its own transaction."""
     async with connection.begin():
-        await connection.execute(text(f"SET lock_timeout = {milliseconds}"))
+        await grants.prepare_roles(connection, roles, service, password)
+    await _upgrade_if_behind(connection, service)
+    async with connection.begin():
+        for statement in await grants.list_missing_grants(connection, roles, service):
+            await connection.execute(text(statement))
+
+
+async def _migrate_settings(connection: AsyncConnection, roles: Roles) -> None:
+    """Migrate the schema that all services share."""
+    async with connection.begin():
+        if await connection.scalar(text("SELECT to_regnamespace(:name)"), {"name": SETTINGS}) is None:
+            await connection.execute(text(f"CREATE SCHEMA {SETTINGS}"))
+    await _upgrade_if_behind(connection, SETTINGS)
+    async with connection.begin():
+        for statement in await grants.list_missing_shared_grants(connection, roles, SETTINGS, SERVICES):
+            await connection.execute(text(statement))
+
+
+async def _execute(connection: AsyncConnection, statement: str) -> None:
+    async with connection.begin():
+        await connection.execute(text(statement))
 
 
 def run_environment(metadata: MetaData) -> None:
@@ -184,15 +191,16 @@ def build_alembic_config(schema: str, connection: Connection | None = None) -> C
 
 
 async def _upgrade_if_behind(connection: AsyncConnection, schema: str) -> None:
-    """Alembic would import every migration to find that there is nothing to do, at each command on a folder."""
     async with connection.begin():
-        is_behind = not await is_schema_current(connection, schema)
-    if is_behind:
-        await connection.run_sync(_upgrade, schema)
+        is_behind = await read_revision(connection, schema) != get_head_revision(schema)
+    if is_behind:  # Alembic would import every migration to find that there is nothing to do
+        await upgrade_schema(connection, schema, "head")
 
 
-def _upgrade(connection: Connection, schema: str) -> None:
-    command.upgrade(build_alembic_config(schema, connection), "head")
+async def upgrade_schema(connection: AsyncConnection, schema: str, revision: str) -> None:
+    """Run a schema's migrations up to a revision."""
+    await connection.run_sync(lambda sync: command.upgrade(build_alembic_config(schema, sync), revision))
+    await connection.rollback()  # Alembic leaves open the transaction in which it read the revision
 
 
 async def migrate_at(
@@ -205,7 +213,7 @@ async def migrate_at(
     """
     engine = make_engine(url, name="esrbridge-migrate", statement_seconds=None)
     try:
-        async with _hold_migration_lock(engine):
+        async with _take_database(engine):
             async with engine.begin() as connection:
                 claimed = await claim_roles(connection, roles, take_over=take_over)
             await _migrate_schemas(engine, claimed, passwords, SERVICES)

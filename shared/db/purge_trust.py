@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db.engine import make_engine
-from shared.db.releases import SERVICES, SETTINGS
+from shared.db.releases import SERVICES, SETTINGS, require_this_release
 from shared.errors import ConfigurationError
 
 RowCounts = dict[str, int]
@@ -74,6 +74,8 @@ async def count_or_purge(url: str, vpd: str, *, remove: bool) -> RowCounts:
     """Count a trust's rows or, with ``remove``, delete them, using an administrator's login."""
     engine = make_engine(url, name="esrbridge-forget", statement_seconds=None)
     try:
+        async with engine.connect() as connection:
+            await require_this_release(connection)
         return await (purge_trust if remove else count_trust_rows)(engine, vpd)
     finally:
         await engine.dispose()

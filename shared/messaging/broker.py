@@ -71,7 +71,7 @@ class Broker(Protocol):
         ...
 
     async def carry_over(self) -> bool:
-        """Migrate messages from earlier releases' queues. Return whether none are left."""
+        """Take a step of the broker's migration. Return whether it is complete."""
         ...
 
     async def knows(self, mark: str) -> bool:

@@ -140,7 +140,7 @@ class MemoryBroker:
         return len(self._queues[queue].ready)
 
     async def carry_over(self) -> bool:
-        """Return True, because an in-memory broker has no legacy messages to migrate."""
+        """Return True, because an in-memory broker keeps nothing to migrate."""
         return True
 
     async def knows(self, mark: str) -> bool:

@@ -18,7 +18,7 @@ from pamqp.common import FieldTable
 from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError, VirtualHostTakenError
 from shared.messaging import rabbit_link
 from shared.messaging.message import Message
-from shared.messaging.rabbit_legacy_queues import LegacyQueueMigrator
+from shared.messaging.migrations.dead_letter_queues import QueueMigration
 from shared.messaging.rabbit_link import ConnectionPool, LinkChannel, broker_operation
 from shared.messaging.rabbit_publisher import Publisher
 from shared.messaging.rabbit_subscription import RabbitSubscription
@@ -65,7 +65,7 @@ class RabbitBroker:
     def __init__(self, url: str, topology: Topology | None = None) -> None:
         self.topology = topology or Topology()
         self._links = ConnectionPool(url)
-        self._legacy_queues = LegacyQueueMigrator(self._links, self)
+        self._migration = QueueMigration(self._links, self)
         self._publishers: list[Publisher | None] = [None] * LANES
         self._busy = [0] * LANES
         self._opening = asyncio.Lock()
@@ -74,7 +74,7 @@ class RabbitBroker:
         """Whether the broker may have lost the exchanges and queues."""
         self._installation = ""
         self.declared = 0
-        self.filters_events = False
+        self.filters_events = EVENTS in self.topology.exchanges
 
     async def start(self) -> None:
         """Connect and declare all exchanges and queues. Redeclaring with the same arguments has no effect."""
@@ -84,33 +84,13 @@ class RabbitBroker:
             with broker_operation("declaring queues"):
                 try:
                     async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
-                        self.filters_events = EVENTS in self.topology.exchanges and await self._declare_event_filter()
-                        await declare(channel, self.topology, filters_events=self.filters_events)
+                        await declare(channel, self.topology)
                 except ChannelPreconditionFailed as error:
                     raise TopologyError(
                         "a queue or exchange on the broker has different settings from the ones this release "
                         "declares. Delete it when it is empty, or remove the policy that changes it"
                     ) from error
         self.declared += 1
-
-    async def _declare_event_filter(self) -> bool:
-        """Pass the events that are not marked as bundled to ``OWN_EVENTS``. Return whether that is permitted."""
-        otherwise: FieldTable = {"alternate-exchange": OWN_EVENTS}
-        async with self._links.channel() as channel:
-            try:
-                await channel.declare_exchange(EVENTS, "topic", durable=True)
-                await channel.declare_exchange(OWN_EVENTS, "topic", durable=True)
-                dead_end = await channel.declare_exchange(BUNDLED_EVENTS, "fanout", durable=True, internal=True)
-                event_filter = await channel.declare_exchange(
-                    EVENT_FILTER, "direct", durable=True, internal=True, arguments=otherwise
-                )
-                await dead_end.bind(EVENT_FILTER, BUNDLED_KEY)
-                await event_filter.bind(EVENTS, "#")
-            except ChannelAccessRefused:  # permissions written for an earlier release must keep working
-                advice = f"give the broker's user all permissions on names that start with {EVENTS}"
-                log.warning("events are not bundled, so full files are slower", error=advice)
-                return False
-        return True
 
     async def claim(self, installation: str) -> None:
         """Reserve the virtual host, now and after every loss of the broker. Raises VirtualHostTakenError.
@@ -129,11 +109,6 @@ class RabbitBroker:
                         )
                 except ChannelPreconditionFailed as error:
                     raise VirtualHostTakenError(VIRTUAL_HOST_TAKEN) from error
-                except ChannelAccessRefused:  # permissions written for an earlier release must keep working
-                    log.warning(
-                        "virtual host not protected from a second installation",
-                        error=f"give the broker's user all permissions on names that start with {INSTALLATION}",
-                    )
 
     async def stop(self) -> None:
         """Close both connections."""
@@ -185,8 +160,8 @@ class RabbitBroker:
             return declared_queue.declaration_result.message_count or 0
 
     async def carry_over(self) -> bool:
-        """Migrate dead letters from earlier releases' queues; see ``rabbit_legacy_queues``."""
-        return all([await self._legacy_queues.migrate(queue) for queue in self.topology.queues])
+        """Take a step of the broker's migration. Return whether it is complete."""
+        return all([await self._migration.migrate(queue) for queue in self.topology.queues])
 
     async def knows(self, mark: str) -> bool:
         """Return whether the marker exchange that ``remember`` declared exists."""
@@ -243,10 +218,12 @@ async def _lock_with_timeout(lock: asyncio.Lock) -> AsyncIterator[None]:
         lock.release()
 
 
-async def declare(channel: LinkChannel, topology: Topology, *, filters_events: bool = False) -> None:
+async def declare(channel: LinkChannel, topology: Topology) -> None:
     """Declare the topology. Raises ChannelPreconditionFailed if anything exists with different settings."""
     for exchange in topology.exchanges:
         await channel.declare_exchange(exchange, topology.kind(exchange), durable=True)
+    if EVENTS in topology.exchanges:
+        await _declare_event_filter(channel)
     for queue in topology.queues:
         dead = await channel.declare_queue(
             queue.dead,
@@ -273,13 +250,23 @@ async def declare(channel: LinkChannel, topology: Topology, *, filters_events: b
                 "x-delivery-limit": DELIVERY_LIMIT,
             },
         )
-        await _bind_queue(channel, topology, queue, declared, filters_events=filters_events)
+        await _bind_queue(channel, topology, queue, declared)
 
 
-async def _bind_queue(
-    channel: LinkChannel, topology: Topology, queue: Queue, declared: AbstractQueue, *, filters_events: bool
-) -> None:
-    filtered = FILTERED if filters_events else frozenset()
+async def _declare_event_filter(channel: LinkChannel) -> None:
+    """Pass the events that are not marked as bundled to ``OWN_EVENTS``."""
+    otherwise: FieldTable = {"alternate-exchange": OWN_EVENTS}
+    await channel.declare_exchange(OWN_EVENTS, "topic", durable=True)
+    dead_end = await channel.declare_exchange(BUNDLED_EVENTS, "fanout", durable=True, internal=True)
+    event_filter = await channel.declare_exchange(
+        EVENT_FILTER, "direct", durable=True, internal=True, arguments=otherwise
+    )
+    await dead_end.bind(EVENT_FILTER, BUNDLED_KEY)
+    await event_filter.bind(EVENTS, "#")
+
+
+async def _bind_queue(channel: LinkChannel, topology: Topology, queue: Queue, declared: AbstractQueue) -> None:
+    filtered = FILTERED if EVENTS in topology.exchanges else frozenset()
     if any(binding.exchange in filtered for binding in queue.bindings):
         await declared.bind(OWN_EVENTS, format_queue_key(queue.name))
     event_filter = await channel.get_exchange(EVENT_FILTER, ensure=False)
@@ -288,7 +275,7 @@ async def _bind_queue(
             if binding.exchange not in filtered:
                 await declared.bind(binding.exchange, key)
                 continue
-            # In this order, a message always has a route. An earlier release may restore its own at any time.
+            # A direct binding would deliver each event twice. It goes last, so a message always has a route.
             await declared.bind(OWN_EVENTS, key)
             if binding.exchange != EVENTS:  # the filter takes all events, but a direct exchange has no wildcard
                 await event_filter.bind(binding.exchange, key)

@@ -89,10 +89,7 @@ class Queue:
 
     @property
     def dead_key(self) -> str:
-        """The routing key of its dead letters.
-
-        Releases before 0.2 used this as the dead-letter queue's name, and let the broker drop messages from it.
-        """
+        """The routing key of its dead letters."""
         return f"{self.name}.dead"
 
 

@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from esrbridge.local.processes import free_ports
-from esrbridge.moving.earlier_releases import UNSTATED_REVISIONS
+from esrbridge.moving.migration import UNSTATED_REVISIONS
 from shared.db.releases import SERVICES
 from shared.settings import syncing
 from tests.acceptance.trust import FIRE, SAFEGUARDING, account

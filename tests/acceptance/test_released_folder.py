@@ -7,7 +7,6 @@ import pytest
 import yaml
 
 from esrbridge.folder import CONFIG
-from shared.common.upgrade import is_earlier
 from tests.acceptance.trust import FIRE
 from tests.released.folder import open_released_folder
 from tests.released.recordings import list_releases, read_recording

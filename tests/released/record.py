@@ -3,38 +3,19 @@
 import argparse
 import json
 import os
-import re
-import subprocess
-import sys
 import tempfile
-from collections.abc import Iterable
 from pathlib import Path
 from unittest.mock import patch
 
 from tests.acceptance.trust import open_trust
 from tests.released.folder import dump_folder, open_released_folder
-from tests.released.interface import ROOT, add_offered_names, describe_interface
-from tests.released.recorder import FOLDER
+from tests.released.interface import ROOT, describe_interface
 from tests.released.recordings import dump_database, write_recording
 from tests.released.story import list_read_commands, run_story
 from tests.support.databases import tune_for_tests
 from tests.support.embedded import keep_database_running
 
-TESTS = (
-    "tests/e2e/test_loop_embedded.py",
-    "tests/e2e/test_file_lifecycle.py",
-    "tests/service",
-    "tests/integration/db",
-    "tests/dialects/test_posts.py",
-    "tests/dialects/test_rereading.py",
-    "tests/acceptance/test_catalogue.py",
-    "tests/acceptance/test_outcomes.py",
-    "tests/acceptance/test_recall.py",
-)
-PARTS = ("interface", "folder", "outputs", "statements")
-ABOUT_TABLES = re.compile(r"\s*(SELECT|INSERT|UPDATE|DELETE|WITH)\b")
-TESTS_OWN = re.compile(r"SELECT \* FROM (\w+\.(alembic_version|outbox)|pg_temp\.\w+)$")
-"""What tests send under a service's role, to see it refused or to restore a table."""
+PARTS = ("interface", "folder", "outputs")
 
 as_operator = patch.dict(os.environ, LOGNAME="operator")
 """The audit trail names whoever runs a command. The tests keep the real name, with which they log in to SFTP."""
@@ -44,7 +25,6 @@ def record_interface(release: str) -> None:
     # One entry a line, so that two releases can be compared with zdiff.
     lines = (f"{json.dumps(path)}: {json.dumps(entry)}" for path, entry in describe_interface().items())
     write_recording(release, "interface.json", "{\n" + ",\n".join(lines) + "\n}\n")
-    add_offered_names()
 
 
 @as_operator
@@ -69,27 +49,6 @@ def record_outputs(release: str, place: Path) -> None:
     _write_portable(release, "outputs.json", json.dumps(outputs).replace(str(folder.path), "FOLDER"), place)
 
 
-def record_statements(release: str, folder: Path | None, place: Path) -> None:
-    """Store the statements that the plugin wrote to ``folder``. Without one, run the tests to collect them."""
-    if folder is None:
-        folder = place
-        options = ["-p", "tests.released.recorder", "-n", "2", "--dist", "loadfile"]
-        options += ["--ignore", "tests/integration/db/test_releases.py"]  # it needs the file that is being made
-        environment = os.environ | {FOLDER: str(folder)}
-        subprocess.run([sys.executable, "-m", "pytest", *options, *TESTS], check=True, env=environment)
-    statements = select_statements(line for file in folder.glob("*.jsonl") for line in file.read_text().splitlines())
-    assert statements, f"{folder} holds no statements"
-    write_recording(release, "statements.jsonl", statements)
-
-
-def select_statements(lines: Iterable[str]) -> str:
-    """Sort the plugin's lines, and leave out settings and the tests' own statements."""
-    statements = {line: json.loads(line)[1] for line in sorted(lines)}
-    return "".join(
-        f"{line}\n" for line, sql in statements.items() if ABOUT_TABLES.match(sql) and not TESTS_OWN.search(sql)
-    )
-
-
 def _write_portable(release: str, name: str, content: str, place: Path) -> None:
     for path in (place, ROOT):
         assert str(path) not in content, f"{name} names the path {path}"
@@ -100,13 +59,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.released.record")
     parser.add_argument("version")
     parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="record only these parts")
-    parser.add_argument("--statements-from", type=Path, help="the folder that the plugin has already written to")
     arguments = parser.parse_args()
     recorders = {
         "interface": lambda release, _: record_interface(release),
         "folder": record_folder,
         "outputs": record_outputs,
-        "statements": lambda release, place: record_statements(release, arguments.statements_from, place),
     }
     for part in filter(arguments.only.__contains__, PARTS):
         with tempfile.TemporaryDirectory() as place:

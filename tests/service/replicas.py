@@ -8,7 +8,6 @@ import yaml
 
 from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
-from shared.db.engine import make_engine
 from shared.settings import syncing
 from tests.service.harness import RunningService, running
 
@@ -37,14 +36,3 @@ def create_starter(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
 def save(folder: Path, name: str, content: str) -> None:
     (folder / "new").write_text(content)
     (folder / "new").replace(folder / "trusts.d" / f"{name}.yaml")
-
-
-@asynccontextmanager
-async def earlier_process(database: str, service: str, release: str = "") -> AsyncIterator[None]:
-    """Hold a session as a process of an earlier release does. tests/e2e/test_rolling_upgrade.py runs real ones."""
-    engine = make_engine(database, name=f"esrbridge-{service} {release}".strip())
-    try:
-        async with engine.connect():
-            yield
-    finally:
-        await engine.dispose()

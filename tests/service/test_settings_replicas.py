@@ -1,20 +1,16 @@
 """Replicas whose configuration files differ, and configuration problems in the needs-attention list."""
 
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack
 
 import pytest
 from sqlalchemy import text
 
-from shared.common import upgrade
-from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.engine import make_engine
 from shared.db.purge_trust import purge_trust
-from shared.platform.features.issues import IssueFinder
 from shared.platform.service import metrics_collector
 from shared.settings import syncing
 from tests.service.harness import RunningService
-from tests.service.replicas import NORTH, SOUTH, create_starter, earlier_process, save
+from tests.service.replicas import NORTH, SOUTH, create_starter, save
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.fresh_sessions
@@ -121,64 +117,6 @@ async def wait_for_stand_by(service: RunningService, *earlier: str) -> None:
     await service.wait_for_json(
         "/health/ready", lambda state: [name for name in state["waiting"] if name.startswith("upgrade")] == expected
     )
-
-
-@pytest.mark.parametrize("release", ["", "0.2.9"])
-async def test_service_stands_by_while_its_own_earlier_release_runs(replica, database, release) -> None:
-    async with replica("people", "first", north=NORTH) as people, replica("ingest", "second", north=NORTH) as ingest:
-        async with earlier_process(database, "people", release), earlier_process(database, "ingest", "10.0.0"):
-            await wait_for_stand_by(people, "people")
-            assert (await people.client.get("/health/serving")).status_code == 200
-            await wait_for_stand_by(ingest)
-        await wait_for_stand_by(people)
-
-
-async def test_every_service_stands_by_while_a_release_that_stores_no_settings_runs(replica, database, admin) -> None:
-    async with AsyncExitStack() as earlier:
-        await earlier.enter_async_context(earlier_process(database, "console"))
-        async with replica("people", "only", north=NORTH) as people:
-            await wait_for_stand_by(people, "console")
-            assert (await people.client.get("/v1/trusts/991/attention")).status_code == 200
-            assert await read_history(admin, "991") == []
-            assert not await has_loop(people, "people.records")
-            await people.wait_for_json("/v1/trusts/991/retelling", lambda parts: "0.1" in str(parts))
-            await earlier.aclose()
-            await wait_for_stand_by(people)
-            await eventually(lambda: read_history(admin, "991"), lambda names: names == ["North"])
-            await eventually(lambda: has_loop(people, "people.records"))
-
-
-async def test_new_settings_and_decisions_wait_for_the_upgrade(replica, database, admin, monkeypatch) -> None:
-    monkeypatch.setattr(upgrade, "OVERDUE_SECONDS", 0)
-    reason = {"who": "a.nother", "why": "agreed"}
-    async with replica("console", "first", north=NORTH) as console, AsyncExitStack() as earlier:
-        await earlier.enter_async_context(earlier_process(database, "competency"))
-        await wait_for_issues(console, ("", "upgrade-unfinished"))
-        async with replica("outbound", "second", north="{vpd: 991, name: New, mode: plan}") as outbound:
-            assert await read_history(admin, "991") == ["North"]
-            for service, path in ((console, "mappings/discard"), (outbound, "plan/return")):
-                response = await service.client.post(f"/v1/trusts/991/{path}", json=reason)
-                assert response.status_code == 409
-                assert "an earlier release of competency is still running" in response.text
-            await earlier.aclose()
-            await eventually(lambda: read_history(admin, "991"), lambda names: names == ["North", "New"])
-            await wait_for_issues(console)
-
-
-async def test_earlier_console_is_told_only_of_kinds_that_it_knows(replica, database, monkeypatch) -> None:
-    async def find_issues(*_):
-        return [Issue("991", IssueKind.CHANGES_OVERDUE, 1), Issue("991", IssueKind.SUSPENSIONS, 1)]
-
-    async def wait_for_kinds(*expected: str) -> None:
-        await outbound.wait_for_json("/v1/attention", lambda found: tuple(one["what"] for one in found) == expected)
-
-    monkeypatch.setattr(IssueFinder, "find_declared", find_issues)
-    async with replica("outbound", "only", north=NORTH) as outbound:
-        await wait_for_kinds("changes-overdue", "suspensions")
-        async with earlier_process(database, "console"):
-            await wait_for_kinds("suspensions")
-            monkeypatch.setattr(upgrade, "OVERDUE_SECONDS", 0)
-            await wait_for_kinds("suspensions", "step-late")
 
 
 async def test_syntax_error_is_an_issue_of_its_trust_or_of_the_installation(replica, tmp_path) -> None:

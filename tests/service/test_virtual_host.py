@@ -7,7 +7,6 @@ import aio_pika
 import pytest
 from sqlalchemy.engine import make_url
 from structlog.testing import capture_logs
-from yarl import URL
 
 from shared.errors import BrokerUnavailableError, VirtualHostTakenError
 from shared.messaging.message import Message
@@ -96,18 +95,6 @@ async def test_restored_backup_is_accepted_unless_it_has_other_roles(start, data
             await start_and_stop(start(restored))
 
 
-async def test_virtual_host_of_an_earlier_release_accepts_only_a_used_database(
-    start, database, module_database, rabbitmq_url
-):
-    async with start(database), connected(rabbitmq_url) as broker:
-        await eventually(lambda: broker.knows("people.mark"))
-    await delete_exchanges(rabbitmq_url, INSTALLATION)  # what remains is what release 0.2 leaves
-    for _ in range(2):
-        with pytest.raises(VirtualHostTakenError):
-            await start_and_stop(start(module_database, "console"))
-    await start_and_stop(start(database))
-
-
 async def test_one_of_several_simultaneous_claims_succeeds(rabbitmq_url):
     async with AsyncExitStack() as stack:
         brokers = [await stack.enter_async_context(connected(rabbitmq_url)) for _ in range(4)]
@@ -129,17 +116,3 @@ async def test_claim_is_repeated_after_the_broker_lost_it(rabbitmq_url, is_taken
             await retry_while(BrokerUnavailableError, lambda: first.depth("people.records"))
             assert not is_taken_meanwhile
             await second.claim("second")
-
-
-@pytest.mark.parametrize("is_exact", [False, True])
-async def test_permissions_that_list_the_names_of_an_earlier_release_still_work(
-    start, database, rabbitmq_server, fresh_vhosts, is_exact
-):
-    url = URL(next(fresh_vhosts))
-    queues = r".*\.(records|bundles|events|outcomes|audit)" + (r"(\.dead-letters)?$" if is_exact else "")
-    names = rf"^(bridge\.dead$|people\.mark$|{queues})"
-    await asyncio.to_thread(rabbitmq_server.control, "set_permissions", "--vhost", url.name, url.user, *[names] * 3)
-    with capture_logs() as logs:
-        await start_and_stop(start(database, broker=str(url)))
-    assert any(INSTALLATION in entry.get("error", "") for entry in logs)
-    assert any("events are not bundled" in entry["event"] for entry in logs) == is_exact

@@ -16,6 +16,8 @@ from shared.config.unsupported import UnsupportedSetting, find_unsupported_setti
 
 _VERSIONS_OF_DEFAULTS: Final = ("0.4", "0.5", "0.6")
 _REMOVED_ALERTS: Final = ("upgrade-unfinished", "training-assigns")
+_IMPLIED_ALERTS: Final = {"file-stuck": ("work-stopped", "records-failing"), "work-stopped": ("records-failing",)}
+"""Later kinds that a channel was sent because it listed the kind from which they were split."""
 _SHARED_TOKEN_KEY: Final = "shared_token_may_decide"  # noqa: S105 - the name of a setting
 
 
@@ -36,7 +38,7 @@ def convert_trust(written: object) -> Converted:
     version = str(section.get("defaults", _VERSIONS_OF_DEFAULTS[0]))
     if version in _VERSIONS_OF_DEFAULTS:
         section.pop("defaults", None)
-    _remove_alerts(section)
+    _convert_alerts(section)
     try:
         trust = TrustConfig.model_validate(section)
     except ValidationError:
@@ -55,7 +57,7 @@ def convert_console(written: object) -> Converted:
     if not isinstance(written, dict):
         return Converted(written)
     section = deepcopy(written)
-    _remove_alerts(section)
+    _convert_alerts(section)
     if str(section.pop(_SHARED_TOKEN_KEY, False)).lower() in ("false", "no", "off"):
         return Converted(section)
     advice = "Give each script its own token (docs/reference/access.md), and remove this setting."
@@ -69,10 +71,12 @@ def _list_possibly_local(trust: TrustConfig) -> list[str]:
     return list(dict.fromkeys(row.competence_reference for row in rows))
 
 
-def _remove_alerts(section: dict[str, Any]) -> None:
+def _convert_alerts(section: dict[str, Any]) -> None:
     for channel in _list_channels(section):
         if isinstance(channel.get("alerts"), list):
-            channel["alerts"] = [kind for kind in channel["alerts"] if kind not in _REMOVED_ALERTS]
+            kept = [kind for kind in channel["alerts"] if kind not in _REMOVED_ALERTS]
+            implied = [later for kind, kinds in _IMPLIED_ALERTS.items() if kind in kept for later in kinds]
+            channel["alerts"] = kept + [kind for kind in dict.fromkeys(implied) if kind not in kept]
 
 
 def _list_channels(section: dict[str, Any]) -> Iterator[dict[str, Any]]:

@@ -144,7 +144,7 @@ class RequirementChoices(ResponseModel):
     subjects: dict[str, str]
     competences: dict[str, str]
     audiences: dict[str, list[AudienceChoice]]
-    default_subjects: list[str] | None = None
+    default_subjects: list[str]
     """The keys of the subjects that every employee needs while there are no rules."""
 
 

@@ -28,14 +28,14 @@ async def prepare_roles(connection: AsyncConnection, roles: Roles, service: str,
             await connection.execute(text(f"GRANT USAGE ON SCHEMA {service} TO {name}"))
 
 
-async def list_missing_grants(connection: AsyncConnection, roles: Roles, service: str) -> list[list[str]]:
-    """Return the statements that a service's schema needs, as one list per table or sequence.
+async def list_missing_grants(connection: AsyncConnection, roles: Roles, service: str) -> list[str]:
+    """Return the statements that a service's schema needs.
 
     Every table of the schema is checked, so that a new one cannot be forgotten.
     """
     names = {"schema": service, "role": roles.login(service), "reader": roles.reader(service)}
     rows = await connection.execute(_STATE, names)
-    return [statements for row in rows if (statements := list(_grants_for_relation(roles, service, row)))]
+    return [statement for row in rows for statement in _grants_for_relation(roles, service, row)]
 
 
 async def list_missing_shared_grants(

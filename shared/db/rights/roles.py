@@ -98,7 +98,7 @@ SELECT DISTINCT left(role, -length(schemaname) - 1) FROM pg_policies, unnest(rol
 WHERE policyname = 'work' AND right(role, length(schemaname) + 1) = '_' || schemaname ORDER BY 1
 """)
 
-# Older releases did not set a role comment. In that case, consider the databases that grant the roles any privilege:
+# A restored role may have no comment. In that case, consider the databases that grant the roles any privilege:
 # prefer one that the roles are connected to, and otherwise take the oldest. These catalogues are server-wide and
 # readable by every user.
 _OWNER: Final = text("""

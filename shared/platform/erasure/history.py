@@ -72,7 +72,7 @@ async def merge(
         if newest:
             columns = {name: [getattr(entry, name) for entry in newest] for name in Entry._fields}
             await connection.execute(statement, columns | {"vpd": vpd})
-    # The register is right about the people in it. The previous release adds to it without writing the history.
+    # The register is right about the people in it. An import may bring it without the history.
     await connection.execute(_ADOPT_REGISTER, {"vpd": vpd})
     return [Entry(*row) for row in await connection.execute(_MARK_AND_LIST, {"vpd": vpd})]
 

@@ -21,7 +21,7 @@ from shared.platform.erasure.eraser import Eraser
 Handler = Callable[[Sequence[Message]], Awaitable[None]]
 
 ERASED_OUTCOME = Fate.IGNORED_NOT_USED
-"""The outcome of a dropped line. The previous release could not read a new one."""
+"""The outcome of a dropped line."""
 
 _CONTESTED = (
     "the ID is an erased person's, and this may be someone else, who would get their LMS account and training. Give "

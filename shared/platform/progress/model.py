@@ -55,7 +55,7 @@ class Backlog:
     """SQL for ``vpd``, ``number``, ``since`` and ``latest``. It may use :vpds, :planning, :now and :day."""
     deadline: timedelta = GRACE_PERIOD
     kind: IssueKind = IssueKind.WORK_STOPPED
-    """A wait that was released under a name of its own keeps it."""
+    """The kind of issue for work that has waited too long."""
 
 
 @dataclass(frozen=True, slots=True)

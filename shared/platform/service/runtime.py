@@ -10,16 +10,16 @@ import structlog
 import uvicorn
 from fastapi import FastAPI, Request, Response
 from fastapi.responses import JSONResponse
-from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 
+from shared.common.release import RELEASE
 from shared.common.structured_logging import configure_logging
 from shared.common.transient_errors import classify_error, get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.idle_connections import close_idle_connections
-from shared.db.releases import SERVICES
+from shared.db.releases import require_this_release
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import (
     BrokerUnavailableError,
@@ -30,7 +30,7 @@ from shared.errors import (
     TransientError,
     VirtualHostTakenError,
 )
-from shared.messaging.rabbitmq import VIRTUAL_HOST_TAKEN, RabbitBroker
+from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.tracing.tracer import TRACER
 from shared.network.tls import describe_failure, find_verification_error
 from shared.platform.service.component import Build, Component, Context
@@ -97,7 +97,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
     """
     engine = make_engine(
         settings.database_url,
-        name=f"esrbridge-{name}",
+        name=f"esrbridge-{name} {RELEASE}",  # a later release's migration waits for these sessions to end
         takeover_seconds=max(2 * settings.claim_seconds, MIN_TAKEOVER_SECONDS),
     )
     close_idle_connections(engine)
@@ -182,7 +182,7 @@ async def _handle_backend_error(_: Request, error: Exception) -> Response:
 
 
 async def _wait_for_backends(context: Context, is_stopping: Callable[[], bool]) -> None:
-    """Wait for the database and broker, so that a slow dependency does not crash the service.
+    """Wait for the database, its migration and the broker, so that a slow dependency does not crash the service.
 
     The server does not interrupt its start-up for a signal, so ``is_stopping`` says whether one has come.
     """
@@ -190,9 +190,9 @@ async def _wait_for_backends(context: Context, is_stopping: Callable[[], bool]) 
     while True:
         try:
             async with context.work.reading() as connection:
-                await connection.execute(text("SELECT 1"))
+                await require_this_release(connection)
             await context.broker.start()
-        except DatabasePoolingError:
+        except (ConfigurationError, DatabasePoolingError):
             raise
         except Exception as error:
             # Fail fast on bad credentials, while the person starting the service is still watching.
@@ -209,16 +209,10 @@ async def _wait_for_backends(context: Context, is_stopping: Callable[[], bool]) 
 
 async def _load_settings_and_claim_broker(context: Context, broker: RabbitBroker, source: ConfigSource) -> None:
     """Load the settings, and raise VirtualHostTakenError if another installation uses the broker."""
-    # Earlier releases make no claim, but they leave markers, and only after they have stored their settings.
-    is_used = any([await broker.knows(f"{service}.mark") for service in SERVICES])
-    async with context.work.reading() as connection:
-        if is_used and not await get_installation_id(connection):
-            raise VirtualHostTakenError(VIRTUAL_HOST_TAKEN)
     await source.load()
     async with context.work.reading() as connection:
         installation = await get_installation_id(connection)
-    if installation:  # there is none while release 0.1 still runs, because it stores no settings
-        await broker.claim(installation)
+    await broker.claim(installation)
 
 
 def _root_cause(error: BaseException) -> str:

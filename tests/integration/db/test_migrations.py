@@ -6,7 +6,6 @@ from typing import Any, Final
 
 import asyncpg
 import pytest
-from alembic import command
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from sqlalchemy import (
@@ -22,7 +21,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.embedded import as_role
 from shared.db.engine import TrustReader
-from shared.db.migrate import build_alembic_config, migrate
+from shared.db.migrate import migrate
 from shared.db.releases import SERVICES
 from tests.support.tables import (
     METADATA,
@@ -110,24 +109,6 @@ async def test_failed_migration_does_not_block_the_next(empty_database: str, pas
             await migrate(engine, incomplete, services)
         async with engine_of(empty_database) as next_engine:
             await asyncio.wait_for(migrate(next_engine, passwords, services), 60)
-
-
-@each_service
-async def test_schema_can_be_fully_downgraded_and_upgraded_again(
-    database: str, passwords: Mapping[str, str], service: str
-) -> None:
-    def down(connection: Connection) -> None:
-        command.downgrade(build_alembic_config(service, connection), "base")
-
-    async with engine_of(database) as engine:
-        before = await catalogue(engine, service)
-        async with engine.begin() as connection:
-            await connection.run_sync(down)
-        assert await catalogue(engine, service) == {"columns": [], "indexes": [], "constraints": []}
-        await migrate(engine, passwords, [service])
-        assert await catalogue(engine, service) == before
-    async with engine_of(as_role(database, service, passwords[service])) as engine, engine.connect() as connection:
-        assert await connection.scalar(text(f"SELECT count(*) FROM {service}.outbox")) == 0
 
 
 async def test_password_may_contain_any_character(database: str, passwords: Mapping[str, str]) -> None:

@@ -19,7 +19,7 @@ async def load_version(connection: Connection, vpd: str, config: BridgeConfig, n
     row = await REQUIREMENTS.get_version(connection, vpd, number)
     if row is None:
         raise DecisionError(f"requirements version {number} does not exist")
-    content = requirements_from_json(row.content, stored=True)
+    content = requirements_from_json(row.content)
     if content.is_assumed and row.state == "applied":  # whoever applied it chose the default subjects
         content = content.model_copy(update={"source": "rules"})
     return configured.with_requirements(content)

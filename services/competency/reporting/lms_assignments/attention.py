@@ -22,7 +22,7 @@ async def find_unread(connection: Connection, trusts: Sequence[TrustConfig], now
     for row in await list_unread(connection, list(configured), now - MAX_READ_AGE):
         if row.read_at is None and row.vpd in planning:
             continue  # its accounts have yet to be linked
-        active = configured[row.vpd] if row.content is None else requirements_from_json(row.content, stored=True)
+        active = configured[row.vpd] if row.content is None else requirements_from_json(row.content)
         if active.uses_lms:
             since = row.read_at + MAX_READ_AGE if row.read_at else None
             issues.append(Issue(row.vpd, IssueKind.ASSIGNMENTS_UNREAD, 1, since=since, latest=since))

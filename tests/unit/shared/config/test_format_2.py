@@ -100,6 +100,10 @@ def test_key_of_the_shared_token_is_ignored(read, value, warnings):
 
 
 def test_channel_keeps_the_alerts_that_still_exist(read):
-    notify = [{"mail": ["ops@host.example"], "alerts": ["upgrade-unfinished", "file-held"]}]
+    notify = [{"mail": ["ops@host.example"], "alerts": ["upgrade-unfinished", "file-stuck"]}]
     settings = read({"notify": notify}, console={"notify": notify})
-    assert settings.sections[0].trust.notify[0].alerts == settings.console.notify[0].alerts == ("file-held",)
+    assert (
+        settings.sections[0].trust.notify[0].alerts
+        == settings.console.notify[0].alerts
+        == ("file-stuck", "work-stopped", "records-failing")
+    )

@@ -50,7 +50,7 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
         mappings=len(mapped.in_force.get("mappings", ())),
         mapping_errors=mapping_check.errors if mapping_check else 0,
         has_mapping_draft=mapped.draft is not None,
-        are_requirements_assumed=requirements_from_json(required.in_force, stored=True).is_assumed,
+        are_requirements_assumed=requirements_from_json(required.in_force).is_assumed,
         has_requirements_draft=required.draft is not None,
     )
     return context.page(

@@ -46,7 +46,7 @@ async def fetch_editable(context: PageRequest) -> EditableRequirements:
     """Return what an edit starts from."""
     state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
     document = state.draft.content if state.draft else state.in_force
-    content = requirements_from_json(document, stored=True)
+    content = requirements_from_json(document)
     return EditableRequirements(state, context.trust.compliance.with_requirements(content))
 
 

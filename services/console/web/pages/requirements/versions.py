@@ -172,7 +172,7 @@ async def _run_action(
 
 async def _describe(context: PageRequest, number: int, document: Json) -> Json:
     """Return the template variables that show a version's rules, subjects and warnings."""
-    content = context.trust.compliance.with_requirements(requirements_from_json(document, stored=True))
+    content = context.trust.compliance.with_requirements(requirements_from_json(document))
     check, choices = await asyncio.gather(
         fetch(context, contract.CHECK.at(context.vpd), version=number),
         fetch(context, contract.LIST_CHOICES.at(context.vpd)),

@@ -41,7 +41,7 @@ Each attempt counts as a delivery, and a broker that is short of memory or disk 
 MAX_BACKOFF_SECONDS: Final = 3600.0
 
 
-class LegacyQueueMigrator:
+class QueueMigration:
     """Migrates the legacy dead-letter queues of one broker."""
 
     def __init__(self, links: ConnectionPool, broker: Broker) -> None:
@@ -54,7 +54,7 @@ class LegacyQueueMigrator:
     async def migrate(self, queue: Queue) -> bool:
         """Drain a legacy dead-letter queue into the current one and delete it. Return whether it is gone.
 
-        It stays while it has another consumer, such as a console of the previous release.
+        It stays while it has another consumer, such as another replica of the console.
         """
         if monotonic() < self._not_before:
             return False
