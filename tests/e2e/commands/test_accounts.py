@@ -155,7 +155,7 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
         assert (link.status_code, "this person is not known" in link.json()["detail"]) == (409, True)
         for verdict in ("approve", "reject"):
             decision = attribution | {"checksum": "0123456789abcdef"}
-            refusal = await service.client.post(f"{path}/holds/suspensions/{verdict}", json=decision)
+            refusal = await service.client.post(f"{path}/approvals/suspensions/{verdict}", json=decision)
             assert (refusal.status_code, "no such checksum" in refusal.json()["detail"]) == (409, True)
         waiting = (await service.client.get(f"{path}/guards/suspensions")).json()
         assert (waiting["suspensions"], waiting["held"], waiting["people"]) == (0, False, [])
