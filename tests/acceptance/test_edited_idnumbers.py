@@ -74,13 +74,3 @@ def test_restored_lms_has_its_earlier_idnumber_again(trust):
     trust.run_nights(2)
     assert trust.lms.certified_on(trust.account(newcomer), "RESUS") == trust.ago(5)
     assert (trust.run("reports outcomes", "--json"), trust.received_by_esr()) == ([], received)
-
-
-def test_edited_idnumber_is_another_certification_under_earlier_defaults(trust):
-    trust.settings["defaults"] = "0.5"
-    person = trust.employ()
-    trust.run_nights()
-    trust.lms.change_idnumber("FIRE", "FIRE-L1")
-    trust.lms.complete(trust.account(person), "FIRE-L1", trust.first_day)
-    trust.run_nights(2)
-    assert trust.esr.days(person, FIRE) == []

@@ -1,5 +1,7 @@
 """Importing completions can be previewed, sends no e-mails, and can be taken back."""
 
+import json
+
 import pytest
 
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
@@ -60,5 +62,6 @@ async def test_import_and_withdrawal_send_no_emails_and_leave_no_assignment(rig:
 
 async def test_names_are_plain_text(rig: PluginRig) -> None:
     rig.site.add_certification("Moving & Handling")
-    names = [item["name"] for item in (await rig.client.request("certifications"))["items"]]
+    catalogue = json.loads((await rig.client.request("catalogue"))["records"])
+    names = [item["name"] for item in catalogue["certifications"]]
     assert names == ["FIRE", "Moving & Handling"]

@@ -2,6 +2,7 @@
 
 from shared.lms.products.totara.graphql.writer import TotaraWithoutPlugin
 from shared.lms.products.totara.health import ACCOUNT_CAPABILITIES, JOB_CAPABILITIES, VIEW_HIDDEN_FIELDS, VIEW_NAMES
+from shared.lms.products.totara.plugin_client import PluginCall
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from tests.acceptance.totara_manual import API_USER, read_added_capabilities, read_capabilities
 from tests.support.lms.links import load_no_links
@@ -44,7 +45,7 @@ async def test_account_that_may_not_use_the_plugin_is_told_all_that_it_lacks(rig
     rig.site.stop_cron()
     (finding,) = await TotaraPlugin(rig.client, "Europe/London", load_no_links, ACCOUNT_CAPABILITIES).check()
     assert {name for name in read_capabilities() if name in finding.sentence} == missing
-    report = await rig.client.request("health", {"capabilities": [VIEW_NAMES]})
+    report = await rig.client.request_all(PluginCall("health", {"capabilities": [VIEW_NAMES]}))
     assert "cron-stopped" not in str(report)
 
 

@@ -51,7 +51,8 @@ def test_days_that_have_no_file_of_their_own_are_not_missed() -> None:
     weekdays = FileCalendar(days=("mon", "tue", "wed", "thu", "fri"))
     friday = arrival(6)
     assert alarms(at(8, 12), friday, calendar=weekdays) == []
-    assert alarms(at(9, 12), friday, calendar=weekdays) == [("late", "2026-03-09"), ("silent", "2026-03-06T03:15:00")]
+    assert alarms(at(9, 12), friday, calendar=weekdays) == [("late", "2026-03-09")]
+    assert ("silent", "2026-03-06T03:15:00") in alarms(at(11, 12), friday, calendar=weekdays)
 
 
 def test_no_alarm_for_days_before_monitoring_started() -> None:
@@ -87,7 +88,7 @@ def test_a_file_before_its_day_or_its_hour_is_early() -> None:
 
 @pytest.mark.parametrize("days", [1, 2, 5])
 def test_silence_threshold_is_configurable_per_trust(days: int) -> None:
-    calendar = FileCalendar(silent_after_days=days)
+    calendar = FileCalendar(silent_after_days=days, days=("mon", "tue", "wed", "thu", "fri", "sat", "sun"))
     last = arrival(2, at(2))
     assert ("silent", at(2).isoformat()) not in alarms(at(2 + days) - timedelta(minutes=1), last, calendar=calendar)
     assert ("silent", at(2).isoformat()) in alarms(at(2 + days), last, calendar=calendar)

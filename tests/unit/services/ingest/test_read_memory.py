@@ -16,6 +16,9 @@ ITEM = {
     "expires_on": "2028-03-02",
     "window_opens_on": "2027-12-02",
     "origin": "bridge",
+    "replaces": "",
+    "relisted": False,
+    "basis": "",
 }
 
 
