@@ -126,12 +126,6 @@ services:
       - {source: outbound_password, target: esrbridge_outbound_password}
       - {source: confirmations_password, target: esrbridge_confirmations_password}
       - {source: console_password, target: esrbridge_console_password}
-    # For `docker compose run --rm migrate check`, which says what an upgrade will change.
-    volumes:
-      # `esrbridge init --host` sets both variables so that this is its whole folder. A single file keeps its old content
-      # when an editor replaces it.
-      - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:${ESRBRIDGE_CONFIG_MOUNT:-/etc/esrbridge/bridge.yaml}:ro"
-      - &trusts "${ESRBRIDGE_TRUSTS:-./deploy/compose/trusts}:/etc/esrbridge/trusts.d:ro"
 
   # For commands that need the owner's database login and both disks. `up` does not start it:
   #   docker compose run --rm admin esrbridge admin pause 999 --why REASON
@@ -152,8 +146,10 @@ services:
     secrets:
       - {source: admin_database_url, target: esrbridge_admin_database_url}
     volumes:
-      - *config
-      - *trusts
+      # `esrbridge init --host` sets both variables so that this is its whole folder. A single file keeps its old content
+      # when an editor replaces it.
+      - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:${ESRBRIDGE_CONFIG_MOUNT:-/etc/esrbridge/bridge.yaml}:ro"
+      - &trusts "${ESRBRIDGE_TRUSTS:-./deploy/compose/trusts}:/etc/esrbridge/trusts.d:ro"
       - "${ESRBRIDGE_FILES:-files}:/var/lib/esrbridge/files"
       - "${ESRBRIDGE_ARCHIVE:-archive}:/var/lib/esrbridge/archive"
       - "${ESRBRIDGE_EXPORTS:-./deploy/compose/exports}:/exports"

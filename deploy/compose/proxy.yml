@@ -8,6 +8,7 @@ x-proxy: &proxy
     NO_PROXY: sandbox-lms,${ESRBRIDGE_NO_PROXY:-}
 
 services:
+  admin: *proxy
   ingest: *proxy
   outbound: *proxy
   console: *proxy

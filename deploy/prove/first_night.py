@@ -130,7 +130,7 @@ def check_mounts(host: Host) -> None:
     """Check that every container that reads settings has the profile, and that none can open the passwords."""
     script = "cd /etc/esrbridge; test -r profiles/999.yaml && echo profile; test -x passwords && echo passwords; true"
     commands = {service: ("exec", "-T", service, "sh") for service in SERVICES}
-    commands |= {name: ("run", "--rm", "-T", "--entrypoint", "sh", name) for name in ("migrate", "admin")}
+    commands |= {"admin": ("run", "--rm", "-T", "--entrypoint", "sh", "admin")}
     for name, command in commands.items():
         require(host.stack.compose(*command, "-c", script).split() == ["profile"], f"{name}: profile, no passwords")
 

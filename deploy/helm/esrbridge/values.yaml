@@ -114,7 +114,7 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 migrate:
-  # Runs `esrbridge admin migrate` before every install and upgrade. If false, run it yourself (docs/hosting/upgrading.md).
+  # Runs `esrbridge admin migrate` in every install and upgrade. If false, run it yourself (docs/hosting/upgrading.md).
   enabled: true
   # The admin pod has these too.
   resources:

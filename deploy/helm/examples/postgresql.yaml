@@ -19,7 +19,7 @@ spec:
   postgresql:
     synchronous: {method: any, number: 1}
     parameters:
-      # 10 for each service replica, plus spare connections for rolling updates.
+      # 10 for each service replica, plus spare connections for migrations and backups.
       max_connections: "400"
       shared_buffers: 1GB
   resources:

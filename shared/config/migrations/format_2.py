@@ -39,6 +39,9 @@ def convert_trust(written: object) -> Converted:
     if version in _VERSIONS_OF_DEFAULTS:
         section.pop("defaults", None)
     _convert_alerts(section)
+    match section:
+        case {"lms": {"plugin": {"assign": None}}}:
+            _remove_key(section, "lms.plugin.assign")
     try:
         trust = TrustConfig.model_validate(section)
     except ValidationError:

@@ -35,10 +35,17 @@ VALUES = {
 
 
 @cache
-def rendered(values="{}"):
+def rendered(values="{}", revision=1):
     """Return every Kubernetes object of a release with these values."""
     with helm.Chart.load(CHART) as chart:
-        files = chart.render(yaml.safe_load(values), name=NAME, namespace="trusts")
+        files = chart.render(
+            yaml.safe_load(values),
+            name=NAME,
+            namespace="trusts",
+            revision=revision,
+            is_install=revision == 1,
+            is_upgrade=revision > 1,
+        )
     texts = [text for name, text in files.items() if not name.endswith(".txt")]
     return [resource for text in texts for resource in yaml.safe_load_all(text) if resource]
 

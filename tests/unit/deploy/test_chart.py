@@ -77,9 +77,9 @@ def test_probes_use_real_routes_and_allow_for_the_startup_timeout(service):
 
 
 @each_values
-def test_migration_hook_runs_first_and_needs_no_chart_resources(values):
+def test_first_migration_runs_first_and_needs_no_chart_resources(values):
     [job] = of_kind("Job", values).values()
-    assert job["metadata"]["annotations"]["helm.sh/hook"] == "pre-install,pre-upgrade"
+    assert job["metadata"]["annotations"]["helm.sh/hook"] == "pre-install"
     spec = job["spec"]["template"]["spec"]
     chart_objects = {resource["metadata"]["name"] for resource in rendered(values)}
     for volume in spec["volumes"]:
@@ -91,15 +91,14 @@ def test_migration_hook_runs_first_and_needs_no_chart_resources(values):
 
 
 @each_values
-def test_upgrade_and_rollback_need_no_order(values):
-    """A new pod is ready while it stands by, so the old one can stop. No hook runs the earlier release's migration."""
+def test_upgrade_stops_the_old_pods_while_its_migration_waits(values):
     for service in SERVICES:
-        deployment = of_kind("Deployment", values)[f"{NAME}-{service}"]
-        [container] = deployment["spec"]["template"]["spec"]["containers"]
-        assert container["readinessProbe"]["httpGet"]["path"] == "/health/serving"
-        assert "initContainers" not in deployment["spec"]["template"]["spec"]
-    hooks = [resource["metadata"].get("annotations", {}).get("helm.sh/hook", "") for resource in rendered(values)]
-    assert [hook for hook in hooks if "rollback" in hook] == []
+        assert of_kind("Deployment", values)[f"{NAME}-{service}"]["spec"]["strategy"] == {"type": "Recreate"}
+    jobs = [item["metadata"] for revision in (2, 3) for item in rendered(values, revision) if item["kind"] == "Job"]
+    assert [(job["name"], job.get("annotations")) for job in jobs] == [
+        (f"{NAME}-migrate-2", None),
+        (f"{NAME}-migrate-3", None),
+    ]
 
 
 @each_values

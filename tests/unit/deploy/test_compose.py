@@ -20,9 +20,9 @@ def test_services_wait_for_the_migration_of_their_own_image_and_not_for_each_oth
         assert CONTAINERS[service]["image"] == CONTAINERS["migrate"]["image"]
 
 
-def test_check_can_read_the_settings_and_the_database_in_the_migration_container():
-    assert CONTAINERS["migrate"]["volumes"] == CONTAINERS["console"]["volumes"]
-    assert "esrbridge_admin_database_url" in [secret["target"] for secret in CONTAINERS["migrate"]["secrets"]]
+def test_check_can_read_the_settings_and_reach_the_sites_in_the_admin_container():
+    assert set(CONTAINERS["admin"]["volumes"]) >= set(CONTAINERS["console"]["volumes"])
+    assert CONTAINERS["admin"]["networks"] == CONTAINERS["outbound"]["networks"]
 
 
 def test_admin_has_the_owners_login_and_both_disks_and_runs_only_on_request():

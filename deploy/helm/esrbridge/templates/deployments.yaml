@@ -33,9 +33,8 @@ spec:
   selector:
     matchLabels:
       {{- include "esrbridge.selector" $of | nindent 6 }}
-  # A new pod must be ready before an old one stops.
-  strategy:
-    rollingUpdate: {maxSurge: 25%, maxUnavailable: 0}
+  # One release runs at a time. The migration waits for the old pods to stop, and the new pods wait for the migration.
+  strategy: {type: Recreate}
   template:
     metadata:
       # No checksum of bridge.yaml here: the services reload it without a restart.
@@ -68,7 +67,7 @@ spec:
             {{- if $is.public }}
             - {name: public, containerPort: 8001}
             {{- end }}
-          # A service responds once it has connected to the database and broker. It waits up to two minutes for them.
+          # A service responds once it has connected to the migrated database and the broker. It waits two minutes for them.
           startupProbe:
             httpGet: {path: /health/live, port: http}
             periodSeconds: 5

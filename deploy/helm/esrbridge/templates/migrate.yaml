@@ -4,13 +4,16 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-migrate
+  # A Job cannot be changed, so each revision has its own. It stays until the next, and so does its log.
+  name: {{ .Release.Name }}-migrate-{{ .Release.Revision }}
   labels:
     {{- include "esrbridge.labels" $of | nindent 4 }}
+  {{- /* In an upgrade, a hook would run before Helm had stopped the old pods, or only once the new ones were ready. */}}
+  {{- if not .Release.IsUpgrade }}
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
-    # Keep the Job until the next migration, so that its log stays available.
+    helm.sh/hook: pre-install
     helm.sh/hook-delete-policy: before-hook-creation
+  {{- end }}
 spec:
   backoffLimit: 3
   template:

@@ -28,6 +28,7 @@ def read(tmp_path):
     [
         ({}, "live"),
         ({"defaults": 0.5}, "live"),
+        ({"lms": {"plugin": {"assign": None}}}, "live"),
         ({"defaults": "0.6"}, "live"),
         ({"defaults": "0.6", "mode": "plan"}, "plan"),
         ({"format": 2}, "plan"),
