@@ -32,14 +32,12 @@ def test_approval_does_not_cover_people_who_took_the_place_of_those_shown(trust)
         trust.esr.terminate(other, trust.clock.today())
     trust.run_nights()
 
-    assert "have taken the place" in trust.run_for_text("accounts release", "--expected", 4, *WHY, code=2)
     output = trust.run_for_text("approvals approve", "suspensions", "--checksum", checksum, *WHY, code=2)
     assert "none of the changes with this checksum" in output
     trust.run_nights()
     assert list_suspended(trust, people) == []
 
-    show(trust, "suspensions")
-    trust.run("accounts release", "--expected", 4, *WHY)
+    decide(trust, "approve", show(trust, "suspensions"))
     assert list_suspended(trust, people) == people[4:]
 
 

@@ -68,8 +68,8 @@ def test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts
     assert (trust.received_by_esr(), trust.people_needing_attention()) == ([], set())
 
 
-def test_removed_competence_stays_in_the_lms_under_earlier_defaults_and_needs_attention(trust):
-    trust.settings["defaults"] = "0.4"
+def test_removed_competence_stays_in_the_lms_if_the_trust_chooses_and_needs_attention(trust):
+    trust.settings["on_removal"] = "report"
     people, day = [trust.employ(), trust.employ()], trust.ago(40)
     elements = [trust.esr.add(person, FIRE, day) for person in people]
     trust.run_nights(2)

@@ -45,8 +45,7 @@ def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
     assert "The LMS assigns no mapped training to 1 person" in notes
 
 
-def test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier_defaults(trust):
-    trust.settings["defaults"] = "0.4"
+def test_starters_who_cannot_sign_in_are_listed_with_their_causes(trust):
     ready, suspended, unreachable, deleted = (trust.esr.add_employee(trust.ago(1)) for _ in range(4))
     applicant = trust.esr.add_applicant(trust.first_day + timedelta(days=10))
     for person in (unreachable, applicant):
@@ -64,7 +63,7 @@ def test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier
         (applicant, "cannot-sign-in", "cannot-sign-in"),
     }
     assert list_misses(trust) == misses
-    assert (list_sentences(trust)[0], list_issues(trust)) == ("1 of 5 starters are ready", {})
+    assert (list_sentences(trust)[0], list_issues(trust)) == ("1 of 5 starters are ready", {"outcome-missed": 1})
     trust.run_nights(lms_is_up=False)
     known = f"known up to {trust.clock.today() - timedelta(days=1)}"
     assert list_sentences(trust)[0] == f"Starters: not verified (the latest check of the LMS failed; {known})"

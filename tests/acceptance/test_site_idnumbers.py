@@ -5,7 +5,6 @@ import pytest
 from tests.acceptance.established import add_old_account, edit_person, establish, read_number, read_person
 from tests.acceptance.trust import FIRE, RESUSCITATION, account
 from tests.support.acceptance import holds
-from tests.support.trust_settings import NEWEST_VERSION
 
 
 def list_held(trust):
@@ -74,11 +73,11 @@ def test_typed_idnumber_follows_its_owner_and_cuts_nobody_off(trust, owner, stay
 
 
 def test_existing_trust_corrects_its_accounts_through_the_hold(trust):
-    trust.settings["defaults"] = "0.4"
-    mistyped, mistyped_later, _ = establish(trust)
     approved, approved_later = (trust.esr.add_employee(trust.ago(2)) for _ in range(2))
     rejected = trust.employ()
-    trust.run_nights()
+    trust.run_nights()  # the site has no convention yet, so their accounts get the key
+    mistyped, mistyped_later, _ = establish(trust)
+    trust.run_nights(2)
     assert list_held(trust) == {approved, approved_later, rejected}
 
     trust.lms.edit_account(read_number(trust, mistyped), idnumber="typed")
@@ -97,8 +96,6 @@ def test_existing_trust_corrects_its_accounts_through_the_hold(trust):
     decide(trust, "approve", approved, mistyped)
     assert list_numbered() == {approved, mistyped, mistyped_later}
 
-    # The newer defaults release nothing, and hold the same.
-    trust.settings["defaults"] = NEWEST_VERSION
     trust.lms.edit_account(users[mistyped_later], idnumber="typed later")
     edit_person(trust, rejected, last_name="Remarried")
     trust.run_nights()

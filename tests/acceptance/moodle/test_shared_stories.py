@@ -11,7 +11,7 @@ from tests.acceptance.test_corrections_in_esr import (
     test_copy_of_one_subject_is_no_evidence_of_another_in_the_same_course,
     test_corrected_date_replaces_the_one_in_the_lms,
     test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts_again,
-    test_removed_competence_stays_in_the_lms_under_earlier_defaults_and_needs_attention,
+    test_removed_competence_stays_in_the_lms_if_the_trust_chooses_and_needs_attention,
 )
 from tests.acceptance.test_corrections_in_lms import (
     test_changed_copy_changes_nothing_at_its_origin_and_needs_attention,
@@ -43,7 +43,7 @@ from tests.acceptance.test_one_person import (
 from tests.acceptance.test_outcomes import (
     test_leaver_and_rehire_miss_although_the_lms_owns_suspensions,
     test_starters_to_whom_nothing_is_assigned_are_an_incident,
-    test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier_defaults,
+    test_starters_who_cannot_sign_in_are_listed_with_their_causes,
     test_training_from_esr_misses_if_only_one_side_has_it,
     test_training_from_the_lms_misses_until_esr_confirms_it,
 )
@@ -79,6 +79,7 @@ from tests.acceptance.test_validity import (
     test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere,
 )
 from tests.acceptance.trust import FIRE, account
+from tests.support.acceptance import holds
 from tests.support.acceptance.decisions import WHY, decide, list_issues
 from tests.support.acceptance.holds import show
 from tests.support.acceptance.mass_removal import reject_mass_removal
@@ -145,7 +146,7 @@ def test_new_empty_lms_is_filled_after_one_approval(trust):
     assert [trust.lms.account(account(person)) for person in people] == [None] * 3
 
     held = trust.run("reconciliation run", "--dry-run", "--json", code=1)["held"]
-    trust.run("reconciliation approve", "--expected", held, "--why", "the site was replaced")
+    assert holds.decide(trust, "approve", show(trust, "repairs"))["decided"] == held
     trust.run_nights()
 
     assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3

@@ -48,7 +48,6 @@ CASES = [
     ("go-live plan FOLDER", 2, "set 'mode: plan'"),
     ("reconciliation list FOLDER", 0, "[]"),
     ("approvals list FOLDER", 0, "No changes are on hold."),
-    ("withdrawals held FOLDER", 0, '"withdrawals": 0'),
     ("mappings show FOLDER", 0, "FIRE"),
     ("requirements check FOLDER", 0, "Fire safety"),
     ("accounts matches FOLDER", 0, "[]"),

@@ -80,16 +80,23 @@ def test_dry_run_writes_nothing_even_with_a_file_waiting_and_a_step_due(folder: 
     assert "1 repaired" in run("status", folder, *NEXT_MORNING)
 
 
+def decide_repairs(folder: Path, verdict: str) -> int:
+    """Decide every repair by its key, which also reverses a rejection."""
+    hold = json.loads(run("approvals", "show", folder, "repairs", "--json", *EVENING))
+    only = ",".join(change["key"] for change in hold["changes"])
+    decision = ("--checksum", hold["checksum"], "--only", only, *WHY, "--json", *EVENING)
+    return json.loads(run("approvals", verdict, folder, "repairs", *decision))["decided"]
+
+
 def test_empty_lms_is_filled_after_one_approval(folder: Path) -> None:
     (folder / LMS.format(vpd=VPD)).unlink()
     assert f"esrbridge approvals show {folder} repairs --trust {VPD}" in run(
         "reconciliation", "run", folder, *EVENING, code=1
     )
     assert json.loads(run("reconciliation", "show", folder, *EVENING))["held"] == 4
-    assert "is not 3" in run("reconciliation", "approve", folder, "--expected", "3", *WHY, *EVENING, code=2)
-    run("reconciliation", "reject", folder, "--expected", "4", *WHY, *EVENING)
+    assert decide_repairs(folder, "reject") == 4
     assert list_suspended(folder) == []
-    run("reconciliation", "approve", folder, "--expected", "4", *WHY, *EVENING)
+    assert decide_repairs(folder, "approve") == 4
     assert list_suspended(folder) == [False] * 4
     assert "4 repaired" in run("status", folder, *EVENING)
 

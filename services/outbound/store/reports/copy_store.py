@@ -38,7 +38,6 @@ def _describe_completion(row: Row[Any]) -> EsrCopy:
     return EsrCopy(
         person_id=row.person_id,
         key=row.key,
-        file_no=row.file_no or 0,
         competence_id=row.competence_id,
         achieved_on=row.achieved_on,
         presence=presence,
@@ -86,7 +85,7 @@ _ITEMS: Final = "outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.
 
 _COMPLETIONS: Final = text(f"""
 SELECT c.person_id, c.key, c.state, c.look_on, c.tasks <> '[]' AS has_tasks, c.withdrawn OR c.barred AS is_unwanted,
-    CAST(c.content->'cause'->>'file_no' AS bigint) AS file_no, c.content->>'competence_id' AS competence_id,
+    c.content->>'competence_id' AS competence_id,
     c.content->>'achieved_on' AS achieved_on, last.change AS last_change, last.state AS last_state,
     last.code AS last_code, last.written_at AS last_written_at,
     (SELECT bool_or(i.change <> 'withdrawal' AND i.state <> 'rejected' AND i.code <> '{NEWER_HELD}')
