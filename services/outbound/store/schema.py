@@ -440,8 +440,6 @@ RECONCILIATIONS: Final = _define_table(
     _defaulted("rounds", Integer, "0", comment="of repairs"),
     _defaulted("failures", Integer, "0", comment="attempts in a row that did not finish"),
     _defaulted("code", Text, "", comment="why the last attempt failed"),
-    _defaulted("unapproved", Integer, "0", comment="repairs that needed no approval"),
-    Column("repaired_on", Date, comment="business day of those repairs"),
     _defaulted("result", JSONB, "{}"),
     Index("reconciliations_open", "vpd", postgresql_where=text(OPEN_RUN)),
 )

@@ -133,7 +133,7 @@ class CompletionCase(ResponseModel):
     change: str | None
     sent_file: str | None
     position: int | None
-    column: str = ""
+    column: str
     meaning: str
     advice: str
 

@@ -144,17 +144,17 @@ class ExistingAccount(ResponseModel):
     idnumber: str
     suspended: bool
     account: dict[str, str]
-    last_login: str | None = None
+    last_login: str | None
     """An ISO date. Empty if the account was never used, null if the LMS does not report it."""
-    learning_records: int | None = None
+    learning_records: int | None
 
 
 class CandidateAccount(ExistingAccount):
     """An LMS account that may belong to the person, with the names of the details that speak for and against."""
 
     agrees: list[str]
-    similar: list[str] = Field(default_factory=list)
-    differs: list[str] = Field(default_factory=list)
+    similar: list[str]
+    differs: list[str]
     overwrites: str = ""
     """A sentence, if linking it would replace its ID number."""
 
@@ -173,7 +173,7 @@ class OpenMatch(PersonLabel):
     person: dict[str, str]
     candidates: list[CandidateAccount]
     excluded: list[str]
-    since: Timestamp | None = None
+    since: Timestamp
 
 
 class MatchResult(ResponseModel):
@@ -245,12 +245,12 @@ class Account(ResponseModel):
     """The first day without access. ``0001-01-01`` means at once, for someone who has no leaving date."""
     jobs_refused: str
     jobs: list[str] | None
-    warnings: list[str] = Field(default_factory=list)
-    uncleared: dict[str, date] = Field(default_factory=dict)
+    warnings: list[str]
+    uncleared: dict[str, date]
     """Values that ESR cleared but the LMS still has, with the day on which each was cleared."""
-    uses_account: str | None = None
+    uses_account: str | None
     """The key of the account that the person uses, if another of their records holds it."""
-    may_be_same_as: str | None = None
+    may_be_same_as: str | None
     """A likely duplicate. No account is created until an operator has decided."""
 
 

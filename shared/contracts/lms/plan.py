@@ -122,7 +122,7 @@ class Plan(ResponseModel):
     notes: list[str]
     can_withdraw_training: bool
     changed: list[str]
-    is_outdated: bool = False
+    is_outdated: bool
     """Whether answers, files, mappings or settings have changed since it was made."""
 
 
@@ -144,7 +144,7 @@ class PlanItem(PersonLabel):
     subject: str
     before: str
     after: str
-    evidence: str = ""
+    evidence: str
     """Why an account is linked."""
 
 
@@ -179,13 +179,13 @@ class PlanStatus(ResponseModel):
     questions: int
     held_suspensions: int
     lms_error: str
-    organisation: str = ""
+    organisation: str
     """The ID of the organisation that was asked for."""
-    newest_plan: int = 0
+    newest_plan: int
     """The number of the newest plan. One that only confirmed an approval is not shown."""
-    live_since: Timestamp | None = None
+    live_since: Timestamp | None
     """When the go-live was approved. Null in plan mode, and for a trust that is live by its settings."""
-    refresh: PlanRefresh | None = None
+    refresh: PlanRefresh | None
     """Set if the latest plan replaced an outdated one automatically."""
 
     @property

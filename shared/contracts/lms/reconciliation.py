@@ -112,7 +112,7 @@ class ReconciliationRun(ResponseModel):
     needs_attention: int
     limit: int
     repairs: Counts
-    repairs_text: str = Field(default="", description="Sentences about the repairs. Empty for a dry run, or none.")
+    repairs_text: str = Field(description="Sentences about the repairs. Empty for a dry run, or none.")
 
 
 class ReconciliationStatus(ResponseModel):

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from itertools import permutations
 
 import pytest
-from sqlalchemy import text
 
 from shared import events
 from shared.events import TrainingCopy
@@ -176,17 +175,6 @@ async def test_driver_is_told_a_repeat_from_a_retry(bench: BenchFactory, monkeyp
         changes = [achieved(revision, LATE, expires_on="2028-02-10", cause=no_file) for revision in (2, 3)]
         await sync(outbound, achieved(1, LATE), *changes)
         assert repeats == [False, True, False]
-
-
-async def test_rows_of_the_previous_release_are_corrected_and_withdrawn(bench: BenchFactory) -> None:
-    async with bench() as outbound:
-        await set_up(outbound)
-        await sync(outbound, achieved(1, WRONG), achieved(1, LATE, key="2"))
-        async with outbound.work.engine.begin() as connection:
-            await connection.execute(text("UPDATE outbound.deliveries SET written = '[]', there = false"))
-            await connection.execute(text("UPDATE outbound.deliveries SET state = 'withdrawing' WHERE key = '2'"))
-        await sync(outbound, achieved(2, EARLY, WRONG_COPY))
-        assert list_copies(outbound) == [("FIRE", EARLY)]
 
 
 @pytest.mark.parametrize(

@@ -32,3 +32,5 @@ def upgrade() -> None:
     op.drop_column("policies", "link_rules", schema=SCHEMA)
     op.execute(REQUEUE_UNSENDABLE)
     op.execute(FORGET_ASSIGNING)
+    for name in ("unapproved", "repaired_on"):  # the holds count the day's repairs
+        op.drop_column("reconciliations", name, schema=SCHEMA)

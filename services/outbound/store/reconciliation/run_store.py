@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Final
 
 import msgspec
-from sqlalchemy import ColumnElement, func, literal, select, text, update
+from sqlalchemy import ColumnElement, literal, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Run, RunResult
@@ -65,11 +65,6 @@ async def save_result(
         "result": msgspec.to_builtins(result),
     }
     await connection.execute(update(RECONCILIATIONS).where(_C.vpd == vpd, _C.number == number).values(values))
-
-
-async def get_last_number(connection: AsyncConnection, vpd: str) -> int:
-    """Return the number of the newest run that repairs."""
-    return int(await connection.scalar(select(func.max(_C.number)).where(_C.vpd == vpd, ~_C.is_dry_run)) or 0)
 
 
 async def _find(

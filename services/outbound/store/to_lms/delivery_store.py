@@ -347,7 +347,8 @@ UPDATE outbound.deliveries d SET state = CASE WHEN d.state = 'refused' THEN 'wan
     SELECT COALESCE(jsonb_agg(c), '[]') FROM jsonb_array_elements(d.retired) c
     WHERE (d.written || d.withdrawals) @> jsonb_build_array(c))
 WHERE d.vpd = :vpd AND d.code IN ('account-suspended', 'unknown-account')
-    AND (d.state = 'refused' OR d.state IN ('delivered', 'superseded') AND d.ended <> '')
+    AND (d.state = 'refused' OR d.state IN ('delivered', 'superseded') AND d.ended <> '' AND EXISTS (
+        SELECT FROM jsonb_array_elements(d.retired) c WHERE d.written @> jsonb_build_array(c)))
     AND d.person_id = ANY(CAST(:owners AS text[]))
 """)
 """If the write was a correction, the withdrawal of the old copy was refused with it."""

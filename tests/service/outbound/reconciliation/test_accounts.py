@@ -132,7 +132,7 @@ async def test_rehire_that_a_restore_suspended_is_listed_and_can_be_repaired(sta
 
 
 async def test_rehire_whose_deleted_account_a_restore_brought_back_is_listed(start) -> None:
-    outbound = await start()
+    outbound = await start(accounts={"link": {"by": "nothing"}})  # matching would find it and reopen it
     await outbound.receive(outbound.person())
     await outbound.receive(outbound.person(**LEFT))
     backup = outbound.site.back_up()

@@ -314,15 +314,14 @@ async def test_unsendable_record_is_skipped_and_the_others_are_sent(bench: Compl
     assert len(await bench.run_night()) == 1
 
 
-async def test_a_completion_that_an_earlier_release_refused_for_its_course_waits_for_a_resend(
+async def test_a_completion_that_was_unsendable_for_its_course_is_sent_without_it(
     bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await bench.send_completion(course="F" * 101)
-    with monkeypatch.context() as earlier_release:
-        earlier_release.setattr("services.outbound.to_esr.file_builder.FREE_TEXT_COLUMNS", ())
+    with monkeypatch.context() as stricter:
+        stricter.setattr("services.outbound.to_esr.file_builder.FREE_TEXT_COLUMNS", ())
         await bench.run_night()
-    assert (await bench.run_night(), await bench.status()) == ([], ("unsendable", "R102"))
-    await bench.commands.resend(VPD, "the course does not matter", code="R102")
+    assert await bench.status() == ("unsendable", "R102")
     (name,) = await bench.run_night()
     assert [record.get("source_course", "") for record in bench.records(name)] == [""]
 
