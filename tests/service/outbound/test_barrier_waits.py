@@ -63,7 +63,7 @@ async def test_barrier_stays_closed_until_the_last_event_arrives(outbound: Outbo
     assert metric(outbound, "esrbridge_gates_waiting") == 0
 
 
-async def test_unnumbered_events_from_release_0_1_open_the_barrier(outbound: OutboundBench) -> None:
+async def test_unnumbered_events_open_the_barrier(outbound: OutboundBench) -> None:
     await deliver(outbound, hired())
     await deliver(outbound, file_completed())
 

@@ -40,7 +40,7 @@ async def test_locks_share_one_connection_and_are_released_separately(engines: E
         assert free
 
 
-async def test_locks_conflict_with_transaction_locks_of_older_releases(engines: Engines) -> None:
+async def test_locks_conflict_with_transaction_locks(engines: Engines) -> None:
     locks = TrustLocks(engines[0], "work")
     async with trust_lock(engines[1], "work", "901") as theirs, locks.hold("901") as ours, locks.hold("902") as other:
         assert (theirs, ours, other) == (True, False, True)

@@ -7,6 +7,7 @@ from sqlalchemy import text
 
 from services.outbound.api.limits import describe_suspensions
 from services.outbound.model.holds import HoldKind
+from services.outbound.store import desired_store
 from services.outbound.store.reports import report_store, view_store
 from shared import events
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
@@ -148,6 +149,24 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
         await outbound.reconcile()
         after = {"suspensions": 0, "closed_today": 0, "accounts": 391, "allowed": 8, "held": False, "people": []}
         assert (count_suspended(outbound), await describe()) == (9, after)
+
+
+async def test_holds_and_rejections_outlast_an_evaluation_of_everyone(bench: BenchFactory) -> None:
+    async with bench(accounts={"max_suspensions_always": 1}, surges={"max_updates_always": 1}) as outbound:
+        await outbound.sync_people(*make_people(6))
+        leavers = make_people(3, "leaver", 2, termination_date="2026-03-02")
+        await outbound.sync_people(*leavers, *make_people(6, revision=2, last_name="Changed")[3:])
+        await outbound.decide_hold("suspensions", "reject", only=["9000000"])
+        await outbound.decide_hold("account-updates", "reject", only=["9000003"])
+        before = await outbound.holds.show_all(), outbound.lms.accounts()
+        async with outbound.work.engine.begin() as connection:
+            await connection.execute(text("UPDATE outbound.policies SET fingerprint = ''"))
+
+        outbound.advance_clock(days=8)
+        assert await desired_store.apply_policy_changes(outbound.work.engine, outbound.trust, outbound.clock.now())
+        assert await outbound.reconcile() > 0
+
+        assert (await outbound.holds.show_all(), outbound.lms.accounts()) == before
 
 
 async def test_release_is_recorded_with_who_and_why(bench: BenchFactory) -> None:

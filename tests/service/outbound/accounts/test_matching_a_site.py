@@ -243,7 +243,7 @@ async def test_mistyped_id_of_an_account_that_was_never_read_comes_back_as_a_que
 
 
 @pytest.mark.parametrize("verdict", ["link", "new"])
-async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_and_left_alone(bench, verdict):
+async def test_unchecked_link_to_what_may_be_a_relatives_account_is_listed_once_and_left_alone(bench, verdict):
     async with bench() as outbound:
         add_existing_account(outbound.lms, email="p9000001@trust.example", **NAMES_ONLY)
         add_existing_account(outbound.lms, "29000002", last="Sampleton", **NAMES_ONLY)
@@ -251,11 +251,11 @@ async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_an
         await outbound.sync_people(*people)
         with pytest.raises(DecisionError, match="not the same: first name"):
             await outbound.commands.decide_match(VPD, "9000001", "link", "it was suggested", "1")
-        await outbound.commands.decide_match(VPD, "9000001", "link", "as the earlier rules did", "1", is_confirmed=True)
+        await outbound.commands.decide_match(VPD, "9000001", "link", "as a rule might", "1", is_confirmed=True)
         await outbound.sync_people(make_person("9000002", last_name="Married", revision=2))
         async with outbound.work.engine.begin() as connection:
             await connection.execute(text("UPDATE outbound.matches SET reason = 'all-agree'"))
-            await connection.execute(text("UPDATE outbound.policies SET link_rules = 0"))
+            await connection.execute(text("UPDATE outbound.policies SET has_unchecked_links = true"))
         before, trust = outbound.lms.accounts(), outbound.reconciler.trusts[VPD].trust
         await desired_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
         await outbound.reconcile()

@@ -52,19 +52,6 @@ async def test_lost_copy_that_has_expired_is_not_a_lasting_difference(outbound) 
     assert (await outbound.next_night()).summary.endswith("0 repaired; 0 need attention")
 
 
-async def test_copy_that_an_earlier_release_delivered_is_repaired(outbound) -> None:
-    backup = outbound.site.back_up()
-    await outbound.receive(outbound.achieved())
-    async with outbound.context.work.engine.begin() as connection:
-        await connection.execute(
-            text("UPDATE outbound.deliveries SET written = '[]', there = false, code = 'certified'")
-        )
-    assert await outbound.issues() == set()
-    outbound.site.restore(backup)
-    assert (await outbound.reconcile()).repaired == 1
-    assert days(outbound) == {JANUARY}
-
-
 async def test_pending_delivery_is_not_drift(outbound) -> None:
     await outbound.receive(outbound.achieved("2026-06-01"), outbound.achieved(key="2", certification="UNKNOWN"))
     assert (await outbound.reconcile()).repairs == {}

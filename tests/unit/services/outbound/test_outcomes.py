@@ -196,7 +196,7 @@ def test_uncounted_work_neither_hides_nor_re_dates_training_that_has_not_arrived
 
 
 @pytest.mark.parametrize(("completed_on", "reason"), [("2025-04-01", "not-sent"), (WORK.day, "")])
-def test_uncounted_work_that_an_earlier_release_left_behind_ends_with_the_renewal(completed_on, reason):
+def test_uncounted_work_ends_with_the_renewal(completed_on, reason):
     assert name_reasons(build_records(uncounted=[WORK], completions=[LmsCompletion("FIRE", completed_on)])) == reason
 
 
