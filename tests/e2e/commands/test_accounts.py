@@ -151,14 +151,14 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
         assert site == {"waits": False, "code": "", "failures": 0, "findings": []}
         assert (await service.client.get("/v1/trusts/998/site")).status_code == 404
         attribution = {"who": "a.nother", "why": "agreed"}
-        link = await service.client.post(f"{path}/matches/1/decision", json={**attribution, "decision": "new"})
+        link = await service.relayed.post(f"{path}/matches/1/decision", json={**attribution, "decision": "new"})
         assert (link.status_code, "this person is not known" in link.json()["detail"]) == (409, True)
         for verdict in ("approve", "reject"):
             decision = attribution | {"checksum": "0123456789abcdef"}
-            refusal = await service.client.post(f"{path}/approvals/suspensions/{verdict}", json=decision)
+            refusal = await service.relayed.post(f"{path}/approvals/suspensions/{verdict}", json=decision)
             assert (refusal.status_code, "no such checksum" in refusal.json()["detail"]) == (409, True)
         waiting = (await service.client.get(f"{path}/guards/suspensions")).json()
         assert (waiting["suspensions"], waiting["held"], waiting["people"]) == (0, False, [])
         assert (await service.client.get("/v1/trusts/998/guards/suspensions")).status_code == 404
-        invalid = await service.client.post(f"{path}/matches/1/decision", json={**attribution, "decision": "merge"})
+        invalid = await service.relayed.post(f"{path}/matches/1/decision", json={**attribution, "decision": "merge"})
         assert invalid.status_code == 422

@@ -174,7 +174,7 @@ async def test_api_rejects_impossible_decisions_and_invalid_requests(serve: Serv
     who = {"who": "sam", "why": "checked"}
     trust_url = "/v1/trusts/991"
     async with serve("outbound") as running:
-        unknown = await running.client.post(
+        unknown = await running.relayed.post(
             f"{trust_url}/completion-decisions", json=who | {"decision": "withdraw", "reference": "L991-0000000001"}
         )
         assert (unknown.status_code, "the completion was not found" in unknown.json()["detail"]) == (409, True)
@@ -184,12 +184,12 @@ async def test_api_rejects_impossible_decisions_and_invalid_requests(serve: Serv
             {"decision": "settle", "person_id": "1"},
             {"decision": "settle", "reference": "r", "person_id": "1", "key": "k"},
         ):
-            response = await running.client.post(f"{trust_url}/completion-decisions", json=who | invalid)
+            response = await running.relayed.post(f"{trust_url}/completion-decisions", json=who | invalid)
             assert (invalid, response.status_code) == (invalid, 422)
         assert (await running.client.get(f"{trust_url}/completion-cases?limit=5")).json() == []
-        early = await running.client.post(f"{trust_url}/completion-files", json=who | {"day": "2999-01-01"})
+        early = await running.relayed.post(f"{trust_url}/completion-files", json=who | {"day": "2999-01-01"})
         assert early.status_code == 409
-        late = await running.client.post(f"{trust_url}/completion-files", json=who | {"day": "2026-03-03"})
+        late = await running.relayed.post(f"{trust_url}/completion-files", json=who | {"day": "2026-03-03"})
         assert (late.status_code, late.json()) == (201, {"completions": 0})
         assert (await running.client.get(f"{trust_url}/decisions")).json()[0]["details"] == {
             "day": 20260303, "completions": 0,
