@@ -38,7 +38,7 @@ ATTENTION_SECONDS: Final = SnapshotGauge(
 )
 CATEGORIES: Final = SnapshotGauge(
     "esrbridge_attention_category",
-    "The issues of trusts that have defaults 0.5, as `incident`, `task` or `note`. "
+    "The issues of served trusts, as `incident`, `task` or `note`. "
     "One that usually resolves itself is left out for its first hour.",
     ("vpd", "what", "code", "category"),
 )
