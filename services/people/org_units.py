@@ -52,11 +52,18 @@ async def derive_past_org_units(
 
 
 async def keep_versions(connection: AsyncConnection, changes: Sequence[Fact | Deletion]) -> None:
-    """Store the organisations among these as versions."""
-    arrived = [to_version(item) for item in changes if isinstance(item, Fact) and item.entity == "organisation"]
+    """Store the organisations among these as versions.
+
+    The stored facts are added too, because a repeated record may have moved one to a later line.
+    """
+    organisations = [change for change in changes if change.entity == "organisation"]
+    stored = await _load_facts(connection, [(item.vpd, item.entity, item.key) for item in organisations])
+    arrived = [to_version(item) for item in organisations if isinstance(item, Fact)]
+    lines = {(fact.vpd, fact.version) for fact in arrived}
+    earlier = [to_version(fact) for own in stored.values() for fact in own if (fact.vpd, fact.version) not in lines]
     store = FactStore(SCHEMA)
     await store.delete_replaced(connection, arrived)  # a line that is read again may have other dates
-    await store.save(connection, arrived)
+    await store.save(connection, [*earlier, *arrived])
 
 
 async def _load_facts(connection: AsyncConnection, keys: Iterable[OrgUnitKey]) -> dict[OrgUnitKey, list[Fact]]:

@@ -118,22 +118,23 @@ class ServiceAddress:
     """The URL of a listening service, for running commands against it."""
 
     url: str
+    token: str = TOKEN
 
     async def run(self, command: str, *options: str) -> str:
         """Run ``esrbridge`` against it as an operator does; return what it printed."""
         configure_logging("tests")  # by default the service would log to standard output, which the command captures
         arguments = (*command.split(), self.url, *options)
-        return (await asyncio.to_thread(run_cli, *arguments, env={"ESRBRIDGE_API_TOKEN": TOKEN})).stdout
+        return (await asyncio.to_thread(run_cli, *arguments, env={"ESRBRIDGE_API_TOKEN": self.token})).stdout
 
 
 @asynccontextmanager
-async def listening(service: RunningService) -> AsyncIterator[ServiceAddress]:
+async def listening(service: RunningService, token: str = TOKEN) -> AsyncIterator[ServiceAddress]:
     """Expose a running service on a port, for other processes."""
     with open_listener() as listener:
         server = uvicorn.Server(uvicorn.Config(service.app, lifespan="off", log_config=None))
         serving = asyncio.create_task(server.serve([listener]))
         try:
-            yield ServiceAddress(f"http://127.0.0.1:{listener.getsockname()[1]}")
+            yield ServiceAddress(f"http://127.0.0.1:{listener.getsockname()[1]}", token)
         finally:
             server.should_exit = True
             await serving

@@ -1,27 +1,10 @@
-"""HTTP contract for what the services know about a month's last day."""
+"""The checks of the LMS that a month end reports."""
 
 from datetime import date
-from typing import Final
 
 from pydantic import Field
 
-from shared.contracts.base import TRUST, NoParameters, RequestModel, ResponseModel
-from shared.contracts.operation import Operation
-from shared.contracts.reporting.starters import PeriodDay
-
-
-class DayQuery(RequestModel):
-    """A day in the UK."""
-
-    day: PeriodDay
-
-
-class FeedProgress(ResponseModel):
-    """Whether files have yet to be applied, and the dates in the names of ESR's first and last applied file."""
-
-    is_waiting: bool
-    first_file_on: date | None
-    last_file_on: date | None
+from shared.contracts.base import ResponseModel
 
 
 class LmsCheck(ResponseModel):
@@ -41,7 +24,3 @@ class Verification(ResponseModel):
 
     last_check: LmsCheck | None
     last_agreement: LmsCheck | None
-
-
-GET_FEED_PROGRESS: Final = Operation("ingest", "GET", f"{TRUST}/feed-progress", NoParameters, FeedProgress)
-GET_VERIFICATION: Final = Operation("outbound", "GET", f"{TRUST}/reconciliation/verification", DayQuery, Verification)

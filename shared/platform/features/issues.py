@@ -10,7 +10,6 @@ from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.config import TrustConfig
-from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.platform.features.declaration import IssueCheck, IssueQuery, Service
 from shared.platform.progress.store import WorkReader
@@ -68,7 +67,6 @@ def collect_parameters(
     values: dict[str, object] = {
         "vpds": [trust.vpd for trust in trusts],
         "planning": [trust.vpd for trust in trusts if trust.is_planning],
-        "incidents_only": [trust.vpd for trust in trusts if trust.has_default(INCIDENTS_ONLY)],
         "now": now,
         "day": now.date(),
     }

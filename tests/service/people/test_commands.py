@@ -125,7 +125,7 @@ async def test_http_api_offers_the_same_and_requires_a_token(
         assert await get(service, "/people/due") == []
         assert await get(service, "/duplicates") == []
         assert (await get(service, "/restriction"))["waiting"] is None
-        post = service.client.post
+        post = service.relayed.post
         assert (await post("/v1/trusts/991/restriction", json=WHO)).status_code == 409
         assert (await post("/v1/trusts/991/duplicates/1/2", json=WHO | {"decision": "merge"})).status_code == 422
         decided = await post("/v1/trusts/991/duplicates/1/2", json=WHO | {"decision": "same"})

@@ -204,7 +204,6 @@ def pilot(tmp_path):
     write(folder / "ours.yaml", FRAMEWORK)
     settings = """
 framework: ours.yaml
-console: {shared_token_may_decide: false}
 trusts:
   - vpd: 012
     # Agreed with HR.

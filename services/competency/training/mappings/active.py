@@ -39,13 +39,11 @@ class ActiveMappings:
         return [finding for finding in findings if finding.code != MappingCode.MW10]
 
 
-async def load_active(
-    connection: Connection, trusts: Sequence[TrustConfig], *, is_migrated: bool = True
-) -> list[ActiveMappings]:
+async def load_active(connection: Connection, trusts: Sequence[TrustConfig]) -> list[ActiveMappings]:
     """Load these trusts' active mappings with one query."""
     loaded = []
     frameworks = {trust.vpd: trust.base_framework for trust in trusts}
-    for row in await load_active_rows(connection, list(frameworks), is_migrated=is_migrated):
+    for row in await load_active_rows(connection, list(frameworks)):
         definitions = decode_definitions(row.definitions, frameworks[row.vpd])
         certifications = msgspec.convert(row.certifications or [], list[ListedCertification])
         listed = {certification.idnumber: certification for certification in certifications}

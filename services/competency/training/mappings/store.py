@@ -3,10 +3,9 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from functools import cache
 from typing import Any, Final, NamedTuple
 
-from sqlalchemy import Row, TextClause, select, text
+from sqlalchemy import Row, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_STATE, MAPPING_VERSIONS
@@ -56,11 +55,9 @@ async def load_copied(
     return [CopiedTraining(**row) for row in rows.mappings()]
 
 
-async def load_active_rows(
-    connection: AsyncConnection, vpds: Sequence[str], *, is_migrated: bool
-) -> Sequence[Row[Any]]:
+async def load_active_rows(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[Row[Any]]:
     """Return each trust's active and confirmed mappings, with ESR's definitions and the LMS's certifications."""
-    return (await connection.execute(_select_active(is_migrated=is_migrated), {"vpd": vpds})).all()
+    return (await connection.execute(_SELECT_ACTIVE, {"vpd": vpds})).all()
 
 
 async def was_discarded(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> bool:
@@ -127,11 +124,9 @@ WHERE d.vpd = :vpd AND c.certification = ANY(CAST(:certifications AS text[])) GR
 """)
 
 
-@cache
-def _select_active(*, is_migrated: bool) -> TextClause:
-    return text(f"""
+_SELECT_ACTIVE: Final = text(f"""
 SELECT s.vpd, s.version, active.content, confirmed.mappings AS confirmed, l.certifications,
-    {select_definitions("s.vpd", is_migrated=is_migrated)} AS definitions
+    {select_definitions("s.vpd")} AS definitions
 FROM competency.mapping_state s
 LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
 LEFT JOIN competency.listings l ON l.vpd = s.vpd

@@ -104,7 +104,7 @@ class RenewalCode(codes.Code):
     BEFORE_WINDOW = (
         "RW15",
         "completed before the window opened: the expiry date does not change",
-        "Set the expiry in the completion editor. With Totara's plugin 6.0 or later, such a renewal counts.",
+        "Set the expiry in the completion editor. With Totara's plugin, such a renewal counts.",
     )
     TWICE_IN_FILE = (
         "RW16",

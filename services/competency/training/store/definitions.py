@@ -67,16 +67,12 @@ ARRAY(SELECT n.name FROM competency.competence_names n WHERE (n.vpd, n.competenc
 ARRAY(SELECT json_build_array(h.name, h.frequency, h.units, h.last_update, h.received_on)
     FROM competency.competence_states h WHERE (h.vpd, h.competence_id) = (f.vpd, f.key) ORDER BY h.file_no) AS states
 """
-_NO_HISTORY: Final = "json_build_array() AS names, json_build_array() AS states"
 
 
-def select_definitions(vpd: str, *, is_migrated: bool = True) -> str:
-    """Return a subquery for a trust's definitions, as ``decode_definitions`` reads them. ``vpd`` is SQL.
-
-    The preview of an upgrade reads a database that may lack the tables of names and periods.
-    """
+def select_definitions(vpd: str) -> str:
+    """Return a subquery for a trust's definitions, as ``decode_definitions`` reads them. ``vpd`` is SQL."""
     return f"""(SELECT COALESCE(json_agg(live), '[]') FROM (
-    SELECT f.key, f.data, {_HISTORY if is_migrated else _NO_HISTORY}
+    SELECT f.key, f.data, {_HISTORY}
     FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
     WHERE f.vpd = {vpd} AND f.owner = '' AND f.entity = 'competence'
         AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))

@@ -353,7 +353,7 @@ ASSIGNMENTS_UNREAD: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     Figures use the last complete read, and count nothing if there is none. Only
-    [Totara plugin 6.0 and Moodle plugin 5.0](reference/lms-requirements.md) list assignments, with the driver
+    [Both plugins](reference/lms-requirements.md) list assignments, with the driver
     `totara-plugin` or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the
     log of `ingest`. If both are clear, events were lost: run `esrbridge admin resync TARGET --why TEXT`.
     """,
@@ -437,21 +437,6 @@ ESR_COMPLETIONS: Final = Declaration(
 
     A rejected completion is not sent. Unless its basis is in doubt, it counts for compliance until it is corrected
     in the LMS or [recalled](reference/recall.md).
-    """,
-)
-
-TRAINING_ASSIGNS: Final = Declaration(
-    "training-assigns",
-    meaning="recording training still assigns people to its certification, so they must renew it in any job",
-    advice="Set lms.plugin.assign to false to stop that, or to true to keep it.",
-    needs_decision=False,
-    category=Category.NOTE,
-    alert=Alert("TrainingAssigns"),
-    topic=Topic.TRAINING,
-    runbook="""
-    The trust recorded training in Totara before 0.4, and keeps that behaviour until it
-    [chooses](hosting/upgrade-notes.md#choose-whether-training-assigns-people). Neither choice removes an assignment
-    unasked.
     """,
 )
 

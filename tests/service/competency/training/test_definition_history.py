@@ -4,14 +4,12 @@ from itertools import permutations
 
 from sqlalchemy import text
 
-from services.competency.training.mappings.active import load_active
 from services.competency.training.store.definitions import load_definitions
 from services.ingest.rereading.comparison import _mark_misread_definition
 from shared.events import CompetenceAchieved
 from shared.facts import Fact, Version
 from shared.formats.framework.meanings import load_built_in
 from tests.service.competency.compliance_rig import FIRE, NAMES, VPD, achieved, definition, person, running_rig
-from tests.support.trust_settings import build_trust_config
 
 
 def define(key, name, years):
@@ -60,13 +58,6 @@ async def test_corrected_profile_leaves_nothing_of_the_misread_name_and_period(d
         await rig.deliver_records((kind, right | _mark_misread_definition(stored, read)))
         found = await load(rig, "700")
     assert (set(found.all_names), found.earlier_periods) == ({NAMES[FIRE]}, ())
-
-
-async def test_preview_of_an_upgrade_does_not_read_the_history(database, passwords):
-    async with running_rig(database, passwords) as rig, rig.reader.trust(VPD) as connection:
-        (active,) = await load_active(connection, [build_trust_config(vpd=VPD)], is_migrated=False)
-    fire = active.catalogue.definitions[FIRE]
-    assert (fire.skill.subject, fire.names_in_order) == ("fire_safety", ())
 
 
 async def test_lms_is_told_when_training_is_no_longer_cut_short_by_a_period(database, passwords):

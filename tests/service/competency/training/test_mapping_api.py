@@ -23,7 +23,7 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
     async with serve("competency") as service:
 
         async def call(method: str, path: str, status: int = 200, **options: Any) -> Any:
-            response = await service.client.request(method, f"/v1/trusts/991/mappings{path}", **options)
+            response = await service.relayed.request(method, f"/v1/trusts/991/mappings{path}", **options)
             assert response.status_code == status, response.text
             return response.json()
 
@@ -49,11 +49,11 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
 async def test_empty_draft_is_applied_and_undone_for_its_own_trust_only(serve: Serve) -> None:
     async with serve("competency") as service:
         base = "/v1/trusts/992/mappings"
-        await service.client.post(f"{base}/draft", json={**REASON, "content": {}})
-        applied = await service.client.post(f"{base}/apply", json=REASON)
+        await service.relayed.post(f"{base}/draft", json={**REASON, "content": {}})
+        applied = await service.relayed.post(f"{base}/apply", json=REASON)
         assert (applied.status_code, applied.json()["version"]) == (202, 1)
         assert (await service.client.get(base)).json()["version"] == 1
-        undone = await service.client.post(f"{base}/undo", json=REASON)
+        undone = await service.relayed.post(f"{base}/undo", json=REASON)
         assert (undone.status_code, undone.json()) == (202, {"undone": 1, "version": 2, "people": 0})
         assert (await service.client.get("/v1/trusts/993/mappings/history")).json() == []
 

@@ -15,13 +15,44 @@ from services.console.dead_letters import intake
 from shared.db.engine import make_engine
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, record
-from tests.service.harness import listening
+from tests.service.harness import bearer, listening
+from tests.service.harness import running as run_service
+from tests.support.trust_settings import build_bridge_config
 
 TRUST_PATH = "/v1/trusts/991"
 LETTERS = f"{TRUST_PATH}/dead-letters"
 RUNS = f"{TRUST_PATH}/dead-letter-runs"
 ANN, BOB = {"who": "ann", "why": "a test"}, {"who": "bob", "why": "a test"}
 OpenTransaction = Callable[[], AbstractAsyncContextManager[AsyncConnection]]
+
+
+def get_token(name: str) -> str:
+    return f"{name}-{'0' * 40}"
+
+
+@pytest.fixture
+def serve(module_database, passwords, rabbitmq_url, tmp_path):
+    """Start a service whose client sends the token of the person whom a request names, or else Ann's."""
+    tokens = []
+    for name in ("ann", "bob"):
+        (tmp_path / name).write_text(get_token(name))
+        tokens.append(
+            {"name": name, "token_file": tmp_path / name, "grants": [{"trust": "*", "roles": ["operator", "auditor"]}]}
+        )
+    config = build_bridge_config({"trusts": [{"vpd": "991"}, {"vpd": "992"}], "console": {"tokens": tokens}})
+
+    def authenticate(request):
+        request.headers.update(bearer(get_token(json.loads(request.content or "{}").get("who", "ann"))))
+        return request
+
+    @asynccontextmanager
+    async def start(name):
+        servers = {"database": module_database, "password": passwords[name], "broker": rabbitmq_url}
+        async with run_service(name, **servers, files=tmp_path, config=config) as service:
+            service.client.auth = authenticate
+            yield service
+
+    return start
 
 
 @pytest.fixture
@@ -92,7 +123,7 @@ async def test_commands_accept_their_short_ids_against_a_running_service(serve: 
     async with rows() as connection:
         letter = msgspec.structs.replace(record(2, "A!"), message_id="5ee" + 29 * "0", code="R103", queue=QUEUE)
         await intake.store_letters(connection, [letter], NOON)
-    async with serve("console") as running, listening(running) as address:
+    async with serve("console") as running, listening(running, get_token("ann")) as address:
         listed = await address.run("dead list", "--trust", "991", "--code", "R103", "--limit", "1000")
         short = next(line.split()[0] for line in listed.splitlines() if line.startswith("5ee"))
         assert len(short) < len(letter.message_id)
@@ -124,7 +155,8 @@ async def test_letter_is_edited_replayed_discarded_and_reopened(serve: Serve, ro
         assert (await post(f"{LETTERS}/{other}/undo", json=BOB)).json()["state"] == "open"
         audit_events = (await get(f"{LETTERS}/audit", params={"letter": other})).json()
         assert [(event["who"], event["action"]) for event in audit_events] == [("ann", "discard"), ("bob", "undo")]
-        assert {(event["credential"], event["self_declared"]) for event in audit_events} == {("shared-token", True)}
+        credentials = [(event["credential"], event["self_declared"]) for event in audit_events]
+        assert credentials == [("token:ann", False), ("token:bob", False)]
 
 
 async def test_many_letters_are_assigned_held_linked_and_noted(serve: Serve, rows: OpenTransaction) -> None:
@@ -145,7 +177,7 @@ async def test_many_letters_are_assigned_held_linked_and_noted(serve: Serve, row
         assert (await post(f"{LETTERS}/note", json=ANN)).status_code == 409  # nothing is selected
 
 
-async def test_a_large_plan_does_not_start_by_the_shared_token_alone(serve: Serve, rows: OpenTransaction) -> None:
+async def test_a_large_plan_does_not_start_without_an_approver(serve: Serve, rows: OpenTransaction) -> None:
     await store_file_letters(rows, "plan", 11)
     async with serve("console") as running:
         post, get = running.client.post, running.client.get
@@ -154,7 +186,7 @@ async def test_a_large_plan_does_not_start_by_the_shared_token_alone(serve: Serv
         number = plan["operation"]
         assert (created.status_code, plan["state"], plan["total"]) == (201, "proposed", 11)
         assert (await post(f"{RUNS}/{number}/start", json=ANN)).status_code == 409
-        for who in (ANN, BOB):  # the services' shared token identifies nobody, so it cannot approve
+        for who in (ANN, BOB):  # neither is an approver
             assert (await post(f"{RUNS}/{number}/approve", json=who)).status_code == 403
         letters = (await get(f"{RUNS}/{number}/letters", params={"limit": 2})).json()
         assert [(entry["place"], entry["expected"], entry["state"]) for entry in letters] == [

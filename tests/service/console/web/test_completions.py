@@ -142,7 +142,7 @@ async def test_completion_history_is_shown_in_order(site: ConsoleRig) -> None:
         ("O201", "ESR has not confirmed the completion, and the trust&#39;s limit", "Ask ESR whether the file arrived"),
         ("B204", "Competence ID not known in this VPD", "Check the mapping"),
         ("F005", "Trailer missing", "Check whether the file arrived incomplete"),
-        ("X999", "this release does not recognise the code", "Ask ESR what the code means"),
+        ("X999", "the bridge does not recognise the code", "Ask ESR what the code means"),
     ],
 )
 async def test_every_code_is_shown_with_its_meaning_and_advice(
@@ -330,7 +330,7 @@ async def test_offered_decisions_depend_on_status_and_earlier_decisions(site: Co
 
 async def test_pages_work_against_the_real_services(serve: Serve, site: ConsoleRig) -> None:
     async with serve("confirmations") as confirmations, serve("outbound") as outbound, serve("people") as people:
-        use_real_services(site, confirmations=confirmations.client, outbound=outbound.client, people=people.client)
+        use_real_services(site, confirmations=confirmations.relayed, outbound=outbound.relayed, people=people.relayed)
         for page in ("", "/items", "/items?state=overdue", "/refused", "/unmatched", "/cases", "/files"):
             await get_page(site, f"{COMPLETIONS_PAGE}{page}")
         for page in (f"/files/{FILE}", f"/references/{REFERENCE}", "/items?after=x", "/files?after=x"):

@@ -189,12 +189,6 @@ async def test_other_roles_cannot_see_names(site: ConsoleRig) -> None:
         await get_text(site, path, 403)
 
 
-async def test_manager_sees_nothing_from_a_service_that_ignores_their_limit(site: ConsoleRig) -> None:
-    site.browser.cookies.clear()
-    await site.sign_in("manager")
-    assert NAME not in await get_text(site, PEOPLE, 503)
-
-
 async def test_people_list_is_paginated(site: ConsoleRig) -> None:
     del site.responses["competency/compliance/people?reveal=true"]
     rows = people_list(120)["rows"]
@@ -240,9 +234,7 @@ async def test_pages_work_against_the_real_service(
             assert ("1 entry." in rows.text, "Never achieved" in rows.text, "never achieved" in rows.text) == (
                 True,
             ) * 3
-            csrf = await site.csrf(PAGE)
-            form_data = {"csrf": csrf, "status": "lacking", "why": "of a test", "as": "csv"}
-            download = await browser.post(PEOPLE, data=form_data)
+            download = await browser.get(f"{PEOPLE}/download?status=lacking&format=csv")
             assert len(list(csv.DictReader(io.StringIO(download.text)))) == 11
             assert "Mockford" in download.text
 

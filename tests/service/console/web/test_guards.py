@@ -173,7 +173,7 @@ async def test_only_an_operator_decides(site: ConsoleRig) -> None:
 
 async def test_page_works_against_the_real_outbound_and_ingest(serve: Serve, site: ConsoleRig) -> None:
     async with serve("outbound") as outbound, serve("ingest") as ingest:
-        use_real_services(site, outbound=outbound.client, ingest=ingest.client)
+        use_real_services(site, outbound=outbound.relayed, ingest=ingest.relayed)
         body = await get_page(site, PAGE)
         assert "Nothing is waiting for approval." in body
         for path in (*(f"holds/{hold_id}" for hold_id in HOLDS), "upcoming/2099-01-01"):

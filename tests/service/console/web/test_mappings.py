@@ -386,7 +386,7 @@ async def test_drafting_and_applying_need_different_roles(site: ConsoleRig) -> N
 
 async def test_draft_lifecycle_against_the_real_service(serve: Serve, site: ConsoleRig) -> None:
     async with serve("competency") as competency:
-        use_real_services(site, competency=competency.client)
+        use_real_services(site, competency=competency.relayed)
         assert "There are no mappings." in await get_page(site, MAPPINGS_PAGE)
         await site.form(MAPPINGS_PAGE, DRAFT, why="a first draft")
         seen = await seen_hash(site, f"{DRAFT}/lines/new")

@@ -188,11 +188,11 @@ async def test_viewer_sees_no_forms_or_values(site: ConsoleRig) -> None:
 async def test_pages_work_against_the_real_outbound_service(serve: Serve, site: ConsoleRig) -> None:
     page = await find_link(site)
     async with serve("outbound") as outbound:
-        use_real_services(site, outbound=outbound.client)
+        use_real_services(site, outbound=outbound.relayed)
         assert "There are no accounts to match." in await get_page(site, PAGE)
         assert "No decisions found." in await get_page(site, f"{PAGE}?after=9")
         await get_page(site, page, 404)
-        response = await outbound.client.post(
+        response = await outbound.relayed.post(
             f"/v1/trusts/991/matches/{PERSON}/decision", json={"who": "person-1", "decision": "new", "why": "a test"}
         )
         assert (response.status_code, response.json()["detail"]) == (

@@ -184,13 +184,13 @@ async def test_refusal_says_that_the_trust_is_missing_or_may_not_be_served(site)
     assert "esrbridge check" in unknown.text
 
 
-async def test_shared_token_can_replay_but_not_approve(serve: Serve) -> None:
+async def test_shared_token_can_neither_replay_nor_approve(serve: Serve) -> None:
     async with serve("console") as running:
         body = {"who": "anybody", "why": "a test"}
         approved = await running.client.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
         replayed = await running.client.post("/v1/trusts/991/dead-letters/none/replay", json=body)
         refused = await running.anonymous.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
-    assert (approved.status_code, replayed.status_code) == (403, 409)
+    assert (approved.status_code, replayed.status_code) == (403, 403)
     assert (refused.status_code, refused.headers["www-authenticate"]) == (401, "Bearer")
 
 
