@@ -207,10 +207,9 @@ async def test_last_item_sent_is_found_by_number_and_by_name_only_without_one(da
     async with running_rig(database, passwords) as rig:
         await rig.deliver_records(lms_completion("3"))
         rejection = {"kind": events.CompletionRejected, "code": "B201"}
+        await deliver_events(rig, confirmation(rig, "3", file="C.DAT", **rejection))
+        await deliver_events(rig, confirmation(rig, "3", file="B.DAT"))
+        assert await esr_result(rig, "3") == "rejected B201"
         await deliver_events(rig, confirmation(rig, "3", file="A.DAT", file_number=2))
         await deliver_events(rig, confirmation(rig, "3", file="Z.DAT", file_number=1, **rejection))
         assert await esr_result(rig, "3") == "confirmed"
-        await rig.deliver_records(lms_completion("4"))
-        await deliver_events(rig, confirmation(rig, "4", file="C.DAT", **rejection))
-        await deliver_events(rig, confirmation(rig, "4", file="B.DAT"))
-        assert await esr_result(rig, "4") == "rejected B201"

@@ -28,6 +28,7 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
             return response.json()
 
         empty = {"version": 0, "in_force": {}, "later": None, "draft": None, "checksum": ANY}
+        empty |= {"questions": [], "changes": []}
         assert await call("GET", "") == empty
         assert await call("POST", "/draft", json={**REASON, "content": CONTENT}) == {"version": 1, "mappings": 1}
         assert (await call("GET", ""))["draft"]["content"] == CONTENT
@@ -54,7 +55,7 @@ async def test_empty_draft_is_applied_and_undone_for_its_own_trust_only(serve: S
         assert (applied.status_code, applied.json()["version"]) == (202, 1)
         assert (await service.client.get(base)).json()["version"] == 1
         undone = await service.relayed.post(f"{base}/undo", json=REASON)
-        assert (undone.status_code, undone.json()) == (202, {"undone": 1, "version": 2, "people": 0})
+        assert (undone.status_code, undone.json()) == (202, {"undone": 1, "version": 2, "people": 0, "questions": []})
         assert (await service.client.get("/v1/trusts/993/mappings/history")).json() == []
 
 

@@ -15,6 +15,7 @@ from sqlalchemy import delete, select
 
 from esrbridge.embedded import as_role
 from services.console.dead_letters.intake import store_letters
+from services.console.peers import SERVICES
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, LETTERS, SESSIONS, SIGN_INS
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import IdentityProvider
@@ -80,7 +81,7 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "outbound/guards/upcoming-suspensions": [],
     "outbound/matches": [],
     "outbound/site": {"waits": False, "code": "", "failures": 0, "findings": []},
-    **{f"{name}/attention": [] for name in ("ingest", "people", "competency", "outbound", "confirmations")},
+    **{f"{name}/attention{part}": [] for name in SERVICES for part in ("", "/causes")},
 }  # fmt: skip
 """The services' responses when there are no issues, by service and path."""
 

@@ -9,7 +9,7 @@ from tests.support.console.matches import PAGE, PERSON, PERSONAL, site
 
 __all__ = ["site"]
 SHEET = f"{PAGE}/spreadsheet"
-LINK_18 = [{"person_id": PERSON, "decision": "link", "lms_id": "18"}]
+LINK_18 = [{"person_id": PERSON, "decision": "link", "lms_id": "18", "confirmed": False}]
 
 
 def list_posted_decisions(site):

@@ -12,7 +12,7 @@ from sqlalchemy import Table, select
 from esrbridge.embedded import as_role
 from services.people.schema import METADATA, NIGHT_RUNS, NIGHTS
 from shared.common.clock import FixedClock
-from shared.config import CompletionPolicy, TrustConfig
+from shared.config import WEEKDAYS, CompletionPolicy, TrustConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
@@ -83,7 +83,7 @@ class SchedulerRig:
 
 
 def trust(vpd: str = VPD, cut_off: str = "18:00") -> TrustConfig:
-    return build_trust_config(vpd=vpd, completions=CompletionPolicy(cut_off=cut_off))
+    return build_trust_config(vpd=vpd, calendar={"days": WEEKDAYS}, completions=CompletionPolicy(cut_off=cut_off))
 
 
 @asynccontextmanager
