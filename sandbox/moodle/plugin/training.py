@@ -38,7 +38,7 @@ def remove_record(ledger: Ledger, record: Record, state: str) -> None:
     ledger.remove(record, state)
     earlier = ledger.own
     if record.basis == UNKNOWN and earlier and earlier.state == RESET and not ledger.is_due(earlier):
-        earlier.state = HISTORY  # plugins before 5.0 took a recalculation for a reset
+        earlier.state = HISTORY  # what looked like its reset was a recalculation
     if is_earned and ledger.shown and not ledger.has_own_work:
         reset_course(ledger, record)
     apply_ledger(ledger)
