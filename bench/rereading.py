@@ -20,14 +20,14 @@ import yaml
 
 from bench.dialects import BUILT_IN, EXAMPLE
 from bench.national import files
-from bench.national.servers.deployment import TOKEN, UNREACHABLE_LMS, Deployment, deploy_bridge, start_servers
+from bench.national.servers.deployment import OPERATOR_TOKEN, UNREACHABLE_LMS, Deployment, deploy_bridge, start_servers
 from bench.national.servers.monitoring import read_peak_mib, wait_until
 from bench.national.stages.whole import TIMEOUT_SECONDS, VPD
 from shared.esr import load_profile, read_records, write_records
 
 MAX_RATIO: Final = 1.5
 MAX_MIB: Final = 200
-REASON: Final = {"who": "a benchmark", "why": "a benchmark"}
+REASON: Final = {"who": "bench", "why": "a benchmark"}
 
 _IS_APPLIED: Final = """
 SELECT count(*) FILTER (WHERE status = 'complete') = $1 AND max(number) = (SELECT max(upto) FROM outbound.gates) AS yes
@@ -85,10 +85,11 @@ def write_profile(path: Path, *, is_wrong: bool) -> None:
 
 
 def call_ingest(bridge: Deployment, method: str, path: str) -> Any:  # noqa: ANN401 - JSON
-    """Call a route of the trust."""
-    url = f"http://127.0.0.1:{bridge.ports['ingest']}/v1/trusts/{VPD}/{path}"
+    """Call a route of the trust, through the console."""
+    url = f"http://127.0.0.1:{bridge.ports['console']}/v1/trusts/{VPD}/{path}"
     body = REASON if method == "POST" else None
-    response = httpx2.request(method, url, json=body, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=60)
+    headers = {"Authorization": f"Bearer {OPERATOR_TOKEN}"}
+    response = httpx2.request(method, url, json=body, headers=headers, timeout=60)
     return response.raise_for_status().json()
 
 

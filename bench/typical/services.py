@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import yaml
 
-from bench.national.servers.deployment import TOKEN, Deployment, deploy_bridge, start_servers
+from bench.national.servers.deployment import OPERATOR_TOKEN, TOKEN, Deployment, deploy_bridge, start_servers
 from bench.national.servers.monitoring import wait_until
 from bench.national.stages import clocked
 from bench.reconcile import VPD, CallCounter
@@ -107,7 +107,9 @@ class Services:
         return str(self.bridge.db.fetch_value(query, number))
 
     def _call(self, operation: Any, **parameters: object) -> Any:  # noqa: ANN401 - any operation and its response
-        client = ServiceClient.over_http(f"http://127.0.0.1:{self.bridge.ports['outbound']}", TOKEN, "bench", 300)
+        client = ServiceClient.over_http(
+            f"http://127.0.0.1:{self.bridge.ports['console']}", OPERATOR_TOKEN, "bench", 300
+        )
         return asyncio.run(client.call(operation, **parameters))
 
 

@@ -25,6 +25,7 @@ from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.launcher import ForkedProcess, Launcher
+from tests.service.harness import write_operator_token
 from tests.support.trust_settings import format_settings
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
@@ -209,7 +210,8 @@ def running_stack(
         lms = {"driver": "sandbox", "url": f"http://127.0.0.1:{ports[f'lms-{vpd}']}", "token_file": "lms-token"}
         trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)} | sections | own_settings.get(vpd, {}))
     peers = {name: f"http://127.0.0.1:{ports[name]}" for name in SERVICES if name in ports and name != "console"}
-    (folder / "bridge.yaml").write_text(format_settings({"trusts": trusts, "console": {"services": peers}}))
+    console = {"services": peers, "tokens": [write_operator_token(folder)]}
+    (folder / "bridge.yaml").write_text(format_settings({"trusts": trusts, "console": console}))
     cluster = cluster / STATE / "postgres"  # where a database starts as a copy of the migrated one
     with postgres(cluster, prefer_wheel=True) as server:
         asyncio.run(migrate_at(server.url, passwords))

@@ -11,7 +11,8 @@ from esrbridge.embedded import as_role
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from tests.e2e import story
-from tests.e2e.stack import TOKEN, Stack
+from tests.e2e.stack import Stack
+from tests.service.harness import OPERATOR_TOKEN
 from tests.support.cli import run_cli
 
 STEPS = 6
@@ -119,7 +120,7 @@ class StoryRunner:
     async def _run_dead_command(self, action: str, *arguments: str) -> Any:
         url = f"http://127.0.0.1:{self._stack.ports['console']}"
         command = ("dead", action, url, *arguments, "--trust", self._vpd)
-        result = await asyncio.to_thread(run_cli, *command, env={"ESRBRIDGE_API_TOKEN": TOKEN})
+        result = await asyncio.to_thread(run_cli, *command, env={"ESRBRIDGE_API_TOKEN": OPERATOR_TOKEN})
         return json.loads(result.stdout) if action == "edit" else result.stdout
 
 

@@ -9,6 +9,7 @@ from esrbridge.local import LocalRabbitMQ
 from tests.e2e import story
 from tests.e2e.stack import TOKEN, running_stack
 from tests.e2e.story_runner import StoryRunner, assert_no_personal_data_in_logs, observe
+from tests.service.harness import OPERATOR_TOKEN
 from tests.support.cli import run_cli_process
 from tests.support.personal_data import search_tables
 
@@ -32,7 +33,7 @@ async def test_sample_story_ends_in_the_expected_state_and_its_leaver_can_be_era
     assert await search_tables(stack.database, values)
     command = ("people", "erase", f"http://127.0.0.1:{stack.ports['console']}", "9000007", "--trust", VPD)
     result = await asyncio.to_thread(
-        run_cli_process, *command, "--yes", "--why", "a test", env={"ESRBRIDGE_API_TOKEN": TOKEN}
+        run_cli_process, *command, "--yes", "--why", "a test", env={"ESRBRIDGE_API_TOKEN": OPERATOR_TOKEN}
     )
     assert "Erased on" in result.stdout
     assert await search_tables(stack.database, values) == {}

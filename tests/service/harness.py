@@ -17,6 +17,7 @@ from sqlalchemy.engine import make_url
 from shared.common.credentials import RELAY_HEADER, RELAY_KEY_HEADER
 from shared.common.structured_logging import configure_logging
 from shared.config import BridgeConfig
+from shared.config.console import ConsoleSettings
 from shared.db.migrate import login
 from shared.platform.service.runtime import make_app
 from shared.settings.config_source import StaticConfigSource
@@ -28,6 +29,8 @@ from tests.support.waiting import eventually
 
 TOKEN = "a token for tests"
 RELAY_KEY = "the key with which the console vouches for its users"
+OPERATOR = "an operator"
+OPERATOR_TOKEN = "the-token-of-an-operator-in-tests"
 TRUSTS = ("991", "992")
 
 
@@ -36,7 +39,8 @@ class RunningService:
     """A running service.
 
     ``client`` sends the shared token, and ``anonymous`` sends none. ``relayed`` calls as the console does for a user
-    whom it has verified, so it may decide, unless the service follows its settings.
+    whom it has verified, so it may decide, unless the service follows its settings. The console itself is called with
+    the token of ``OPERATOR``, whom it knows unless the test gives the settings.
     """
 
     app: FastAPI
@@ -88,11 +92,14 @@ async def running(
         every_record=every_record,
         public_port=public_port,
     )
-    if not follows:
-        config = config or BridgeConfig(trusts=tuple(build_trust_config(vpd=vpd) for vpd in TRUSTS))
+    if not (follows or config):
+        console = ConsoleSettings(tokens=[write_operator_token(files)] if service == "console" else [])
+        config = BridgeConfig(trusts=tuple(build_trust_config(vpd=vpd) for vpd in TRUSTS), console=console)
     with patch("shared.platform.service.runtime.StaticConfigSource", _create_static_source):
         app = make_app(service, import_module(f"services.{service}.main").build, settings, config)
     vouched = bearer(token) | {RELAY_HEADER: "console", RELAY_KEY_HEADER: RELAY_KEY}
+    if service == "console":
+        vouched = bearer(OPERATOR_TOKEN)
     transport = httpx2.ASGITransport(app, raise_app_exceptions=False)
     async with (
         app.router.lifespan_context(app),
@@ -101,6 +108,14 @@ async def running(
         httpx2.AsyncClient(transport=transport, base_url="http://service", headers=vouched) as relayed,
     ):
         yield RunningService(app, client, anonymous, relayed)
+
+
+def write_operator_token(folder: Path) -> dict[str, Any]:
+    """Return an entry of ``console.tokens`` that may decide everything, and write its file."""
+    path = folder / "operator-token"
+    path.write_text(OPERATOR_TOKEN)
+    grant = {"trust": "*", "roles": ["operator", "learning manager", "approver", "auditor"]}
+    return {"name": OPERATOR, "token_file": str(path), "grants": [grant]}
 
 
 def _create_static_source(config: BridgeConfig) -> StaticConfigSource:

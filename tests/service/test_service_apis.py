@@ -119,7 +119,8 @@ async def test_invalid_vpd_gives_422_and_unknown_path_404(running: RunningServic
     for method, path in routes(running.app):
         for bad_vpd in () if "991" not in path else ("99", "99999", "abc", "99%31%0a", "991%27", "991 "):
             response = await send_request(running, method, path.replace("991", bad_vpd))
-            assert (path, bad_vpd, response.status_code) == (path, bad_vpd, 422)
+            has_no_role = response.request.headers["authorization"].endswith(harness.OPERATOR_TOKEN)
+            assert (path, bad_vpd, response.status_code) == (path, bad_vpd, 403 if has_no_role else 422)
     assert (await running.client.get("/v1/trusts/991/nothing-here")).status_code == 404
     assert (await running.client.get("/v2")).status_code == 404
 
@@ -131,6 +132,6 @@ async def test_text_with_a_nul_gives_422(running: RunningService, service: str) 
         if "%00" in path or (service == "console" and not path.endswith("/nights")):  # which has no text to store
             assert (path, response.status_code) == (path, 422)
     if service == "console":
-        body = {"who": "an\0operator", "why": "a test"}
-        response = await running.client.post("/v1/trusts/991/dead-letters/a%00b/replay", json=body)
+        body = {"who": harness.OPERATOR, "why": "a\0test"}
+        response = await running.relayed.post("/v1/trusts/991/dead-letters/a%00b/replay", json=body)
         assert response.status_code == 422

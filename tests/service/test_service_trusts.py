@@ -130,8 +130,8 @@ async def test_ingest_offers_actions_on_a_held_file_and_records_the_operator(
     async with serve("ingest") as running:
         [before] = await get_json(running, f"{OWN_TRUST}/files/{name}")
         await get_json(running, f"{OTHER_TRUST}/files/{name}", 404)
-        response = await running.client.post(f"{OWN_TRUST}/files/{name}/discard", json=DECISION)
-        again = await running.client.post(f"{OWN_TRUST}/files/{name}/release", json=DECISION)
+        response = await running.relayed.post(f"{OWN_TRUST}/files/{name}/discard", json=DECISION)
+        again = await running.relayed.post(f"{OWN_TRUST}/files/{name}/release", json=DECISION)
     assert (before["status"], before["offers"]) == ("held", ["release", "discard", "request"])
     assert (response.status_code, response.json()["status"]) == (200, "discarded")
     assert (
@@ -151,8 +151,8 @@ async def test_ingest_does_nothing_with_a_file_of_another_trust_or_without_a_rea
         await insert_rows(connection, ingest.FILES, held_file_rows(name))
     async with serve("ingest") as running:
         for action in ("release", "discard", "recheck"):
-            other = await running.client.post(f"{OTHER_TRUST}/files/{name}/{action}", json=DECISION)
-            without_reason = await running.client.post(
+            other = await running.relayed.post(f"{OTHER_TRUST}/files/{name}/{action}", json=DECISION)
+            without_reason = await running.relayed.post(
                 f"{OWN_TRUST}/files/{name}/{action}", json=DECISION | {"why": ""}
             )
             [after] = await get_json(running, f"{OWN_TRUST}/files/{name}")
@@ -402,12 +402,12 @@ async def test_console_edits_and_replays_once_and_records_who_and_why(serve: Ser
     await store_dead_letters(rows, dead_letter("991", "mend"))
     path = f"{OWN_TRUST}/dead-letters/mend"
     async with serve("console") as running:
-        edited = await running.client.post(f"{path}/edit", json=ATTRIBUTION | {"columns": {"last_name": "Other"}})
+        edited = await running.relayed.post(f"{path}/edit", json=ATTRIBUTION | {"columns": {"last_name": "Other"}})
         assert (edited.status_code, edited.json()) == (200, {"id": "mend", "changed": ["last_name"]})
-        assert (await running.client.post(f"{path}/replay", json=ATTRIBUTION)).status_code == 202
+        assert (await running.relayed.post(f"{path}/replay", json=ATTRIBUTION)).status_code == 202
         for action in ("replay", "discard"):
-            assert (await running.client.post(f"{path}/{action}", json=ATTRIBUTION)).status_code == 409
-        late = await running.client.post(f"{path}/edit", json=ATTRIBUTION | {"columns": {}})
+            assert (await running.relayed.post(f"{path}/{action}", json=ATTRIBUTION)).status_code == 409
+        late = await running.relayed.post(f"{path}/edit", json=ATTRIBUTION | {"columns": {}})
         assert late.status_code == 409
         assert "Canary" not in late.text
     async with rows("console") as connection:
@@ -426,10 +426,10 @@ async def test_console_acts_on_no_letter_of_another_trust(serve: Serve, rows: Op
             ("discard", ATTRIBUTION),
             ("edit", ATTRIBUTION | {"columns": {"last_name": "x"}}),
         ):
-            response = await running.client.post(f"{OWN_TRUST}/dead-letters/theirs/{action}", json=body)
+            response = await running.relayed.post(f"{OWN_TRUST}/dead-letters/theirs/{action}", json=body)
             assert response.status_code in {404, 409}
         assert (await get_json(running, f"{OTHER_TRUST}/dead-letters/theirs"))["state"] == "open"
-        response = await running.client.post(f"{OTHER_TRUST}/dead-letters/theirs/discard", json=ATTRIBUTION)
+        response = await running.relayed.post(f"{OTHER_TRUST}/dead-letters/theirs/discard", json=ATTRIBUTION)
         assert (response.status_code, response.json()) == (200, {"id": "theirs", "state": "discarded"})
 
 
@@ -447,6 +447,7 @@ async def test_console_actions_require_who_and_why(serve: Serve, rows: OpenTrans
     path = f"{OWN_TRUST}/dead-letters/nobody"
     async with serve("console") as running:
         for body, action in product(bodies, ("replay", "discard", "edit")):
-            response = await running.client.post(f"{path}/{action}", json=body | {"columns": {}})
-            assert response.status_code == 422, (body, action)
+            response = await running.relayed.post(f"{path}/{action}", json=body | {"columns": {}})
+            is_own_name = body.get("who", "an operator") == "an operator"
+            assert response.status_code == (422 if is_own_name else 403), (body, action)
         assert (await get_json(running, path))["state"] == "open"

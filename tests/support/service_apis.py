@@ -7,7 +7,7 @@ from fastapi import FastAPI
 from fastapi.routing import APIRoute
 from starlette.routing import BaseRoute
 
-from tests.service.harness import RunningService
+from tests.service.harness import OPERATOR, RunningService
 from tests.support.requests import make_sample
 
 STEPS = {
@@ -83,4 +83,7 @@ async def send_request(running: RunningService, method: str, path: str) -> httpx
         if method in found.methods and found.path_regex.match(route)
     )
     body = next((body for suffix, body in BODIES.items() if route.endswith(suffix)), None)
-    return await running.client.post(path, json=body or make_sample("", operation.request))
+    body = body or make_sample("", operation.request)
+    if operation.is_decision:
+        return await running.relayed.post(path, json=body | ({"who": OPERATOR} if "who" in body else {}))
+    return await running.client.post(path, json=body)

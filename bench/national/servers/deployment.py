@@ -30,6 +30,8 @@ from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 
 TOKEN: Final = "a-token-of-this-benchmark-only"
+OPERATOR_TOKEN: Final = "the-token-of-this-benchmarks-operator"
+"""The console token named ``bench``. The shared token makes no decisions."""
 UNREACHABLE_LMS: Final = {"driver": "sandbox", "url": "http://127.0.0.1:9", "token_file": "lms-token"}
 """An unreachable LMS. This is cheapest: outbound stores the desired state and retries every few minutes."""
 
@@ -220,7 +222,10 @@ def deploy_bridge(
     sections = [files.build_trust_section(vpd, dict(lms)) | dict(settings or {}) for vpd, lms in trusts.items()]
     ports = dict(zip(SERVICES, free_ports(len(SERVICES)), strict=True))
     peers = {service: f"http://127.0.0.1:{port}" for service, port in ports.items() if service != "console"}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"console": {"services": peers}, "trusts": sections}))
+    (folder / "operator-token").write_text(OPERATOR_TOKEN)
+    grants = [{"trust": "*", "roles": ["operator", "learning manager"]}]
+    console = {"services": peers, "tokens": [{"name": "bench", "token_file": "operator-token", "grants": grants}]}
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"console": console, "trusts": sections}))
     passwords = {service: secrets.token_urlsafe(18) for service in SERVICES}
     execute(servers.database.url, f"CREATE DATABASE {name}")
     url = servers.url(name)

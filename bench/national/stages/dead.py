@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from bench.national import files
-from bench.national.servers.deployment import TOKEN, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import OPERATOR_TOKEN, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
 from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.stages.whole import TIMEOUT_SECONDS, VPD
 from services.ingest.esr.files import EsrFileSource
@@ -133,7 +133,7 @@ def _start_run(bridge: Deployment, number: int) -> None:
 
 
 def _connect_console(bridge: Deployment) -> ServiceClient:
-    return ServiceClient.over_http(f"http://127.0.0.1:{bridge.ports['console']}", TOKEN)
+    return ServiceClient.over_http(f"http://127.0.0.1:{bridge.ports['console']}", OPERATOR_TOKEN)
 
 
 def _count_known_people(bridge: Deployment) -> int:

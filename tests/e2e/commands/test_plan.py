@@ -1,15 +1,17 @@
 """``esrbridge go-live plan``, ``apply`` and ``rollback`` as users run them, on a folder and on a running service."""
 
 import json
+from contextlib import AsyncExitStack
 from datetime import date
 
 import openpyxl
 import pytest
 
 from shared.config import BridgeConfig
+from shared.config.console import ConsoleSettings
 from tests.e2e import feed, story
 from tests.e2e.trusts import open_lms, write_settings
-from tests.service.harness import listening, running
+from tests.service.harness import OPERATOR_TOKEN, listening, running, write_operator_token
 from tests.support.e2e.commands import run
 from tests.support.embedded import keep_database_running
 from tests.support.trust_settings import build_trust_config
@@ -111,7 +113,13 @@ def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_an
 async def test_commands_wait_for_a_running_service(database, passwords, rabbitmq_url, tmp_path):
     config = BridgeConfig(trusts=(build_trust_config(vpd=VPD, mode="plan"),))
     options = {"database": database, "password": passwords["outbound"], "broker": rabbitmq_url, "files": tmp_path}
-    async with running("outbound", config=config, **options) as service, listening(service) as address:
+    async with AsyncExitStack() as stack:
+        service = await stack.enter_async_context(running("outbound", config=config, **options))
+        url = (await stack.enter_async_context(listening(service))).url
+        settings = ConsoleSettings(services={"outbound": url}, tokens=[write_operator_token(tmp_path)])
+        options |= {"password": passwords["console"], "config": config.model_copy(update={"console": settings})}
+        console = await stack.enter_async_context(running("console", **options))
+        address = await stack.enter_async_context(listening(console, OPERATOR_TOKEN))
         result = json.loads(await address.run("go-live plan", "--trust", VPD, "--json"))
         assert (result["plan"]["state"], result["items"]) == ("ready", [])
         stage = ("--trust", VPD, "--stage", "accounts", "--why", "agreed")
