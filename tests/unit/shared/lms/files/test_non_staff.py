@@ -1,7 +1,7 @@
 """A trust's list of non-staff: parsing rows, row errors, and that nothing about them is sent to ESR."""
 
 import json
-from datetime import datetime
+from datetime import date
 from pathlib import Path
 from typing import Any
 
@@ -191,7 +191,9 @@ def test_a_request_with_too_many_people_is_refused() -> None:
 
 def test_non_staff_completion_is_never_sent_to_esr() -> None:
     at = "2026-03-03T10:00:00"
-    definition = Definition(competence_id="5001", competence_name="Fire", date_from=datetime(2020, 1, 1).date())  # noqa: DTZ001
+    definition = Definition(
+        competence_id="5001", competence_name="NHS|CSTF|Fire Safety - 1 Year|", date_from=date(2020, 1, 1)
+    )
     catalogue = Catalogue({"5001": definition}, [config.Mapping(competence_id="5001", certification="FIRE")])
     outcome = {}
     for person in ("N-V1", "9000001"):
