@@ -29,7 +29,7 @@ from tests.support.waiting import eventually
 
 TOKEN = "a token for tests"
 RELAY_KEY = "the key with which the console vouches for its users"
-OPERATOR = "an operator"
+OPERATOR = "an-operator"
 OPERATOR_TOKEN = "the-token-of-an-operator-in-tests"
 TRUSTS = ("991", "992")
 

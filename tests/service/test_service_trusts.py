@@ -373,7 +373,7 @@ async def store_dead_letters(rows: OpenTransaction, *letters: Message) -> None:
         await intake.store_letters(connection, letters, NOON)
 
 
-ATTRIBUTION = {"who": "an operator", "why": "a test"}
+ATTRIBUTION = {"who": "an-operator", "why": "a test"}
 
 
 async def test_console_lists_dead_letters_by_state_and_code_and_shows_no_values(
@@ -413,8 +413,8 @@ async def test_console_edits_and_replays_once_and_records_who_and_why(serve: Ser
     async with rows("console") as connection:
         actions = (await connection.execute(select(console.ACTIONS).where(console.ACTIONS.c.letter == "mend"))).all()
     assert [(row.action, row.who, row.why, row.columns) for row in actions] == [
-        ("edit", "an operator", "a test", ["last_name"]),
-        ("replay", "an operator", "a test", []),
+        ("edit", "an-operator", "a test", ["last_name"]),
+        ("replay", "an-operator", "a test", []),
     ]
 
 
@@ -436,10 +436,10 @@ async def test_console_acts_on_no_letter_of_another_trust(serve: Serve, rows: Op
 async def test_console_actions_require_who_and_why(serve: Serve, rows: OpenTransaction) -> None:
     bodies: list[dict[str, Any]] = [
         {},
-        {"who": "an operator"},
+        {"who": "an-operator"},
         {"why": "a test"},
         {"who": "", "why": "a test"},
-        {"who": "an operator", "why": ""},
+        {"who": "an-operator", "why": ""},
         {"who": "x" * 101, "why": "a test"},
         {"who": ["a"], "why": "a test"},
     ]
@@ -448,6 +448,6 @@ async def test_console_actions_require_who_and_why(serve: Serve, rows: OpenTrans
     async with serve("console") as running:
         for body, action in product(bodies, ("replay", "discard", "edit")):
             response = await running.relayed.post(f"{path}/{action}", json=body | {"columns": {}})
-            is_own_name = body.get("who", "an operator") == "an operator"
+            is_own_name = body.get("who", "an-operator") == "an-operator"
             assert response.status_code == (422 if is_own_name else 403), (body, action)
         assert (await get_json(running, path))["state"] == "open"
