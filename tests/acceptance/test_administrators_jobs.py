@@ -79,7 +79,7 @@ def test_values_that_esr_lacks_stay_and_those_that_it_clears_go(trust):
 def test_feed_without_posts_leaves_departments_jobs_and_managers(trust):
     assign_by_job(trust)
     trust.settings["profile"] = str(Path(__file__).parents[2] / "docs/examples/example-esr.yaml")
-    trust.settings["accounts"] |= {"hierarchies": True, "fields": [{"from": "organisation_name", "to": "ward"}]}
+    trust.settings["accounts"] |= {"fields": [{"from": "organisation_name", "to": "ward"}]}
     trust.lms.define_field("ward")
     esr = SmallEsr(EXAMPLE, trust.folder, trust.vpd)
     fern = esr.records.people["Fern"] = Person(1, "Fern", "Sampleton", {trust.ago(3650): "EMP"})
