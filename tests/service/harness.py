@@ -40,7 +40,7 @@ class RunningService:
 
     ``client`` sends the shared token, and ``anonymous`` sends none. ``relayed`` calls as the console does for a user
     whom it has verified, so it may decide, unless the service follows its settings. The console itself is called with
-    the token of ``OPERATOR``, whom it knows unless the test gives the settings.
+    the token of ``OPERATOR``, which a test's own settings get from ``write_operator_token``.
     """
 
     app: FastAPI

@@ -9,7 +9,7 @@ import yaml
 from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
 from shared.settings import syncing
-from tests.service.harness import RunningService, running
+from tests.service.harness import RunningService, running, write_operator_token
 
 NORTH, SOUTH = "{vpd: 991, name: North}", "{vpd: 992, name: South}"
 
@@ -18,6 +18,7 @@ def create_starter(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
     """Return a function that starts a service with a folder of its own, which holds a file for each trust."""
     [closed_port] = free_ports(1)
     console = {"services": dict.fromkeys(PEERS, f"http://127.0.0.1:{closed_port}")}
+    console["tokens"] = [write_operator_token(tmp_path)]
     monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 600)
 
     @asynccontextmanager

@@ -119,7 +119,8 @@ async def test_invalid_vpd_gives_422_and_unknown_path_404(running: RunningServic
     for method, path in routes(running.app):
         for bad_vpd in () if "991" not in path else ("99", "99999", "abc", "99%31%0a", "991%27", "991 "):
             response = await send_request(running, method, path.replace("991", bad_vpd))
-            has_no_role = response.request.headers["authorization"].endswith(harness.OPERATOR_TOKEN)
+            is_operator = response.request.headers["authorization"].endswith(harness.OPERATOR_TOKEN)
+            has_no_role = is_operator and "/needs/" not in path  # an unserved trust's issue can be acknowledged
             assert (path, bad_vpd, response.status_code) == (path, bad_vpd, 403 if has_no_role else 422)
     assert (await running.client.get("/v1/trusts/991/nothing-here")).status_code == 404
     assert (await running.client.get("/v2")).status_code == 404

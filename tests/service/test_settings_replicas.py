@@ -9,7 +9,7 @@ from shared.db.engine import make_engine
 from shared.db.purge_trust import purge_trust
 from shared.platform.service import metrics_collector
 from shared.settings import syncing
-from tests.service.harness import RunningService
+from tests.service.harness import OPERATOR, RunningService
 from tests.service.replicas import NORTH, SOUTH, create_starter, save
 from tests.support.waiting import eventually
 
@@ -97,8 +97,8 @@ async def test_removed_trust_is_an_issue_until_restored_acknowledged_or_purged(
         await wait_for_issues(console)
         south.unlink()
         await wait_for_issues(console, ("992", "trust-removed"))
-        decision = {"who": "a.nother", "why": "the contract has ended", "what": "trust-removed"}
-        assert (await console.client.post("/v1/trusts/992/needs/acknowledge", json=decision)).status_code == 200
+        decision = {"who": OPERATOR, "why": "the contract has ended", "what": "trust-removed"}
+        assert (await console.relayed.post("/v1/trusts/992/needs/acknowledge", json=decision)).status_code == 200
         await wait_for_issues(console)
         await put_back()
         south.unlink()

@@ -10,8 +10,9 @@ from fastapi import HTTPException, Request
 from services.console.web.access.oidc import read_client_secret
 from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Caller, create_caller
 from shared.common.credentials import CONSOLE_TOKEN, SHARED_TOKEN, use_credential
-from shared.config.console import EVERY_TRUST, ConsoleSettings, ServiceToken
+from shared.config.console import EVERY_TRUST, ConsoleSettings, ServiceToken, TokenGrant
 from shared.config.secret_file import MIN_TOKEN_CHARACTERS
+from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
 from shared.contracts.operation import AnyOperation
 from shared.contracts.reporting.board import LIST_MONTH_ENDS
 from shared.contracts.rights import Right
@@ -32,6 +33,9 @@ from shared.settings.service_faults import ServiceFault
 _FALSE: Final = ("false", "0", "no", "off", "n", "f")
 _SAME_FOR_ALL_ORGANISATIONS: Final = (LIST_MONTH_ENDS,)
 """Operations that a manager may call although they have no ``within``."""
+_ALSO_FOR_UNSERVED_TRUSTS: Final = (ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE)
+"""A trust that was removed or paused still has an issue, which someone must be able to acknowledge."""
+
 _NO_ROLE: Final = (
     "this token has no role at this trust, or the bridge does not serve the trust. A new trust is not served while "
     "its settings are invalid, which `esrbridge check` shows"
@@ -45,6 +49,13 @@ class ApiClient:
 
     token: str
     caller: Caller
+    grants: Sequence[TokenGrant] = ()
+
+    def get_caller(self, operation: AnyOperation, vpd: str) -> Caller:
+        """Return the token's holder, with the roles that count for this request."""
+        if operation in _ALSO_FOR_UNSERVED_TRUSTS:
+            return create_caller(self.caller.who, self.caller.name, self.grants, [vpd])
+        return self.caller
 
 
 def load_api_clients(settings: ConsoleSettings, served: Sequence[str]) -> list[ApiClient]:
@@ -52,7 +63,8 @@ def load_api_clients(settings: ConsoleSettings, served: Sequence[str]) -> list[A
     clients = []
     for entry in settings.tokens:
         with suppress(ConfigurationError):
-            clients.append(ApiClient(_read_token(entry), create_caller(entry.name, entry.name, entry.grants, served)))
+            caller = create_caller(entry.name, entry.name, entry.grants, served)
+            clients.append(ApiClient(_read_token(entry), caller, entry.grants))
     return clients
 
 
@@ -89,12 +101,14 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
     async def check(request: Request, bearer: Bearer) -> AsyncIterator[None]:
         """Deny by default: reject a missing token, a missing right or an undeclared route."""
         token = bearer.credentials if bearer is not None else ""
-        caller = next((client.caller for client in clients if is_same_token(token, client.token)), None)
-        if caller is None and not is_shared_token(token, bridge_token):
+        client = next((client for client in clients if is_same_token(token, client.token)), None)
+        if client is None and not is_shared_token(token, bridge_token):
             raise create_unauthorized_error()
         operation = get_operation(request)
         if operation is None:
             raise _create_forbidden_error(Right.INTERNAL)
+        vpd = str(request.path_params.get("vpd", ""))
+        caller = client.get_caller(operation, vpd) if client else None
         fields = await _read_fields(request, operation)
         rights = [operation.right]
         if "reveal" in operation.fields and str(fields.get("reveal", False)).lower() not in _FALSE:
@@ -102,7 +116,7 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
         supplied: dict[str, str] = {}
         for right in rights:
             if caller is not None:
-                supplied |= _check_caller(caller, str(request.path_params.get("vpd", "")), right, operation, fields)
+                supplied |= _check_caller(caller, vpd, right, operation, fields)
             elif right not in SHARED_TOKEN_RIGHTS:
                 raise _create_forbidden_error(right)
         if caller is None and operation.is_decision:
