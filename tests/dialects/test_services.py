@@ -1,5 +1,6 @@
 """Running services with two trusts, each on a profile of its own."""
 
+import asyncio
 from functools import partial
 
 import pytest
@@ -21,13 +22,14 @@ from tests.dialects.misreading import RIGHT_LMS, describe_lms, swap_day_and_mont
 from tests.dialects.trust import Trust
 from tests.e2e.stack import running_stack
 from tests.e2e.trusts import open_lms
+from tests.service.harness import OPERATOR, OPERATOR_TOKEN
 
 MISREAD_VPD = "902"
 OWN_SETTINGS = {
     VPD: SETTINGS | {"posts": {"source": "staff-list"}, "accounts": {"jobs": True}},
     MISREAD_VPD: {"profile": "esr.yaml"},
 }
-REASON = {"who": "an operator", "why": "the profile was wrong"}
+REASON = {"who": OPERATOR, "why": "the profile was wrong"}
 
 
 @pytest.fixture(scope="module")
@@ -40,13 +42,21 @@ def stack(tmp_path_factory, purged_vhost):
         yield running
 
 
+async def decide(stack, path, body):
+    """The shared token decides nothing, so an operator's request goes through the console."""
+    url = f"http://127.0.0.1:{stack.ports['console']}{path}"
+    headers = {"Authorization": f"Bearer {OPERATOR_TOKEN}"}
+    response = await asyncio.to_thread(stack.client.post, url, json=body, headers=headers)
+    assert response.is_success, response.text
+
+
 async def deliver_staff_list(stack):
     rows = "".join(f"{29900000 + number},Nurse,29900001\n" for number in (1, 2, 3, 4))
     upload = {"params": {"name": "staff.csv", "origin": "posts"}, "content": f"Employee No,Post,Manager No\n{rows}"}
     columns = {"employee_number": "Employee No", "position": "Post", "manager_employee_number": "Manager No"}
-    decision = {"columns": columns, "who": "an operator", "why": "checked"}
+    decision = {"columns": columns, "who": OPERATOR, "why": "checked"}
     assert await stack.request_json("ingest", f"/v1/trusts/{VPD}/files", "POST", **upload)
-    assert await stack.request_json("ingest", f"/v1/trusts/{VPD}/staff-list/columns", "POST", json=decision)
+    await decide(stack, f"/v1/trusts/{VPD}/staff-list/columns", decision)
 
     async def has_manager():
         return any(job["manager"] for job in open_lms(stack.folder, VPD).jobs())
@@ -108,5 +118,5 @@ async def test_running_services_notice_a_corrected_profile(stack):
     write_profile(stack.folder / "esr.yaml")
     await stack.wait_until("the correction", has_correction)
     path = f"/v1/trusts/{MISREAD_VPD}/files/{await has_correction()}/release"
-    assert await stack.request_json("ingest", path, "POST", json=REASON)
+    await decide(stack, path, REASON)
     await stack.wait_until("the right training", is_corrected)
