@@ -197,9 +197,7 @@ def _load(name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored C
         command.commands = LazyCommands(name)
     else:
         command = _build_command(_find_function(name))
-        command.hidden = name not in COMMANDS and _load_declared()[name].hidden
     command.name = last_word
-    command.hidden = command.hidden or not (group or name in _SUMMARIES)
     _tidy_help(command)
     return command
 

@@ -36,7 +36,6 @@ from sandbox.simulate import default_mappings
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON, FixedClock
-from shared.config.defaults import VERSIONS
 from tests.support.serving import UNTHROTTLED, serve_app
 
 BASELINE_RELEASE: Final = "6c26fc92"
@@ -92,11 +91,12 @@ class Side:
         self.totara.cron()
         return self.run(now, "once")
 
-    def configure(self, url: str, defaults: str) -> None:
+    def configure(self, url: str) -> None:
         path = self.folder / CONFIG
         settings = yaml.safe_load(path.read_text())
         (trust,) = settings["trusts"]
-        trust["defaults"] = defaults
+        trust.pop("format", None)  # both releases read the settings of the baseline
+        trust["defaults"] = BASELINE_DEFAULTS
         trust["lms"] |= {"url": url, "timeout_seconds": 300, **UNTHROTTLED}
         path.write_text(yaml.safe_dump(settings))
 
@@ -131,7 +131,7 @@ def go_live(side: Side, hospital: Hospital, url: str) -> None:
     answers = Answers(VPD, "Example Hospital", "totara", url, client, esr="folder", lms_secret=TOKEN)
     answers.archive_days = 400
     write_folder(side.folder, answers, default_mappings())
-    side.configure(url, BASELINE_DEFAULTS)
+    side.configure(url)
     hospital.esr.write_full(side.folder / VPD / "from-esr", START.date())
     side.run(START, "go-live plan")
     for stage in ("accounts", "training", "completions"):
@@ -147,7 +147,7 @@ def copy_side(side: Side, place: Path, clock: FixedClock, stack: ExitStack) -> S
     totara = SandboxTotara(site, settings, clock=lambda: clock.now().timestamp())
     copy = Side("now", REPO_ROOT, place / "now", totara)
     subprocess.run(["cp", "-a", side.folder, copy.folder], check=True)  # PostgreSQL's files keep their owner
-    copy.configure(stack.enter_context(serve_app(create_app(totara))), VERSIONS[-1])
+    copy.configure(stack.enter_context(serve_app(create_app(totara))))
     return copy
 
 

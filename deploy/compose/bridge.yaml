@@ -3,6 +3,8 @@
 trusts:
   - vpd: "999"
     name: 999 Example Hospital
+    format: 2
+    mode: live
     profile: esr-cstf
     lms:
       driver: sandbox

@@ -335,19 +335,6 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a dead letter has been open for longer than the limit"
           description: "Have it corrected where it was entered. If it is right, correct the profile and replay the record."
           runbook_url: docs/runbook.md#deadletterswaittoolong
-      - alert: DeadLettersForgotten
-        expr: >-
-          (max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200
-          unless on (vpd) esrbridge_attention_acknowledged{what="dead-letters"})
-          unless on (vpd) (esrbridge_attention_category{what="dead-letters"}
-          unless on (vpd) esrbridge_attention_category{what="dead-letters", category="incident"})
-        for: 5m
-        labels:
-          severity: critical
-        annotations:
-          summary: "Trust {{ $labels.vpd }}: a dead letter has been open for more than 3 days"
-          description: "Fix the cause, then replay the record. Or put it on hold with a reason."
-          runbook_url: docs/runbook.md#deadlettersforgotten
       - alert: ReplaysWait
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="replays"}
@@ -810,17 +797,6 @@ groups:
           summary: "Trust {{ $labels.vpd }}: unusually many job assignments would change, or one that an administrator entered would be replaced ({{ $value }} in total)"
           description: "Check them with HR or the LMS's administrator. Then approve or reject the updates."
           runbook_url: docs/runbook.md#jobupdatesheld
-      - alert: TrainingAssigns
-        expr: >-
-          max by (vpd) (esrbridge_attention{what="training-assigns"}
-          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
-        for: 1h
-        labels:
-          severity: warning
-        annotations:
-          summary: "Trust {{ $labels.vpd }}: recording training still assigns people to its certification, so they must renew it in any job ({{ $value }} in total)"
-          description: "Set lms.plugin.assign to false to stop that, or to true to keep it."
-          runbook_url: docs/runbook.md#trainingassigns
       - alert: AssignmentRemovalsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="assignment-removals"}

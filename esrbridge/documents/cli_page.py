@@ -113,7 +113,7 @@ def render_cli() -> str:
             grouped += [f"## {heading}", render_prose(command.help)]
             grouped += [block for full in commands if full.startswith(f"{name} ") for block in render(full)]
         summary = command.help.partition("\n\n")[0]
-        index.append((tasks.get(name, "Not in `--help`"), f"[`{name}`]({to_anchor(heading)})", summary))
+        index.append((tasks[name], f"[`{name}`]({to_anchor(heading)})", summary))
     drill_app = typer.Typer(add_completion=False)
     drill_app.command()(drill)
     single += _render_command("python -m esrbridge.drill", get_command(drill_app))

@@ -27,7 +27,6 @@ from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
-from shared.config.defaults import ChangedDefault, VersionSetting
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -146,7 +145,6 @@ class TrustConfig(MappingSet):
     """The trust's Virtual Private Database number in ESR: 3 or 4 digits. Its folder has this name."""
     name: str = ""
     """The trust's name in reports."""
-    defaults: VersionSetting = "0.6"
     format: int = Field(default=FORMAT, ge=FORMAT, le=FORMAT)
     """The format of these settings. Always write it: settings without it are converted from format 1, in which a trust
     is live unless it says otherwise."""
@@ -207,15 +205,6 @@ class TrustConfig(MappingSet):
     def base_framework(self) -> Framework:
         """The trust's framework, as its files give it."""
         return self.compliance.base_framework
-
-    def has_default(self, change: ChangedDefault) -> bool:
-        """Whether the trust's version of the defaults has this behaviour. An explicit setting must win over it."""
-        return bool(change)
-
-    @property
-    def sends_all_mapped(self) -> bool:
-        """Whether leaving out ``for_esr`` stands for every mapped competence."""
-        return False
 
     def add_holidays(self, days: tuple[date, ...]) -> Self:
         """Return the settings with the host's one-off holidays."""

@@ -101,5 +101,3 @@ class Command:
     """Whether a pipe gets the text too. Otherwise it gets JSON."""
     attention_if: str = ""
     """The key of the response that makes the exit code 1 unless it is empty or zero."""
-    hidden: bool = False
-    """Whether ``--help`` leaves it out. The reference still lists it."""

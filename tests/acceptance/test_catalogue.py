@@ -385,24 +385,6 @@ def test_what_was_there_from_the_start_is_one_list_of_what_affects_someone(trust
     assert count_fates(trust, TO_ESR) == {"expired": 1, "local": 1, "in-esr": 1, "declared": 1}
 
 
-def test_earlier_defaults_ask_nothing_and_raising_them_gives_one_list(trust):
-    trust.settings["defaults"] = "0.5"
-    person = trust.employ()
-    trust.esr.add(person, SAFEGUARDING_2, trust.ago(60))
-    trust.run_nights()
-    for name in ("Fire Safety 2027", "Conflict Resolution"):
-        trust.lms.add_certification(name[:4], 2, name=name)
-        trust.lms.complete(trust.account(person), name[:4], trust.ago(3))
-    assign(trust, [person], "SGA")
-    trust.run_nights()
-    assert (list_tasks(trust), list_misses(trust)) == ([], set())
-    assert "fates" not in trust.report["trusts"][trust.vpd]["outcomes"][3]
-    trust.settings["defaults"] = "0.6"
-    trust.run_nights()
-    assert [task["number"] for task in list_tasks(trust)] == [3]
-    assert len(list_misses(trust)) == 3
-
-
 def test_mappings_may_follow_an_edited_id_number(trust):
     brought, passed = trust.employ(), trust.employ()
     trust.run_nights()

@@ -51,18 +51,3 @@ def test_local_competence_goes_to_esr_once_it_is_listed(trust):
     trust.run("mappings apply", "--why", "agreed")
     trust.run_nights(2)
     assert trust.esr.days(person, LOCAL) == [day]
-
-
-def test_raising_the_defaults_leaves_local_training_in_esr(trust):
-    trust.lms.add_certification("GASES", 2)
-    trust.settings["mappings"].append({"competence_id": LOCAL, "certification": "GASES"})
-    trust.settings["defaults"] = "0.5"
-    before, after, day = trust.employ(), trust.employ(), trust.ago(3)
-    trust.run_nights()
-    trust.lms.complete(account(before), "GASES", day)
-    trust.run_nights(2)
-    trust.settings["defaults"] = "0.6"
-    trust.lms.complete(account(after), "GASES", day)
-    trust.run_nights(2)
-    assert [task["what"] for task in trust.run("tasks list")["tasks"]] == ["mapping-replaced"]
-    assert [trust.esr.days(person, LOCAL) for person in (before, after)] == [[day], []]

@@ -3,7 +3,6 @@
 from datetime import timedelta
 
 from tests.acceptance.trust import FIRE, RESUSCITATION
-from tests.support.trust_settings import NEWEST_VERSION
 
 
 def test_course_before_the_assignment_replaces_brought_training(trust):
@@ -42,17 +41,12 @@ def test_brought_training_hides_no_newer_course_before_cron_or_on_a_second_assig
     assert set(trust.esr.days(late, FIRE)) == {brought, trust.ago(1)}
 
 
-def test_early_class_renews_under_the_new_defaults_until_its_register_is_corrected(trust):
-    trust.settings["defaults"] = "0.4"
+def test_early_class_renews_until_its_register_is_corrected(trust):
     person = trust.employ()
     learner, first, early = trust.account(person), trust.ago(300), trust.ago(3)
     trust.run_nights()
     trust.lms.complete_course(learner, "RESUS", first, "class")
     trust.lms.study(learner, "RESUS", early, "class")
-    trust.run_nights()
-    assert trust.lms.certified_on(learner, "RESUS") == first
-
-    trust.settings["defaults"] = NEWEST_VERSION
     trust.run_nights(2)
     assert trust.lms.certified_on(learner, "RESUS") == early
     assert trust.lms.record(learner, "RESUS").expires_on == trust.valid_until(person, RESUSCITATION)

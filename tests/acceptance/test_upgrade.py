@@ -4,7 +4,6 @@ import asyncio
 
 import pytest
 
-from shared.config.defaults import FIRST_VERSION
 from tests.acceptance import earlier_release
 from tests.acceptance.earlier_release import (
     APPLICANT,
@@ -27,7 +26,7 @@ from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account, a
 @pytest.fixture
 def upgraded(request, tmp_path, without_template):
     with open_trust(tmp_path, simulated=True) as trust:
-        trust.settings["defaults"] = FIRST_VERSION
+        trust.settings["defaults"] = "0.4"
         asyncio.run(earlier_release.load_bridge(trust.folder, request.param))
         earlier_release.load_simulators(trust, request.param)
         yield trust

@@ -1,4 +1,4 @@
-"""The story's fifth trust, which has the defaults of 0.6 and whose LMS catalogue changes."""
+"""The story's fifth trust, whose LMS catalogue changes."""
 
 from types import SimpleNamespace
 
@@ -18,7 +18,6 @@ def set_up(trust):
     combined = [{"competence_id": key, "certification": "INDUCTION", "combined": True} for key in (FIRE, SAFEGUARDING)]
     trust.settings |= {
         "name": "Example Mental Health Trust",
-        "defaults": "0.6",
         "mappings": [*trust.settings["mappings"], *combined],
         "not_for_esr": ["WARDEN"],
     }

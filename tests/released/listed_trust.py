@@ -1,4 +1,4 @@
-"""The story's fourth trust, which has the defaults of 0.5 and takes its managers from a staff list."""
+"""The story's fourth trust, which takes its managers from a staff list."""
 
 from datetime import timedelta
 from types import SimpleNamespace
@@ -20,7 +20,6 @@ def set_up(trust):
     _write_profile(trust)
     trust.settings |= {
         "name": "Example Ambulance Trust",
-        "defaults": "0.5",
         "profile": "no-managers.yaml",
         "posts": {"source": "staff-list"},
         "accounts": {"jobs": True},

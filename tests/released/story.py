@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 import yaml
 
-from shared.config.defaults import FIRST_VERSION
 from tests.acceptance.established import add_old_account
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, Trust
@@ -52,8 +51,6 @@ def run_story(trust: Trust, planning: Trust, merging: Trust, listed: Trust, chan
 
 
 def _set_up(trust, planning, merging):
-    for established in (trust, planning, merging):
-        established.settings["defaults"] = FIRST_VERSION  # a recording must hold trusts that have not raised theirs
     trust.agree(planning, "shared-site")
     merging.agree(trust, "merger", "old", "new")
     trust.lms.define_field("staffgroup")
@@ -100,7 +97,6 @@ def _add_console_token(trust):
     token.chmod(0o600)
     grants = [{"trust": trust.vpd, "roles": ["operator"]}]
     trust.console_settings["tokens"] = [{"name": "anna", "token_file": "secrets/anna", "grants": grants}]
-    trust.console_settings["shared_token_may_decide"] = False
 
 
 def _go_live(trust, planning, merging, people):
@@ -233,21 +229,21 @@ def _import_requirements(trust, rules):
 def list_read_commands(names: dict[str, str]) -> list[str]:
     """Return the command lines whose output is recorded. None of them changes another's output."""
     of_live_trust = (
-        "audit FOLDER --json", "compliance FOLDER --format json", "compliance FOLDER --format json --list all",
-        "compliance FOLDER --format json --matrix person", "starters FOLDER --json", "nights show FOLDER --json",
+        "reports audit FOLDER --json", "reports compliance FOLDER --format json", "reports compliance FOLDER --format json --list all",
+        "reports compliance FOLDER --format json --matrix person", "reports starters FOLDER --json", "admin nights show FOLDER --json",
         "dead list FOLDER --json", "dead groups FOLDER --json", "dead show FOLDER {letter}", "dead audit FOLDER",
         "dead runs FOLDER", "files list FOLDER --json", "files show FOLDER {file}", "files line FOLDER {file} 2",
         "files requests FOLDER", "people show FOLDER {person}", "people due FOLDER", "people duplicates FOLDER",
         "people links FOLDER", "people restriction show FOLDER", "people retention FOLDER --json",
         "people erase FOLDER {leaver} --json", "accounts show FOLDER {linked}", "accounts waiting FOLDER",
         "accounts matches FOLDER", "accounts unmatched FOLDER", "accounts decisions FOLDER", "accounts guards FOLDER",
-        "accounts held FOLDER", "accounts upcoming FOLDER", "merger show FOLDER", "reconciliation show FOLDER",
+        "accounts held FOLDER", "accounts upcoming FOLDER", "accounts merger show FOLDER", "reconciliation show FOLDER",
         "reconciliation list FOLDER --view repairs", "mappings show FOLDER", "mappings history FOLDER",
         "mappings explain FOLDER {person}", "mappings missing FOLDER", "mappings check FOLDER",
         "mappings preview FOLDER", "requirements check FOLDER --json", "requirements history FOLDER",
         "requirements preview FOLDER", "completions list FOLDER", "completions show FOLDER --person {person}",
         "completions files FOLDER", "completions night FOLDER", "completions refused FOLDER",
-        "completions cases FOLDER", "withdrawals held FOLDER", "approvals list FOLDER --json",
+        "completions cases FOLDER", "approvals list FOLDER --json",
         "approvals show FOLDER repairs --json", "go-live status FOLDER --json", "go-live wards FOLDER --json",
         "reconciliation overwritten FOLDER --json", "reports imports FOLDER --json",
         "reports compliance FOLDER --pack --format json", "reports months list FOLDER --json",

@@ -24,7 +24,7 @@ async def services(database, passwords, rabbitmq_url, tmp_path):
     """All services, the console's URL, and a function that sets the trust's mode in the files."""
     (tmp_path / "anna").write_text(OWN_TOKEN)
     token = {"name": "anna", "token_file": "anna", "grants": [{"trust": "991", "roles": ["operator", "auditor"]}]}
-    console = {"shared_token_may_decide": False, "tokens": [token], "services": {}}
+    console = {"tokens": [token], "services": {}}
 
     def set_mode(mode):
         write_settings(tmp_path, {"vpd": "991", "mode": mode}, {"vpd": "992"}, console=console)

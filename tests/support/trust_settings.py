@@ -4,9 +4,7 @@ import yaml
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.bridge import FORMAT
-from shared.config.defaults import VERSIONS
 
-NEWEST_VERSION = VERSIONS[-1]
 LIVE = {"format": FORMAT, "mode": "live"}
 
 
@@ -24,4 +22,5 @@ def format_settings(settings):
 
 
 def _make_live(settings):
-    return settings | {"trusts": [LIVE | trust for trust in settings["trusts"]]}
+    """A trust with ``defaults`` stands for a file of an earlier release."""
+    return settings | {"trusts": [trust if "defaults" in trust else LIVE | trust for trust in settings["trusts"]]}

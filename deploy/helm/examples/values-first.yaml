@@ -8,6 +8,8 @@ config:
       trusts:
         - vpd: "999"
           name: 999 Example Hospital
+          format: 2
+          mode: live
           lms: {driver: files}
 
 database:

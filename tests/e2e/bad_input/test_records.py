@@ -81,11 +81,8 @@ async def test_invalid_record_does_not_affect_the_others(
     assert _find_file(report, name.format(vpd=trust.vpd), "complete")["records"] == 6
 
 
-@pytest.mark.parametrize(("settings", "still_open"), [({}, {}), ({"defaults": "0.4"}, {"R106": 1})])
-async def test_corrected_record_closes_its_dead_letter_except_under_earlier_defaults(
-    folder: Path, vpds: Iterator[str], settings: dict[str, str], still_open: dict[str, int]
-) -> None:
-    async with open_trust(folder, next(vpds), **settings) as trust:
+async def test_corrected_record_closes_its_dead_letter(folder: Path, vpds: Iterator[str]) -> None:
+    async with open_trust(folder, next(vpds)) as trust:
         content = feed.feed(trust.vpd, DAY, 1, feed.staff([1]), full=True)
         trust.put(feed.name(trust.vpd, DAY, 1, full=True), content.replace(b"Invented", b"In\0vented"))
         assert (await trust.run_night())["dead_letters"] == {"R106": 1}
@@ -95,7 +92,7 @@ async def test_corrected_record_closes_its_dead_letter_except_under_earlier_defa
         advance_clock(trust, hours=1)
         report = await trust.run_night()
 
-    assert (report["people"], report["dead_letters"]) == ({"employee": 1}, still_open)
+    assert (report["people"], report["dead_letters"]) == ({"employee": 1}, {})
 
 
 async def test_backslashes_and_quotes_reach_the_lms_unchanged(trust: Trust) -> None:

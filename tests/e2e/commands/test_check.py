@@ -8,7 +8,7 @@ import pytest
 from typer.testing import Result
 
 from tests.support.cli import run_cli
-from tests.support.trust_settings import NEWEST_VERSION, format_settings
+from tests.support.trust_settings import format_settings
 
 SETTINGS = """\
 trusts:
@@ -43,7 +43,6 @@ def test_no_secrets_option_skips_the_secret_files(tmp_path: Path) -> None:
     assert check(tmp_path).exit_code == 1
     result = check(tmp_path / "bridge.yaml", "--no-secrets", "--json")
     report = json.loads(result.stdout)
-    assert "short-breaks" in [default["code"] for default in report.pop("defaults")]
     assert (result.exit_code, report) == (0, {"trusts": ["991"], "faults": [], "warnings": []})
 
 
@@ -72,7 +71,9 @@ MOODLE = "{driver: moodle-rest, url: 'https://m.example', token_file: t, moodle:
     ],
 )
 def test_setting_that_the_drivers_would_ignore_is_an_error(tmp_path, lms, accounts, key):
-    (tmp_path / "bridge.yaml").write_text(f'trusts:\n  - vpd: "991"\n    lms: {lms}\n    accounts: {accounts}\n')
+    (tmp_path / "bridge.yaml").write_text(
+        f'trusts:\n  - vpd: "991"\n    format: 2\n    lms: {lms}\n    accounts: {accounts}\n'
+    )
     result = check(tmp_path, "--no-secrets")
     assert result.exit_code == (1 if key else 0), result.stdout
     assert (key or "errors: 0") in result.stdout
@@ -143,71 +144,27 @@ def test_a_mistyped_target_is_reported(tmp_path, compliance, is_valid, words):
     assert (result.exit_code == 0, words in result.output) == (is_valid, True)
 
 
-UPGRADED = """\
-trusts:
-  - vpd: "991"
-    lms: {driver: moodle-plugin, url: "https://lms.trust.example", token_file: secrets/lms}
-    retention: {leavers_days: 365}
-  - vpd: "992"
-    mappings: [{competence: "NHS|CSTF|Fire Safety - 2 Years|", certification: SAFEGUARDING-ADULTS}]
-"""
-
-
-def test_upgrade_notes_from_the_settings_go_only_to_the_trusts_that_they_concern(tmp_path: Path) -> None:
-    (tmp_path / "bridge.yaml").write_text(UPGRADED)
-    assert "What the upgrade" not in check(tmp_path, "--no-secrets").stdout
-    result = check(tmp_path, "--no-secrets", "--upgrade", "--json")
-    changes = json.loads(result.stdout)["upgrade"]
-    certain = [(change["vpd"], change["code"]) for change in changes if change["is_certain"] and change["vpd"]]
-    assert (result.exit_code, certain) == (
-        0,
-        [
-            ("991", "moodle-plugin"),
-            ("991", "retention"),
-            ("991", "prior-learning"),
-            ("991", "new-plugins"),
-            ("992", "subjects-differ"),
-        ],
-    )
-    assert changes[0]["code"] == "database-unread"
-    text = check(tmp_path, "--no-secrets", "--upgrade").stdout
-    assert "changes for trust 992:\n  - If it applies: what is on hold" in text
-    assert text.splitlines()[-1].startswith("trusts: 2, errors: 0")
-    assert not (tmp_path / "state").exists()
-
-
 @pytest.mark.parametrize("url", ["postgresql://admin:secret@127.0.0.1:{port}/bridge", "secret"])
-def test_unreadable_database_does_not_fail_the_check(tmp_path: Path, url: str) -> None:
-    (tmp_path / "bridge.yaml").write_text(UPGRADED)
+def test_upgrade_check_refuses_an_unreadable_database_without_quoting_its_url(tmp_path: Path, url: str) -> None:
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "991"}]}))
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         environment = {"ESRBRIDGE_ADMIN_DATABASE_URL": url.format(port=closed.getsockname()[1])}
-        result = run_cli("check", tmp_path, "--no-secrets", "--upgrade", env=environment)
-    assert "The database was not read" in result.stdout
+        result = run_cli("check", tmp_path, "--no-secrets", "--upgrade", code=2, env=environment)
+    assert "database" in result.stderr.lower()
     assert "secret" not in result.output
 
 
-@pytest.mark.parametrize(
-    ("line", "is_told"), [("", True), (f"defaults: {NEWEST_VERSION}", False), (f"defaults: '{NEWEST_VERSION}'", False)]
-)
-def test_check_says_what_newer_defaults_would_change(tmp_path, line, is_told):
-    (tmp_path / "bridge.yaml").write_text(f"trusts:\n  - vpd: '999'\n    {line}\n", encoding="utf-8")
-    output = run_cli("check", tmp_path).output
-    assert ("returning within 14 days" in output) == is_told
-    assert "ID number" not in output  # it has no plugin
-
-
-@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
-def test_check_gives_the_line_that_keeps_local_competences_going_to_esr(tmp_path, defaults):
-    settings = f"""
+def test_check_gives_the_line_that_sends_local_competences_to_esr(tmp_path):
+    settings = """
 trusts:
   - vpd: '999'
-    defaults: '{defaults}'
+    format: 2
     mappings:
-      - {{competence: 'NHS|CSTF|Fire Safety - 2 Years|', certification: FIRE}}
-      - {{competence: '999|LOCAL|Cooking|', certification: COOK}}
-      - {{competence: '999|LOCAL|Driving|', certification: DRIVE, direction: to-lms}}
-      - {{competence_id: '31', certification: X}}
+      - {competence: 'NHS|CSTF|Fire Safety - 2 Years|', certification: FIRE}
+      - {competence: '999|LOCAL|Cooking|', certification: COOK}
+      - {competence: '999|LOCAL|Driving|', certification: DRIVE, direction: to-lms}
+      - {competence_id: '31', certification: X}
 """
     line = 'for_esr: ["999|LOCAL|Cooking|", "31"]'
     (tmp_path / "bridge.yaml").write_text(settings, encoding="utf-8")
