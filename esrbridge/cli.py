@@ -190,14 +190,13 @@ class RootGroup(TyperGroup):
 @cache
 def _load(name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored Click
     """Return the command or group with this full name. Raises KeyError."""
-    group, _, last_word = name.rpartition(" ")
     command: Any
     if name in GROUPS:
         command = TyperGroup(help=GROUPS[name], no_args_is_help=True)
         command.commands = LazyCommands(name)
     else:
         command = _build_command(_find_function(name))
-    command.name = last_word
+    command.name = name.rpartition(" ")[2]
     _tidy_help(command)
     return command
 

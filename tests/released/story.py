@@ -229,8 +229,10 @@ def _import_requirements(trust, rules):
 def list_read_commands(names: dict[str, str]) -> list[str]:
     """Return the command lines whose output is recorded. None of them changes another's output."""
     of_live_trust = (
-        "reports audit FOLDER --json", "reports compliance FOLDER --format json", "reports compliance FOLDER --format json --list all",
-        "reports compliance FOLDER --format json --matrix person", "reports starters FOLDER --json", "admin nights show FOLDER --json",
+        "reports audit FOLDER --json", "reports compliance FOLDER --format json",
+        "reports compliance FOLDER --format json --list all",
+        "reports compliance FOLDER --format json --matrix person", "reports starters FOLDER --json",
+        "admin nights show FOLDER --json",
         "dead list FOLDER --json", "dead groups FOLDER --json", "dead show FOLDER {letter}", "dead audit FOLDER",
         "dead runs FOLDER", "files list FOLDER --json", "files show FOLDER {file}", "files line FOLDER {file} 2",
         "files requests FOLDER", "people show FOLDER {person}", "people due FOLDER", "people duplicates FOLDER",
