@@ -26,7 +26,7 @@ from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account, a
 @pytest.fixture
 def upgraded(request, tmp_path, without_template):
     with open_trust(tmp_path, simulated=True) as trust:
-        trust.settings["defaults"] = "0.4"
+        trust.settings |= {"defaults": "0.4", "on_removal": "report"}
         asyncio.run(earlier_release.load_bridge(trust.folder, request.param))
         earlier_release.load_simulators(trust, request.param)
         yield trust

@@ -102,10 +102,10 @@ def open_year(folder):
         yield Year(Trust(folder, site, clock))
 
 
-def run_with(release, trust):
+def run_with(release, trust, command="once", *options):
     now = trust.clock.now().astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")
-    command = [release / ".venv/bin/esrbridge", "once", trust.folder, "--json", "--now", now]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    arguments = [release / ".venv/bin/esrbridge", *command.split(), trust.folder, *options, "--json", "--now", now]
+    result = subprocess.run(arguments, capture_output=True, text=True, check=False)
     assert result.returncode < 2, result.stderr
     return json.loads(result.stdout)
 
@@ -160,3 +160,25 @@ def test_trust_does_what_its_plan_showed_and_ends_like_a_new_one(tmp_path_factor
     for actual, expected in zip(upgraded, new, strict=True):
         assert {key: (value, expected.get(key)) for key, value in actual.items() if value != expected.get(key)} == {}
         assert actual.keys() == expected.keys()
+
+
+@pytest.mark.release
+@pytest.mark.usefixtures("without_template")
+def test_copy_that_somebody_accepted_is_not_withdrawn(tmp_path):
+    release = prepare_release("987eba56")
+    with open_year(tmp_path) as year, pytest.MonkeyPatch.context() as patch:
+        trust, people = year.trust, year.staff[:2]
+        trust.settings["defaults"] = "0.4"
+        patch.setattr(trust, "_run_bridge", lambda: run_with(release, trust))
+        elements = [trust.esr.add(person, FIRE, trust.ago(10)) for person in people]
+        trust.run_nights()
+        for element in elements:
+            trust.esr.delete(element)
+        trust.run_nights()
+        entries = {entry["person_id"]: entry["id"] for entry in run_with(release, trust, "reconciliation list")}
+        run_with(release, trust, "reconciliation accept", entries[people[0]], "--why", "seen on paper")
+        patch.undo()
+
+        trust.run_nights()
+
+        assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [trust.ago(10), None]
