@@ -421,7 +421,10 @@ def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
 
 def mappings_to_yaml(mapping_set: MappingSet) -> str:
     """Return a set as YAML that ``mappings_from_yaml`` can read."""
-    return write_yaml(mappings_to_json(mapping_set))
+    document = mappings_to_json(mapping_set)
+    if mapping_set.mappings:
+        document.setdefault("for_esr", [])  # so that the text means the same in any bridge.yaml
+    return write_yaml(document)
 
 
 def mappings_from_yaml(text: str) -> MappingSet:

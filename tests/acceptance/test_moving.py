@@ -12,8 +12,10 @@ import asyncpg
 import pytest
 import yaml
 
+from esrbridge.folder import archive_of
 from esrbridge.local.processes import free_ports
 from esrbridge.moving.migration import UNSTATED_REVISIONS
+from esrbridge.trust_export import write_export
 from shared.db.releases import SERVICES
 from shared.settings import syncing
 from tests.acceptance.trust import FIRE, SAFEGUARDING, account
@@ -23,6 +25,7 @@ from tests.support.acceptance.erasure import ERASE, search
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 from tests.support.personal_data import search_tables
+from tests.support.tables import engine_of
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.own_bridge
@@ -265,6 +268,12 @@ def test_restore_lists_later_decisions_and_returns_no_withdrawn_training_to_esr(
         assert numbers == list(range(1, len(numbers) + 1))
 
 
+async def export_unmigrated(folder, vpd, file):
+    with keep_database_running(folder.path) as server:
+        async with engine_of(server.url) as engine:
+            await write_export(engine, vpd, file, "moving", folder.clock.now(), archive_of(folder.path), folder.path)
+
+
 def write_as_released(source, target, release):
     """Leave out what has been added to the format since. The rows come from that release's own tables."""
     with ZipFile(source) as export, ZipFile(target, "w") as released:
@@ -288,7 +297,7 @@ def test_partners_move_together_from_a_released_version(release, tmp_path):
         shutil.copytree(folder.path / "secrets", new / "secrets")
         for vpd in folder.esr_by_vpd:
             file = tmp_path / f"released-{vpd}.zip"
-            run_admin(folder.clock, "export", vpd, tmp_path / f"{vpd}.zip", "--folder", folder.path)
+            asyncio.run(export_unmigrated(folder, vpd, tmp_path / f"{vpd}.zip"))
             write_as_released(tmp_path / f"{vpd}.zip", file, release)
             run_admin(folder.clock, "import", vpd, file, "--folder", new, "--yes")
         holds = "approvals list FOLDER --trust 901 --json"
@@ -300,7 +309,7 @@ def test_partners_move_together_from_a_released_version(release, tmp_path):
         run_admin(folder.clock, "pause", "901", "--folder", new)  # its partners must not split the shared accounts
         folder.run_night()
 
-        # The simulator has the newest plugin, which asks for the mappings so that it can display them.
+        # The plugin is told the mappings and the links, which changes nothing for a learner.
         changed = {table for table, rows in folder.read_lms().items() if rows != lms[table]}
-        assert changed == {"plugin_mappings"}
+        assert changed == {"plugin_mappings", "plugin_link", "sqlite_sequence"}
         assert {name.split("_")[3] for name in folder.read_files_for_esr()} == {"CTC"}

@@ -5,12 +5,10 @@ commands is read from the generated reference in ``docs/``, which is much quicke
 ``tests/unit/esrbridge/documents`` fails when that reference differs from the code.
 """
 
-import ast
 import json
 import re
 from datetime import datetime
 from enum import Enum
-from importlib import import_module
 from pathlib import Path
 from types import NoneType
 from typing import Literal, get_args, get_origin
@@ -23,7 +21,6 @@ from esrbridge.drill.__main__ import drill
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
-NAMES = ROOT / "tests" / "unit" / "released_names.json"
 
 SEPARATOR = " > "
 INPUT, OUTPUT, BOTH = "input", "output", "both"
@@ -67,8 +64,9 @@ def find_breaks(released: dict[str, dict], current: dict[str, dict]) -> list[str
 
 
 def _compare_entries(old, new):
+    is_always_sent = old.get("direction") == OUTPUT and new.get("required")
     for name in FIXED:
-        if name in old and new.get(name) != old[name]:
+        if name in old and new.get(name) != old[name] and not (name == "default" and is_always_sent):
             yield f"{name} was {old[name]!r} and is {new.get(name)!r}"
     if "choices" in new and (lost := [choice for choice in old.get("choices", ()) if choice not in new["choices"]]):
         yield f"lost the values {lost}"
@@ -270,20 +268,3 @@ def _read_rows(page, heading=""):
 
 
 # --- Python names -----------------------------------------------------------------------------------------------
-
-
-def add_offered_names() -> None:
-    """Add to ``released_names.json`` what its modules offer now. One without names is promised only as a module."""
-    released = json.loads(NAMES.read_text("utf-8"))
-    names = {module: known and sorted({*known, *list_offered_names(module)}) for module, known in released.items()}
-    NAMES.write_text(json.dumps(names, indent=1) + "\n", encoding="utf-8")
-
-
-def list_offered_names(name):
-    """Return the names in ``__all__``, and the public ones that the module defines: those can be imported too."""
-    module = import_module(name)
-    names = list(getattr(module, "__all__", ()))
-    for node in ast.parse(Path(module.__file__).read_text("utf-8")).body:
-        targets = getattr(node, "targets", None) or [getattr(node, "target", node)]
-        names += [getattr(target, "name", None) or getattr(target, "id", "_") for target in targets]
-    return [name for name in names if not name.startswith("_")]

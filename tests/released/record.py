@@ -10,7 +10,7 @@ from unittest.mock import patch
 from tests.acceptance.trust import open_trust
 from tests.released.folder import dump_folder, open_released_folder
 from tests.released.interface import ROOT, describe_interface
-from tests.released.recordings import dump_database, write_recording
+from tests.released.recordings import HERE, dump_database, write_recording
 from tests.released.story import list_read_commands, run_story
 from tests.support.databases import tune_for_tests
 from tests.support.embedded import keep_database_running
@@ -25,6 +25,7 @@ def record_interface(release: str) -> None:
     # One entry a line, so that two releases can be compared with zdiff.
     lines = (f"{json.dumps(path)}: {json.dumps(entry)}" for path, entry in describe_interface().items())
     write_recording(release, "interface.json", "{\n" + ",\n".join(lines) + "\n}\n")
+    (HERE / release / "breaks.txt").touch()
 
 
 @as_operator

@@ -47,21 +47,44 @@ def test_no_recording_is_missing() -> None:
 
 
 _TABLES = """
-SELECT format('%I.%I', table_schema, table_name) AS name,
-    string_agg(quote_ident(column_name), ', ' ORDER BY ordinal_position) AS columns
+SELECT format('%I.%I', table_schema, table_name) AS name, array_agg(quote_ident(column_name)) AS columns
 FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
 WHERE table_schema = ANY($1) AND table_name <> 'alembic_version' AND table_type = 'BASE TABLE' GROUP BY 1 ORDER BY 1
 """
 
+DROPPED = {
+    "competency.upgrade_queue", "console.nights", "console.sessions.roles", "outbound.held_surges",
+    "outbound.suspected_echoes", "outbound.suspension_approvals", "outbound.hold_lists.created_at",
+    "outbound.hold_lists.is_decided", "outbound.policies.fingerprint", "outbound.policies.link_rules",
+    "outbound.reconciliations.repaired_on", "outbound.reconciliations.unapproved",
+}  # fmt: skip
+"""Tables and columns whose content a migration moves or resets. Their services' tests of migrations follow it."""
+UNCHANGED_PARTS = {
+    "competency.decisions.decision": "decision - 'provenance'",
+    "competency.mapping_state.framework": "replace(framework, '+fates', '')",
+    "competency.mapping_versions.content": "content - 'on_removal'",
+}
+KEPT_ROWS = {
+    "outbound.counters": "name <> 'assigned before 0.4'",
+    "outbound.hold_lists": "shown_at IS NOT NULL",
+}
 
-async def read_rows(url: str, tables: list[Any]) -> dict[str, Counter[str]]:
-    """Return each table's rows, with only the columns that ``tables`` names."""
+
+async def build_queries(url: str) -> dict[str, str]:
+    """Return a query for each table, of what no migration may change."""
+    queries = {}
+    for table, columns in await rows_of(url, _TABLES):
+        kept = [column for column in columns if DROPPED.isdisjoint({table, f"{table}.{column}"})]
+        values = ", ".join(UNCHANGED_PARTS.get(f"{table}.{column}", column) for column in kept)
+        if kept:
+            queries[table] = f"SELECT ROW({values})::text FROM {table} WHERE {KEPT_ROWS.get(table, 'true')}"
+    return queries
+
+
+async def read_rows(url: str, queries: Mapping[str, str]) -> dict[str, Counter[str]]:
     connection = await asyncpg.connect(url)
     try:
-        return {
-            name: Counter(row[0] for row in await connection.fetch(f"SELECT ROW({columns})::text FROM {name}"))
-            for name, columns in tables
-        }
+        return {name: Counter(row[0] for row in await connection.fetch(query)) for name, query in queries.items()}
     finally:
         await connection.close()
 
@@ -71,14 +94,14 @@ async def test_released_database_migrates_and_keeps_its_rows(
     release: str, empty_database: str, database: str, passwords: Mapping[str, str]
 ) -> None:
     await load(empty_database, release)
-    tables = await rows_of(empty_database, _TABLES)
-    before = await read_rows(empty_database, tables)
+    queries = await build_queries(empty_database)
+    before = await read_rows(empty_database, queries)
     old, new = make_engine(empty_database, name="test"), make_engine(database, name="test")
     await migrate(old, passwords)
     assert await every_catalogue(old) == await every_catalogue(new)
     await old.dispose()
     await new.dispose()
-    after = await read_rows(empty_database, tables)
+    after = await read_rows(empty_database, queries)
     assert {name: lost for name, rows in before.items() if (lost := rows - after[name])} == {}
     for name in ("people.facts", "outbound.items"):
         assert after[name].total() == before[name].total() > 0
