@@ -96,7 +96,8 @@ def _plan_upgrade(file: Path, vpd: str, now: datetime | None) -> list["TrustPlan
     from esrbridge.folder import clock_at
     from esrbridge.upgrade.planning import plan_upgrade
 
-    return run_async(plan_upgrade(file, vpd, clock_at(now)))
+    plans: list[TrustPlan] = run_async(plan_upgrade(file, vpd, clock_at(now)))
+    return plans
 
 
 def _to_json(error: Any) -> dict[str, Any]:  # noqa: ANN401 - its class is imported lazily
