@@ -12,8 +12,9 @@ from aio_pika.exceptions import ChannelNotFoundEntity
 
 from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, MessageTooLargeError
-from shared.messaging import rabbit_legacy_queues, rabbit_link
+from shared.messaging import rabbit_link
 from shared.messaging.message import Message
+from shared.messaging.migrations import dead_letter_queues
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
 from tests.integration.messaging.queues import WAIT_SECONDS, drain, ids, topology
@@ -59,8 +60,8 @@ async def former(
     rabbitmq_url: str, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[str]:
     """A dead-letter queue as release 0.1 declared it, with 700 messages. It is deleted soon after it is empty."""
-    monkeypatch.setattr(rabbit_legacy_queues, "MIN_EMPTY_SECONDS", 1.0)
-    monkeypatch.setattr(rabbit_legacy_queues, "RECEIVE_TIMEOUT_SECONDS", 1.0)
+    monkeypatch.setattr(dead_letter_queues, "MIN_EMPTY_SECONDS", 1.0)
+    monkeypatch.setattr(dead_letter_queues, "RECEIVE_TIMEOUT_SECONDS", 1.0)
     queue = queues.queues[0]
     async with await aio_pika.connect(rabbitmq_url) as connection:
         channel = await connection.channel()
@@ -121,7 +122,7 @@ async def test_failed_carry_over_backs_off(
             assert not await broker.carry_over()
     assert len(batch_sizes) == 1
     monkeypatch.setattr(
-        rabbit_legacy_queues, "monotonic", lambda: time.monotonic() + rabbit_legacy_queues.INITIAL_BACKOFF_SECONDS
+        dead_letter_queues, "monotonic", lambda: time.monotonic() + dead_letter_queues.INITIAL_BACKOFF_SECONDS
     )
     await carry_over_all(broker)
     assert len(await drain(broker, queues.queues[0].dead, 700)) == 700
