@@ -110,6 +110,13 @@ def run_with(release, trust, command="once", *options):
     return json.loads(result.stdout)
 
 
+def list_admitted(items):
+    """Leave out of a plan's items what is on hold already, and the withdrawals that a limit will hold."""
+    over_limit = {item["person_id"] for item in items if item["kind"] == "over-limit"}
+    items = [item for item in items if item["kind"] != "withdrawal" or item["person_id"] not in over_limit]
+    return [item for item in items if "waits for approval" not in item["after"]]
+
+
 @pytest.mark.usefixtures("without_template")
 @pytest.mark.parametrize(
     ("commit", "defaults", "nights"),
@@ -134,7 +141,7 @@ def test_trust_does_what_its_plan_showed_and_ends_like_a_new_one(tmp_path_factor
         assert year.read_lms() == lms
         trust.run_nights(2)
 
-        items = [item for change in plan for item in change["items"] if "waits for approval" not in item["after"]]
+        items = list_admitted([item for change in plan for item in change["items"]])
         changed = {person for person, state in year.read_lms().items() if state != lms[person]}
         assert changed == {item["person_id"] for item in items if item["kind"] in CHANGES_IN_THE_LMS}
         newly_sent = Counter(trust.received_by_esr()) - sent
