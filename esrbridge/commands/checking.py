@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 @returns(
     note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`. With "
     "`--upgrade`, also `upgrade`: for each trust and kind of item in its plan, `vpd`, `stage`, `code`, `text`, `count` "
-    "and `items`. The code is `no-plan` if none could be made. For "
+    "and `items`. The code is `no-plan` if none could be made, and `on-hold` for a hold, whose ID is its `text`. "
+    "For "
     "trusts with their own ESR profile, also `profiles`, each with `vpd`, `profile`, `limits` and `rehearsal` (`step`, "
     "`status` and `text`)"
 )
@@ -59,6 +60,8 @@ def check(
     from esrbridge.settings.validation import validate_settings
     from shared.config.loading import read_settings
 
+    if trust and not upgrade:
+        raise typer.BadParameter("it applies only with --upgrade", param_hint="--trust")
     file = path / CONFIG if path.is_dir() else path
     with exit_on_error():
         trusts, errors = validate_settings(file, secrets=secrets)
@@ -71,6 +74,7 @@ def check(
         errors += profile.errors
         warnings += profile.warnings
     plans = _plan_upgrade(file, trust, now) if upgrade and not errors else []
+    unplanned = sum(bool(plan.problem) for plan in plans)
     if json_:
         report = {"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]}
         report |= {"profiles": [profile.to_json() for profile in profiles]} if profiles else {}
@@ -88,8 +92,9 @@ def check(
         for warning in warnings:
             typer.echo(str(replace(warning, place=f"warning: {warning.place}")))
         warning_count = f", warnings: {len(warnings)}" if warnings else ""
-        typer.echo(f"trusts: {len(trusts)}, errors: {len(errors)}{warning_count}")
-    raise typer.Exit(ATTENTION if errors or any(plan.problem for plan in plans) else SUCCESS)
+        unplanned_count = f", without a plan: {unplanned}" if unplanned else ""
+        typer.echo(f"trusts: {len(trusts)}, errors: {len(errors)}{warning_count}{unplanned_count}")
+    raise typer.Exit(ATTENTION if errors or unplanned else SUCCESS)
 
 
 def _plan_upgrade(file: Path, vpd: str, now: datetime | None) -> list["TrustPlan"]:

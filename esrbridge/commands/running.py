@@ -34,6 +34,8 @@ def migrate(
     environment or from a secret file of that name in lower case. ESRBRIDGE_ROLE_PREFIX gives a second installation on
     the same server its own roles.
 
+    Waits up to two minutes for the services of any other release to stop.
+
     Refuses roles that belong to another database on the server. One-shot folders migrate themselves.
     """
     from esrbridge.settings.passwords import read_roles, service_passwords
@@ -42,7 +44,7 @@ def migrate(
     with exit_on_error():
         url, passwords = service_passwords(os.environ)
         roles = read_roles(os.environ)
-    run_async(migrate_at(url, passwords, roles, take_over=take_over))
+    run_async(migrate_at(url, passwords, roles, take_over=take_over, report=lambda line: typer.echo(line, err=True)))
     typer.echo("the database is up to date")
 
 

@@ -18,7 +18,8 @@ from shared.db.engine import make_engine
 from shared.db.export_trust import TrustTable, get_driver, list_trust_tables
 from shared.db.migrate import read_revision, refuse_later_revisions
 from shared.db.releases import MIGRATION_PACKAGES, SERVICES
-from shared.errors import ConfigurationError
+from shared.errors import ConfigurationError, DatabaseUnavailableError
+from shared.network.tls import describe_failure
 
 _BUFFERED_PIECES: Final = 16
 
@@ -34,8 +35,11 @@ async def open_migrated_copy(url: str, vpds: Sequence[str]) -> AsyncIterator[Asy
     """Yield a temporary database with these trusts' rows after their migration. Raises ConfigurationError."""
     engine = make_engine(url, name="esrbridge-check", statement_seconds=None)
     try:
-        async with engine.connect() as connection:
-            revisions = await _read_revisions(connection)
+        try:
+            async with engine.connect() as connection:
+                revisions = await _read_revisions(connection)
+        except OSError as error:
+            raise DatabaseUnavailableError(f"the database cannot be reached ({describe_failure(error)})") from None
         async with create_scratch_database(engine, url, "plan") as scratch:
             await migrate_tables(scratch, revisions)
             async with engine.connect() as source, scratch.begin() as target:

@@ -17,6 +17,7 @@ from esrbridge.upgrade.copying import open_migrated_copy
 from esrbridge.upgrade.deriving import derive_everything
 from esrbridge.upgrade.report import TrustPlan
 from services.outbound.api.plans import describe_plan, list_masked_items
+from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.lms.directory import make_directory
 from services.outbound.model.mergers import find_partners
 from services.outbound.modes.plan import Planner
@@ -29,7 +30,7 @@ from shared.config import BridgeConfig, TrustConfig, load_config
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.lms.plan import PlanItem, PlanItemQuery
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import BridgeError, LmsMisconfiguredError
+from shared.errors import BridgeError, ConfigurationError, LmsMisconfiguredError
 from shared.messaging.memory import MemoryBroker
 from shared.settings import live_trusts
 
@@ -55,10 +56,19 @@ def _open_original(folder: Path) -> Iterator[str]:
     """Yield the URL of a folder's database, without migrating it, or else that of the services'."""
     cluster = folder / STATE / "postgres"
     if not cluster.is_dir():
-        yield administrators_url(os.environ)
+        yield _find_services_database(folder)
         return
     with lock_folder(folder), postgres(cluster, prefer_wheel=True) as server:
         yield server.url
+
+
+def _find_services_database(folder: Path) -> str:
+    try:
+        return administrators_url(os.environ)
+    except ConfigurationError as error:
+        raise ConfigurationError(
+            f"{folder} has no data to upgrade. For the services, their database is {error.sentence}"
+        ) from None
 
 
 @contextmanager
@@ -117,4 +127,5 @@ class _CopyPlanner:
             while page := await list_masked_items(connection, vpd, number, query):
                 items += page
                 query = query.model_copy(update={"after": page[-1].position})
-        return TrustPlan(vpd, plan, items, is_live=not trust.is_planning)
+        holds = [hold for hold in await TrustHolds(self._work, trust).show_all() if hold.undecided]
+        return TrustPlan(vpd, plan, items, is_live=not trust.is_planning, holds=holds)

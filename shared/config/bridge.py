@@ -145,7 +145,7 @@ class TrustConfig(MappingSet):
     """The trust's Virtual Private Database number in ESR: 3 or 4 digits. Its folder has this name."""
     name: str = ""
     """The trust's name in reports."""
-    format: int = Field(default=FORMAT, ge=FORMAT, le=FORMAT)
+    format: int = FORMAT
     """The format of these settings. Always write it: settings without it are converted from format 1, in which a trust
     is live unless it says otherwise."""
     mode: Literal["live", "plan"] = "plan"
@@ -236,6 +236,13 @@ class TrustConfig(MappingSet):
             "senders": tuple(sender.resolve_paths(folder) for sender in self.senders),
         }
         return self.model_copy(update={"profile": profile, **parts})
+
+    @field_validator("format")
+    @classmethod
+    def _check_format(cls, number: int) -> int:
+        if number != FORMAT:
+            raise ValueError(f"this release reads format {FORMAT}. See 'The format' in docs/reference/configuration.md")
+        return number
 
     @field_validator("compliance")
     @classmethod

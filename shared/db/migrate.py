@@ -5,7 +5,7 @@ the services of any other to stop.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from time import monotonic
 from typing import Final
@@ -90,7 +90,7 @@ async def _migrate_schemas(
 
 
 @asynccontextmanager
-async def _take_database(engine: AsyncEngine) -> AsyncIterator[None]:
+async def _take_database(engine: AsyncEngine, report: Callable[[str], None] = lambda _: None) -> AsyncIterator[None]:
     """Wait until nothing else uses the database. Waiters hold no transaction, which would block an index's build."""
     async with engine.connect() as holder:
         await holder.execution_options(isolation_level="AUTOCOMMIT")
@@ -101,7 +101,7 @@ async def _take_database(engine: AsyncEngine) -> AsyncIterator[None]:
         try:
             await refuse_later_revisions(holder)
             if not await is_migrated(holder):
-                await _wait_for_other_releases(holder)
+                await _wait_for_other_releases(holder, report)
             yield
         finally:
             await locks.unlock_for_session(holder, locks.MIGRATIONS)
@@ -114,11 +114,15 @@ async def refuse_later_revisions(connection: AsyncConnection) -> None:
             raise build_later_release_error("a later release")
 
 
-async def _wait_for_other_releases(connection: AsyncConnection) -> None:
+async def _wait_for_other_releases(connection: AsyncConnection, report: Callable[[str], None]) -> None:
     """Wait for other releases' services to stop. Those of this release only wait for the stamp."""
     deadline = monotonic() + STOP_TIMEOUT_SECONDS
     parameters = {"names": [f"esrbridge-{service}" for service in SERVICES], "release": RELEASE}
+    reported: Sequence[str] = ()
     while running := (await connection.scalars(_OTHER_RELEASES, parameters)).all():
+        if running != reported:
+            report(f"waiting for another release to stop: {', '.join(running)}")
+            reported = running
         if monotonic() >= deadline:
             raise DatabaseBusyError(
                 f"another release is still running: {', '.join(running)}. Nothing was changed. Stop its services and "
@@ -204,7 +208,12 @@ async def upgrade_schema(connection: AsyncConnection, schema: str, revision: str
 
 
 async def migrate_at(
-    url: str, passwords: Mapping[str, str], roles: Roles | None = None, *, take_over: bool = False
+    url: str,
+    passwords: Mapping[str, str],
+    roles: Roles | None = None,
+    *,
+    take_over: bool = False,
+    report: Callable[[str], None] = lambda _: None,
 ) -> None:
     """Migrate the database at ``url`` as an administrator. If ``roles`` is None, keep the existing roles.
 
@@ -213,7 +222,7 @@ async def migrate_at(
     """
     engine = make_engine(url, name="esrbridge-migrate", statement_seconds=None)
     try:
-        async with _take_database(engine):
+        async with _take_database(engine, report):
             async with engine.begin() as connection:
                 claimed = await claim_roles(connection, roles, take_over=take_over)
             await _migrate_schemas(engine, claimed, passwords, SERVICES)

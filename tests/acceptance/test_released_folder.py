@@ -112,6 +112,8 @@ def test_plan_shows_what_is_held_and_writes_nothing(upgrade):
     items = [item for change in upgrade.check["json"]["upgrade"] if change["vpd"] == "901" for item in change["items"]]
     writes = {item["kind"]: item["after"] for item in items if item["kind"] in WRITES}
     assert writes == dict.fromkeys(("suspension", "withdrawal"), "waits for approval")
+    holds = {change["text"] for change in upgrade.check["json"]["upgrade"] if change["code"] == "on-hold"}
+    assert holds >= {"suspensions", "esr-withdrawals", "lms-withdrawals"}
 
 
 def test_next_night_changes_nothing_in_the_lms(upgrade):

@@ -135,7 +135,7 @@ class Traffic:
         records.append(feed.person(people[0], last_name=f"Renamed {self.rounds}"))
         records += [self._build_achievement(person) for person in people]
         kind, achievement = self._build_achievement(leaver)
-        records.append((kind, achievement | {"date_from": "2026-13-45"}))
+        records.append((kind, achievement | {"date_from": "2025-12-31"}))
         self._send_feed(self.rounds, records)
         rows = [
             f"C{person},{self.vpd}-{person},BLS,2026-02-20T10:00:00+00:00,2027-02-20,BLS-1,e-Learning"
@@ -214,9 +214,9 @@ class Traffic:
 
     def _send_feed(self, number: int, records: list) -> None:
         day, full = FIRST_DAY + timedelta(days=number), not number
-        self._send(
-            feed.name(self.vpd, day, number + 1, full=full), feed.feed(self.vpd, day, number + 1, records, full=full)
-        )
+        content = feed.feed(self.vpd, day, number + 1, records, full=full)
+        faulty = content.replace(b"~20251231~", b"~20251345~")  # the writer refuses an impossible date
+        self._send(feed.name(self.vpd, day, number + 1, full=full), faulty)
 
     def _send(self, name: str, content: bytes) -> None:
         self.names.append(story.put(self.stack.folder, self.vpd, name, content).name)

@@ -27,13 +27,15 @@ class Converted:
 
     section: Any
     ignored: tuple[UnsupportedSetting, ...] = ()
-    """What the section asks for and does not get."""
+    """What its writer may expect and does not get."""
 
 
 def convert_trust(written: object) -> Converted:
     """Return a trust's section with what it left to the earlier defaults written out."""
-    if not isinstance(written, dict) or "format" in written:
+    if not isinstance(written, dict):
         return Converted(written)
+    if "format" in written:
+        return _check_converted_by_hand(written)
     section = {"format": 2, "mode": "live"} | deepcopy(written)
     version = str(section.get("defaults", _VERSIONS_OF_DEFAULTS[0]))
     if version in _VERSIONS_OF_DEFAULTS:
@@ -65,6 +67,18 @@ def convert_console(written: object) -> Converted:
         return Converted(section)
     advice = "Give each script its own token (docs/reference/access.md), and remove this setting."
     return Converted(section, (UnsupportedSetting(_SHARED_TOKEN_KEY, "the shared token makes no decisions", advice),))
+
+
+def _check_converted_by_hand(written: dict[str, Any]) -> Converted:
+    """Someone who adds ``format`` to a file may miss what else that needs."""
+    remarks = []
+    if "mode" not in written:
+        advice = "Write 'mode: plan', or 'mode: live' for a trust that was live without this key."
+        remarks.append(UnsupportedSetting("format", "there is no 'mode', so the trust is in plan mode", advice))
+    if "defaults" in written:
+        advice = "Remove it, and see 'The format' in docs/reference/configuration.md."
+        remarks.append(UnsupportedSetting("defaults", "this has no effect", advice))
+    return Converted({key: value for key, value in written.items() if key != "defaults"}, tuple(remarks))
 
 
 def _list_possibly_local(trust: TrustConfig) -> list[str]:

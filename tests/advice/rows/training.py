@@ -350,7 +350,7 @@ def requirement_of_a_job(case, trust):
     trust.run_nights()
 
 
-@row(IssueKind.ASSIGNMENTS_UNREAD)
+@row(IssueKind.ASSIGNMENTS_UNREAD, own_bridge=True)
 def plugin_that_is_out_of_date(case, trust):
     trust.settings["compliance"] = {"source": "lms"}
     trust.employ()

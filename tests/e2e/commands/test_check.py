@@ -172,3 +172,11 @@ trusts:
 
     (tmp_path / "bridge.yaml").write_text(f"{settings}    {line}\n", encoding="utf-8")
     assert "for_esr" not in run_cli("check", tmp_path).output
+
+
+@pytest.mark.parametrize(
+    ("options", "cause"), [(["--upgrade"], "no data to upgrade"), (["--trust", "991"], "--upgrade")]
+)
+def test_check_that_cannot_preview_an_upgrade_says_why(tmp_path, options, cause):
+    (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "991"}]}))
+    assert cause in run_cli("check", tmp_path, *options, code=2).stderr

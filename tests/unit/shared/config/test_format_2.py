@@ -31,13 +31,18 @@ def read(tmp_path):
         ({"lms": {"plugin": {"assign": None}}}, "live"),
         ({"defaults": "0.6"}, "live"),
         ({"defaults": "0.6", "mode": "plan"}, "plan"),
-        ({"format": 2}, "plan"),
         ({"format": 2, "mode": "live"}, "live"),
     ],
 )
-def test_live_trust_stays_live_and_a_new_one_plans(read, written, mode):
+def test_live_trust_stays_live(read, written, mode):
     settings = read(written)
     assert (settings.sections[0].trust.mode, settings.all_errors, settings.all_warnings) == (mode, (), ())
+
+
+def test_adding_only_the_format_is_warned_of(read):
+    settings = read({"format": 2, "defaults": "0.6"})
+    assert (settings.sections[0].trust.mode, settings.all_errors) == ("plan", ())
+    assert [warning.place for warning in settings.all_warnings] == ["trusts.0.format", "trusts.0.defaults"]
 
 
 @pytest.mark.parametrize(
