@@ -8,6 +8,7 @@ import yaml
 
 from esrbridge.folder import CONFIG
 from sandbox.simulate import default_mappings, simulate
+from shared.config.bridge import FORMAT
 
 
 def write_simulation(folder: Path, *, trusts: int, people: int, days: int, seed: int, start: date) -> list[str]:
@@ -22,7 +23,14 @@ def write_simulation(folder: Path, *, trusts: int, people: int, days: int, seed:
 
 def trust_section(vpd: str, name: str) -> dict[str, Any]:
     """Return a trust's section of ``bridge.yaml`` with the sandbox's mappings."""
-    return {"vpd": vpd, "name": name, "profile": "esr-cstf", "mappings": default_mappings()}
+    return {
+        "vpd": vpd,
+        "name": name,
+        "format": FORMAT,
+        "mode": "live",
+        "profile": "esr-cstf",
+        "mappings": default_mappings(),
+    }
 
 
 def write_config(folder: Path, trusts: list[dict[str, Any]], **sections: object) -> None:

@@ -19,7 +19,6 @@ from esrbridge.reports.starters import print_figures
 from esrbridge.simulation import trust_section, write_config
 from sandbox.hospital.structure import MEDICINE_ID
 from sandbox.hospital.training import build_compliance_settings
-from shared.config.bridge import FORMAT
 from shared.contracts.reporting import starters
 
 STARTER_PERIODS: Final = ((date(2026, 1, 1), date(2026, 3, 3)), (date(2026, 4, 1), date(2026, 4, 30)))
@@ -32,8 +31,6 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     Raises ConfigurationError.
     """
     settings = {
-        "format": FORMAT,
-        "mode": "live",
         "lms": {"driver": "sandbox", "url": f"{IN_PROCESS}{LMS_STATE}"},
         "compliance": build_compliance_settings(),
     }

@@ -46,6 +46,7 @@ def test_early_class_renews_until_its_register_is_corrected(trust):
     learner, first, early = trust.account(person), trust.ago(300), trust.ago(3)
     trust.run_nights()
     trust.lms.complete_course(learner, "RESUS", first, "class")
+    trust.run_nights()
     trust.lms.study(learner, "RESUS", early, "class")
     trust.run_nights(2)
     assert trust.lms.certified_on(learner, "RESUS") == early

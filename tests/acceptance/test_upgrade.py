@@ -135,7 +135,8 @@ def test_reopened_account_of_a_merged_record_waits_for_approval(upgraded):
     trust.run_nights(2)
     assert trust.lms.account(key) == before
 
-    (hold,) = trust.run("approvals list", "--json")["holds"]
-    trust.run("approvals approve", "repairs", "--checksum", hold["checksum"], "--why", "a duplicate", "--json")
+    holds = {hold["id"]: hold["checksum"] for hold in trust.run("approvals list", "--json")["holds"]}
+    assert holds.keys() == {"repairs", "assignment-removals"}
+    trust.run("approvals approve", "repairs", "--checksum", holds["repairs"], "--why", "a duplicate", "--json")
     trust.run_nights()
     assert (trust.lms.account(key).suspended, trust.lms.account(key).username) == (True, key)

@@ -102,6 +102,8 @@ OTHER_REFUSALS = [code for code in RecordCode if code not in ("B203", "B206", "B
 # For each row of the page: cases, each a list of table rows, that put a trust into the state.
 FALSE_RECORD = {"source": "esr", "key": "1", "day": "2026-03-01", "is_mapping": False}
 
+COPIES = [{"certification": "FIRE", "completed_on": "2026-01-05"}]
+
 EXAMPLES = {
     "file: not arrived on its day": [[("ingest.alarms", {"kind": "late", "subject": "2026-03-19"})]],
     "file: none for days": [[("ingest.alarms", {"kind": "silent", "subject": "2026-03-13T06:00:00"})]],
@@ -221,8 +223,17 @@ EXAMPLES = {
         ]
     ],
     "training: corrected or removed in ESR, but still in the LMS": [
-        [account(), ("outbound.deliveries", {"content": {"achieved_on": "2026-01-05"}} | columns)]
-        for columns in ({"state": "withdrawn", "there": True}, {"state": "delivered", "code": "cannot-withdraw"})
+        [account(), ("outbound.deliveries", {"content": {"achieved_on": "2026-01-05"}, "there": True} | columns)]
+        for columns in (
+            {"state": "withdrawn", "ended": "reported", "written": COPIES},
+            {
+                "state": "delivered",
+                "ended": "withdrawn",
+                "code": "cannot-withdraw",
+                "written": COPIES,
+                "retired": COPIES,
+            },
+        )
     ],
     "training: in conflict between ESR and the LMS": [
         [("outbound.training_history", {"completions": [], "conflicts": [{"code": "echoed", "key": "1"}]})]
@@ -318,7 +329,6 @@ TESTED_WITH_SERVICES = {
     "LMS: its plugin reports a problem, or resets wait for approval": "tests/acceptance/moodle/test_health.py",
     "completion: its file not written in time": "tests/service/test_metrics.py",
     "training: mapped by an edit of the settings that fails the checks": "tests/service/competency/",
-    "trust: assigns people as before 0.4, and has not chosen": "tests/acceptance/test_released_folder.py",
     "training: of a national competence that the framework does not know": "tests/acceptance/test_framework.py",
     "trust: errors in its settings": "tests/service/test_settings_replicas.py",
     "trust: its profile is invalid or lacks a fact": "tests/e2e/test_own_profile.py",
@@ -326,7 +336,6 @@ TESTED_WITH_SERVICES = {
     "post: unreadable, missing, or without its holder or manager": "tests/dialects/test_posts.py",
     "trust: paused or handed over": "tests/acceptance/test_moving.py",
     "trust: removed from the settings": "tests/service/test_settings_replicas.py",
-    "service: an earlier release has run beside this one for long": "tests/service/test_settings_replicas.py",
     "trust: a notification is refused": "tests/service/console/",
 }
 

@@ -456,7 +456,7 @@ def test_once_on_simulated_files_accounts_for_every_line_and_error(
 
     assert [file["adds_up"] for trust in trusts for file in trust["files"]] == [True] * 6
     assert sum(sum(trust["dead_letters"].values()) for trust in trusts) == faulty
-    assert simulated.once["exit"] == int(faulty > 0)
+    assert (simulated.once["exit"], faulty > 0) == (0, True)  # failed records are a task, and no incident
 
 
 def test_help_works_as_a_process_and_lists_the_commands() -> None:

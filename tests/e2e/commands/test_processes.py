@@ -6,7 +6,7 @@ process that has imported everything.
 
 import pytest
 
-from esrbridge.cli import ALIASES, COMMANDS
+from esrbridge.cli import COMMANDS
 from tests.e2e import story
 from tests.e2e.trusts import (
     FILES_LMS,
@@ -84,7 +84,6 @@ def test_every_command_module_has_a_case():
     modules = {name: path.partition(".")[0] for name, path in COMMANDS.items()}
     names = []
     for command, _, _ in CASES:
-        first, *rest = command.split()
-        words = [*ALIASES.get(first, first).split(), *rest]
+        words = command.split()
         names += [" ".join(words[:length]) for length in (1, 2, 3)]
     assert {modules[name] for name in names if name in modules} == set(modules.values())

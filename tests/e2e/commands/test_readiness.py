@@ -151,7 +151,15 @@ def test_mappings_are_exported_by_name(base):
 
 
 @pytest.mark.parametrize(
-    "command", ["once", "console", "plan", "apply --stage accounts --why x", "go-live start --why x", "init --sample"]
+    "command",
+    [
+        "once",
+        "console",
+        "go-live plan",
+        "go-live apply --stage accounts --why x",
+        "go-live start --why x",
+        "init --sample",
+    ],
 )
 def test_the_folder_cannot_go_live(base, command):
     assert "run 'esrbridge init' with a new folder" in run_cli(*command.split(), base / "report", code=2).stderr

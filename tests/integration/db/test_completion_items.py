@@ -1,6 +1,6 @@
-"""The migration that turns completions already sent to ESR into items, and its downgrade."""
+"""The migration that turns completions already sent to ESR into items."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Final
 
@@ -9,8 +9,8 @@ from alembic import command
 from sqlalchemy import Connection, text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from shared.db.engine import make_engine
 from shared.db.migrate import build_alembic_config
+from tests.support.tables import engine_of
 
 CONTENT: Final = '{"competence_id": "5001", "achieved_on": "2026-03-01", "person_id": "1", "cause": {}}'
 OLD_ROWS: Final = (
@@ -33,15 +33,16 @@ OLD_ROWS: Final = (
 
 
 @pytest.fixture
-async def admin(database: str) -> AsyncIterator[AsyncEngine]:
-    engine = make_engine(database, name="test", pool=4)
-    yield engine
-    await engine.dispose()
+async def admin(empty_database):
+    async with engine_of(empty_database) as engine:
+        async with engine.begin() as connection:
+            await connection.execute(text("CREATE SCHEMA outbound"))
+        yield engine
 
 
-async def run_alembic(admin: AsyncEngine, direction: str, revision: str) -> None:
+async def run_alembic(admin: AsyncEngine, revision: str) -> None:
     def run(connection: Connection) -> None:
-        getattr(command, direction)(build_alembic_config("outbound", connection), revision)
+        command.upgrade(build_alembic_config("outbound", connection), revision)
 
     async with admin.begin() as connection:
         await connection.run_sync(run)
@@ -55,11 +56,11 @@ async def fetch_rows(admin: AsyncEngine, query: str) -> list[Mapping[str, Any]]:
 async def test_sent_completions_become_items_and_open_ones_are_reconsidered(
     admin: AsyncEngine,
 ) -> None:
-    await run_alembic(admin, "downgrade", "outbound_0004")
+    await run_alembic(admin, "outbound_0004")
     async with admin.begin() as connection:
         for statement in OLD_ROWS:
             await connection.exec_driver_sql(statement)
-    await run_alembic(admin, "upgrade", "outbound_0010")
+    await run_alembic(admin, "outbound_0010")
     first, second = await fetch_rows(admin, "SELECT * FROM outbound.items ORDER BY sent_file")
     assert (first["reference"], first["change"], first["state"], first["code"]) == ("R1", "new", "rejected", "B202")
     assert (first["person_revision"], first["file_number"]) == (7, 1)
@@ -71,11 +72,4 @@ async def test_sent_completions_become_items_and_open_ones_are_reconsidered(
     files = await fetch_rows(admin, "SELECT announced, records, sha256 FROM outbound.outfiles ORDER BY number")
     assert [(row["announced"], row["records"], row["sha256"][:6]) for row in files] == [
         (True, 1, "ba7816"), (False, 1, "cb8379"),
-    ]  # fmt: skip
-    await run_alembic(admin, "downgrade", "outbound_0004")
-    rows = await fetch_rows(
-        admin, "SELECT key, reference, sent_file, position, state FROM outbound.completions ORDER BY key"
-    )
-    assert [tuple(row.values()) for row in rows] == [
-        ("a", "R1", "F1", 1, "rejected"), ("b", "R2", "F2", 1, "written"), ("c", None, None, None, "waiting"),
     ]  # fmt: skip

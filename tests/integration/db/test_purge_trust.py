@@ -51,7 +51,7 @@ async def count_rows(admin: AsyncEngine, vpd: str) -> int:
 
 async def run_forget(database: str, *options: str) -> Result:
     env = {"ESRBRIDGE_ADMIN_DATABASE_URL": database}
-    return await asyncio.to_thread(run_cli, "forget", LEFT, *options, code=None, env=env)
+    return await asyncio.to_thread(run_cli, "admin", "forget", LEFT, *options, code=None, env=env)
 
 
 async def test_all_rows_of_a_trust_that_has_left_are_removed_and_none_of_another(

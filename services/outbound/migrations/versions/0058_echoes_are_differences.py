@@ -22,7 +22,8 @@ INSERT INTO outbound.differences (vpd, person_id, id, code, change, facts, state
 VALUES (:vpd, :person_id, :id, :code, jsonb_build_object(
     'person_id', CAST(:person_id AS text), 'code', CAST(:code AS text), 'kind', 'certification',
     'reference', CAST(:certification AS text), 'completed_on', CAST(:achieved_on AS text),
-    'source_key', CAST(:key AS text)), :facts, 'conflict', now(), false, 0, '')
+    'lms_completed_on', '', 'source_person_id', '', 'source_key', CAST(:key AS text)),
+    :facts, 'conflict', now(), false, 0, '')
 """
 KEEP_ACCEPTANCE = """
 UPDATE outbound.accepted_differences SET id = :id, facts = :facts WHERE vpd = :vpd AND person_id = :person_id
