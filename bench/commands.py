@@ -40,6 +40,8 @@ class Side:
         self._trust = Trust(folder, stack.enter_context(open_simulated_site(folder, clock)), clock)
         self._people = [self._trust.employ() for _ in range(PEOPLE)]
         self._trust.write_settings()
+        settings = self._trust.folder / "bridge.yaml"
+        settings.write_text(settings.read_text().replace("  format: 2\n", ""))  # a baseline refuses the key
         for _ in range(2):
             self._start_night()
             self._run("once", counts=False)

@@ -135,7 +135,8 @@ class Deployment:
         if name not in self.ports:
             (self.ports[name],) = free_ports(1)
         environment = os.environ | self._environment(service, name) | dict(settings)
-        command = ["-m", "esrbridge.cli", "admin", "serve", service]
+        group = [] if self.release else ["admin"]  # the baselines before 0.3 have no groups
+        command = ["-m", "esrbridge.cli", *group, "serve", service]
         if module:
             command = ["-P", str(import_module(module).__file__), service]
         python = sys.executable
