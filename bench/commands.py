@@ -18,6 +18,8 @@ from statistics import median
 from tempfile import TemporaryDirectory
 from typing import Final
 
+import yaml
+
 from bench.release import REPO_ROOT, prepare_release
 from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.simulated_totara import open_simulated_site
@@ -40,8 +42,10 @@ class Side:
         self._trust = Trust(folder, stack.enter_context(open_simulated_site(folder, clock)), clock)
         self._people = [self._trust.employ() for _ in range(PEOPLE)]
         self._trust.write_settings()
-        settings = self._trust.folder / "bridge.yaml"
-        settings.write_text(settings.read_text().replace("  format: 2\n", ""))  # a baseline refuses the key
+        path = self._trust.folder / "bridge.yaml"
+        settings = yaml.safe_load(path.read_text())
+        del settings["trusts"][0]["format"]  # a baseline refuses the key
+        path.write_text(yaml.safe_dump(settings))
         for _ in range(2):
             self._start_night()
             self._run("once", counts=False)
