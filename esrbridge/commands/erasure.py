@@ -184,7 +184,8 @@ def retention(
 ) -> None:
     """Show what the trust's retention periods, or the given ones, would remove now and within 30 days.
 
-    Nothing is changed. The exit code is 1 if an earlier erasure has not finished, or has to be applied again.
+    Nothing is changed. The exit code is 1 if an earlier erasure has not finished, or has to be applied again. An
+    auditor or approver gets the counts without person IDs.
     """
 
     async def read(session: "Session") -> "RetentionReport":
@@ -203,7 +204,7 @@ def retention(
     else:
         lines = [*_describe_retention(report), *_describe_unfinished(report.unfinished, target, limit)]
         print_lines([*lines, "Nothing was changed."])
-    raise typer.Exit(ATTENTION if report.unfinished or "restored" in report.recorded.values() else SUCCESS)
+    raise typer.Exit(ATTENTION if report.unfinished_count or report.restored_count else SUCCESS)
 
 
 def _describe_retention(report: "RetentionReport") -> list[str]:
@@ -226,6 +227,10 @@ def _describe_retention(report: "RetentionReport") -> list[str]:
     for state, label in _RECORD_LINES.items():
         if person_ids := [person_id for person_id, value in report.recorded.items() if value == state]:
             lines.append(f"{label}: {', '.join(person_ids)}")
+    if report.restored_count and not report.recorded:
+        lines.append(f"{_RECORD_LINES['restored']}: {report.restored_count}")
+    if report.unfinished_count and not report.unfinished:
+        lines.append(f"Unfinished erasures: {report.unfinished_count}")
     return lines
 
 

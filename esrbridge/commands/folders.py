@@ -67,7 +67,7 @@ def status(
     For a folder, prints the report of the last `once`, without files that have arrived since. It needs attention
     if no run has finished for 26 hours and a scheduled step has waited that long. For a URL, lists the
     issues of all services; the exit code is 1 if any needs attention or a service does not respond. A URL without
-    --trust needs the shared token, and also lists trusts that are not served and the installation's own issues.
+    --trust lists all of the token's trusts, served or not. A token for "*" also gets the installation's own issues.
     Like other commands, it first migrates a folder from an earlier release.
     """
     from esrbridge.targets.address import is_url

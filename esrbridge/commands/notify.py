@@ -29,7 +29,7 @@ def send_test(
 ) -> None:
     """Send a test message to each of a trust's channels. The exit code is 1 if any fails or none is configured.
 
-    With a running console, --hosting needs the shared token.
+    With a running console, --hosting needs an operator's token for the trust "*".
     """
     if hosting and trust:
         raise typer.BadParameter("use --trust or --hosting, not both")

@@ -25,6 +25,7 @@ def render_http(documents: Mapping[str, Json]) -> str:
     """Return the page, given each service's OpenAPI document."""
     blocks = [
         "Send tokens as `Authorization: Bearer TOKEN`. [access.md](access.md) explains them.",
+        "A route without a VPD needs the role for the trust `*`, but `GET /v1/needs` lists any token's own trusts.",
         render_table(("Caller", "Meaning"), _CALLERS),
     ]
     for service, document in documents.items():
@@ -54,7 +55,7 @@ def _describe_callers(service: str, method: str, path: str) -> str:
         if (operation.method, operation.path.replace(":path", "")) == (method, path)
     ]
     operation = next(operation for name in (service, "") for operation in found if operation.service == name)
-    is_offered = service in (operation.service, "console") and "{vpd}" in path
+    is_offered = service in (operation.service, "console")
     roles = _list_roles(operation.right) if is_offered else []
     callers = [format_codes(roles)] if roles else []
     if not operation.is_decision and (service != "console" or operation.right in rights.SHARED_TOKEN_RIGHTS):

@@ -7,6 +7,8 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention
+from services.console.web.access.api_caller import caller_may
+from shared.contracts.rights import Right
 from shared.contracts.staff import erasure as contract
 from shared.network.service_client import ServiceError
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
@@ -40,9 +42,13 @@ def make_erasure_router(requests: ErasureRequests, retention: Retention) -> APIR
 
     @handle(router, contract.PREVIEW_RETENTION)
     async def preview_retention(vpd: Vpd, query: contract.RetentionQuery) -> contract.RetentionReport:
-        """Count what the trust's retention periods, or the given ones, would remove now. Nothing is changed."""
+        """Count what the trust's retention periods, or the given ones, would remove now. Nothing is changed.
+
+        Only a role that may see a person's data gets person IDs.
+        """
         with _require_all_services():
-            return await retention.preview(vpd, query)
+            report = await retention.preview(vpd, query)
+        return report if caller_may(vpd, Right.PERSON) else report.without_people()
 
     return router
 

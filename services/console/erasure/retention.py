@@ -112,6 +112,8 @@ class Retention:
             coming_count=len(due.coming),
             held=len(due.people) - len(await self._admit(vpd, due, is_preview=True)),
             recorded=dict(sorted(recorded.items())[: query.limit]),
+            unfinished_count=len(unfinished),
+            restored_count=list(recorded.values()).count("restored"),
         )
 
     def _get_settings(self, vpd: str) -> RetentionSettings:

@@ -4,8 +4,10 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes, list_lasting
+from services.console.web.access.api_caller import caller_may
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
+from shared.contracts.rights import Right
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
@@ -44,12 +46,12 @@ def make_attention_router(
 
     @handle(router, contract.GET_ALL_ATTENTION)
     async def list_for_all_trusts() -> dict[str, contract.TrustAttention]:
-        """List issues by VPD, including unserved trusts. Issues with no trust are listed under an empty key."""
+        """List issues by VPD, for the token's trusts, served or not. An empty key has the installation's, for ``*``."""
         async with context.work.reading() as connection:
             own_issues = await read_own_issues(connection, context.config.trusts, context.work.clock.now())
             report = await collect_issues(client, own_issues, connection, context.config.trusts, in_folder=in_folder)
         vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
-        return {vpd: await describe(report, vpd) for vpd in sorted(vpds)}
+        return {vpd: await describe(report, vpd) for vpd in sorted(vpds) if caller_may(vpd, Right.SEE)}
 
     @handle(router, contract.GET_ATTENTION)
     async def list_for_trust(vpd: Vpd) -> contract.TrustAttention:

@@ -1,7 +1,7 @@
 """HTTP contract of erasure and retention. The console takes the requests, and asks the other services first."""
 
 from datetime import date
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field
 
@@ -150,6 +150,7 @@ class RetentionReport(ResponseModel):
     ``person_ids`` and ``postponed`` are samples. ``unfinished`` lists the services that each earlier erasure waits for.
     ``coming`` is a sample of the ``coming_count`` people due within 30 days, with their days. ``held`` is the number of
     people who are not erased because they are too many. ``recorded`` is as ``RestoredPeople.states``.
+    ``unfinished_count`` and ``restored_count`` count the erasures that have not finished, or must be applied again.
     """
 
     days: dict[str, int | None]
@@ -161,6 +162,14 @@ class RetentionReport(ResponseModel):
     coming_count: int = 0
     held: int = 0
     recorded: dict[str, str] = Field(default_factory=dict)
+    unfinished_count: int = 0
+    restored_count: int = 0
+
+    def without_people(self) -> Self:
+        """Return only the periods and the counts."""
+        return self.model_copy(
+            update={"person_ids": [], "postponed": {}, "unfinished": {}, "coming": {}, "recorded": {}}
+        )
 
 
 CHECK_ERASURE: Final = Operation("", "GET", f"{TRUST}/erasure/check", PeopleQuery, ServiceCheck, slow=True)
@@ -197,7 +206,7 @@ READMIT_PERSON: Final = Operation(
 )
 GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress, right=Right.PERSON)
 PREVIEW_RETENTION: Final = Operation(
-    "console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True, right=Right.PERSON
+    "console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True, right=Right.SETTINGS
 )
 
 COMMANDS: Final = (

@@ -13,6 +13,7 @@ REPORT = RetentionReport(
     person_ids=[],
     postponed={},
     unfinished={"7000001": ["ingest", "outbound"], "7000002": ["people"]},
+    unfinished_count=2,
 )
 
 

@@ -7,12 +7,19 @@ from typing import Final
 
 from fastapi import HTTPException, Request
 
+from services.console.web.access.api_caller import use_grants
 from services.console.web.access.oidc import read_client_secret
-from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Caller, create_caller
+from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Caller, create_caller, grants_right
 from shared.common.credentials import CONSOLE_TOKEN, SHARED_TOKEN, use_credential
 from shared.config.console import EVERY_TRUST, ConsoleSettings, ServiceToken, TokenGrant
 from shared.config.secret_file import MIN_TOKEN_CHARACTERS
-from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
+from shared.contracts.administration.console import (
+    ACKNOWLEDGE_ISSUE,
+    GET_ALL_ATTENTION,
+    GET_ATTENTION,
+    GET_CALLER,
+    UNACKNOWLEDGE_ISSUE,
+)
 from shared.contracts.operation import AnyOperation
 from shared.contracts.reporting.board import LIST_MONTH_ENDS
 from shared.contracts.rights import Right
@@ -33,8 +40,11 @@ from shared.settings.service_faults import ServiceFault
 _FALSE: Final = ("false", "0", "no", "off", "n", "f")
 _SAME_FOR_ALL_ORGANISATIONS: Final = (LIST_MONTH_ENDS,)
 """Operations that a manager may call although they have no ``within``."""
-_ALSO_FOR_UNSERVED_TRUSTS: Final = (ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE)
-"""A trust that was removed or paused still has an issue, which someone must be able to acknowledge."""
+_ALSO_FOR_UNSERVED_TRUSTS: Final = (GET_ATTENTION, GET_CALLER, ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE)
+"""A trust that was removed or paused still has an issue, which someone must be able to see and acknowledge."""
+_FILTERED_BY_TRUST: Final = (GET_ALL_ATTENTION,)
+"""Operations without a VPD whose handlers leave out the trusts that the caller may not see."""
+_INSTALLATION: Final = ""
 
 _NO_ROLE: Final = (
     "this token has no role at this trust, or the bridge does not serve the trust. A new trust is not served while "
@@ -115,25 +125,37 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
             rights.append(operation.reveal_right)
         supplied: dict[str, str] = {}
         for right in rights:
-            if caller is not None:
+            if client is not None and not vpd:
+                supplied |= _check_without_trust(client, right, operation)
+            elif caller is not None:
                 supplied |= _check_caller(caller, vpd, right, operation, fields)
             elif right not in SHARED_TOKEN_RIGHTS:
                 raise _create_forbidden_error(right)
         if caller is None and operation.is_decision:
             raise create_shared_token_error()
         credential = SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who
-        with use_credential(credential), supply_fields(operation, supplied):
+        grants = client.grants if client else None
+        with use_credential(credential), use_grants(grants), supply_fields(operation, supplied):
             yield
 
     return check
+
+
+def _check_without_trust(client: ApiClient, right: Right, operation: AnyOperation) -> dict[str, str]:
+    """Raise 403 unless the client may make a request that names no trust. Return the fields that identify it."""
+    if operation in _FILTERED_BY_TRUST:
+        if not any(grants_right(client.grants, grant.trust, right) for grant in client.grants):
+            raise _create_forbidden_error(right, "at some trust")
+    elif not grants_right(client.grants, _INSTALLATION, right):
+        raise _create_forbidden_error(right, f"for the trust '{EVERY_TRUST}'")
+    # A command asks for its token's name at a trust, so here it cannot know it.
+    return {"who": client.caller.who} if "who" in operation.fields else {}
 
 
 def _check_caller(
     caller: Caller, vpd: str, right: Right, operation: AnyOperation, fields: Mapping[str, object]
 ) -> dict[str, str]:
     """Raise 403 unless the caller may make the request. Return the fields that limit it to what they may see."""
-    if not vpd:
-        raise HTTPException(403, "a console token works on one trust at a time. Name it, for example with --trust")
     if vpd not in caller.roles:
         raise HTTPException(403, _NO_ROLE)
     if not caller.may(vpd, right):
@@ -163,7 +185,7 @@ async def _read_fields(request: Request, operation: AnyOperation) -> Mapping[str
     return body if isinstance(body, dict) else {}
 
 
-def _create_forbidden_error(right: Right) -> HTTPException:
+def _create_forbidden_error(right: Right, where: str = "at this trust") -> HTTPException:
     roles = " or ".join(role for role, granted in ROLES.items() if right in granted)
-    needed = f". It needs the role {roles} at this trust" if roles else ""
+    needed = f". It needs the role {roles} {where}" if roles else ""
     return HTTPException(403, f"this token does not have permission for this request{needed}")

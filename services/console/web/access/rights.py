@@ -102,6 +102,11 @@ def create_caller(who: str, name: str, grants: Sequence[TokenGrant], every_trust
     return Caller(who, name, roles, organisations)
 
 
+def grants_right(grants: Sequence[TokenGrant], vpd: str, right: Right) -> bool:
+    """Whether grants give a right in a whole trust, served or not. Only ``*`` covers the empty VPD."""
+    return create_caller("", "", grants, [vpd]).organisations_for(vpd, right) is None
+
+
 def resolve_grants(
     grants: Iterable[tuple[str, Iterable[RoleName]]], every_trust: Iterable[str]
 ) -> dict[str, frozenset[RoleName]]:

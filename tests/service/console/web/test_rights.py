@@ -1,7 +1,9 @@
 """Every console route requires a right, and callers can reach only what their rights allow."""
 
 from collections.abc import AsyncIterator, Mapping
+from datetime import date
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import httpx2
 import pytest
@@ -9,14 +11,16 @@ from fastapi import Depends, FastAPI
 from starlette.applications import Starlette
 from starlette.routing import Mount, Route
 
+from services.console.erasure.retention import Retention
 from services.console.main import build
 from services.console.web.access.guard import ApiClient, api_guard
-from services.console.web.access.rights import ROLES, Caller, OpenAccess
+from services.console.web.access.rights import ROLES, Caller, OpenAccess, create_caller
 from services.console.web.app import PAGES
 from services.console.web.headers import SecurityHeaders
 from shared.catalogue import list_operations
-from shared.config.console import RoleName
+from shared.config.console import RoleName, TokenGrant
 from shared.contracts.rights import Right
+from shared.contracts.staff.erasure import RetentionReport
 from shared.messaging.memory import MemoryBroker
 from shared.platform.service.component import Context
 from tests.service.conftest import Serve
@@ -146,8 +150,6 @@ async def test_the_trust_switcher_offers_only_trusts_with_a_role(site: ConsoleRi
 
 # --- machines ---------------------------------------------------------------------------------------------------
 
-ROBOT = Caller("robot", "robot", {"991": frozenset({"operator"}), "992": frozenset({"viewer"})})
-
 
 @pytest.mark.parametrize(
     ("method", "path", "status"),
@@ -177,11 +179,46 @@ async def test_api_client_cannot_act_under_another_name(site: ConsoleRig) -> Non
 
 async def test_refusal_says_that_the_trust_is_missing_or_may_not_be_served(site):
     async with robot_client(site) as client:
-        for_all = await client.get("/v1/needs")
         unknown = await client.get("/v1/trusts/123/needs")
-    assert (for_all.status_code, unknown.status_code) == (403, 403)
-    assert "--trust" in for_all.text
+    assert unknown.status_code == 403
     assert "esrbridge check" in unknown.text
+
+
+@pytest.mark.parametrize(
+    ("grants", "listed", "hosting_test"),
+    [
+        ({"*": "operator"}, {"991", "992"}, 200),
+        ({"*": "viewer"}, {"991", "992"}, 403),
+        ({"991": "operator", "992": "operator"}, {"991", "992"}, 403),
+        ({"992": "viewer", "991": "help desk"}, {"992"}, 403),
+        ({"*": "help desk"}, None, 403),
+    ],
+)
+async def test_routes_without_a_trust_follow_the_grants(site, grants, listed, hosting_test):
+    async with robot_client(site, grants) as client:
+        status = await client.get("/v1/needs")
+        sent = await client.post("/v1/notices/test", json={"who": "a login name", "why": "a test"})
+    assert (set(status.json()) - {""} if status.is_success else None) == listed
+    assert "*" in grants or "" not in status.json()
+    assert sent.status_code == hosting_test
+
+
+@pytest.mark.parametrize(("role", "person_ids"), [("auditor", []), ("operator", ["9000007"])])
+async def test_retention_lists_people_only_to_a_role_that_may_see_them(site, monkeypatch, role, person_ids):
+    report = RetentionReport(
+        days={"leavers_days": 30},
+        counts={"leavers": 1},
+        person_ids=["9000007"],
+        postponed={"9000007": "a reason"},
+        unfinished={"9000007": ["people"]},
+        coming={"9000007": date(2026, 3, 1)},
+        recorded={"9000007": "restored"},
+    )
+    monkeypatch.setattr(Retention, "preview", AsyncMock(return_value=report))
+    async with robot_client(site, {"991": role}) as client:
+        response = await client.get("/v1/trusts/991/retention")
+    assert (response.json()["counts"], response.json()["person_ids"]) == ({"leavers": 1}, person_ids)
+    assert ("9000007" in response.text) == bool(person_ids)
 
 
 async def test_shared_token_can_neither_replay_nor_approve(serve: Serve) -> None:
@@ -194,7 +231,7 @@ async def test_shared_token_can_neither_replay_nor_approve(serve: Serve) -> None
     assert (refused.status_code, refused.headers["www-authenticate"]) == (401, "Bearer")
 
 
-def robot_client(site: ConsoleRig) -> httpx2.AsyncClient:
+def robot_client(site: ConsoleRig, roles: Mapping[str, RoleName] | None = None) -> httpx2.AsyncClient:
     """Return a client for a console API that has one API client configured."""
     component = build(
         Context(
@@ -209,7 +246,12 @@ def robot_client(site: ConsoleRig) -> httpx2.AsyncClient:
         )
     )
     app = FastAPI()
-    check = api_guard("", [ApiClient("a robot's token", ROBOT)])
+    grants = [
+        TokenGrant(trust=trust, roles=(role,))
+        for trust, role in (roles or {"991": "operator", "992": "viewer"}).items()
+    ]
+    caller = create_caller("robot", "A robot", grants, ["991", "992"])
+    check = api_guard("", [ApiClient("a robot's token", caller, grants)])
     app.include_router(component.router, dependencies=[Depends(check)])
     return httpx2.AsyncClient(
         transport=httpx2.ASGITransport(app), base_url="http://x", headers=bearer("a robot's token")
