@@ -5,9 +5,9 @@ from contextlib import contextmanager
 
 from fastapi import APIRouter, Depends, HTTPException
 
+from services.console.api_caller import caller_may
 from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention
-from services.console.web.access.api_caller import caller_may
 from shared.contracts.rights import Right
 from shared.contracts.staff import erasure as contract
 from shared.network.service_client import ServiceError

@@ -2,9 +2,9 @@
 
 from fastapi import APIRouter, Depends, HTTPException
 
+from services.console.api_caller import caller_may
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes, list_lasting
-from services.console.web.access.api_caller import caller_may
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
 from shared.contracts.rights import Right

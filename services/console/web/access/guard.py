@@ -3,11 +3,12 @@
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from fastapi import HTTPException, Request
 
-from services.console.web.access.api_caller import use_grants
+from services.console.api_caller import use_rights
 from services.console.web.access.oidc import read_client_secret
 from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Caller, create_caller, grants_right
 from shared.common.credentials import CONSOLE_TOKEN, SHARED_TOKEN, use_credential
@@ -134,8 +135,8 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
         if caller is None and operation.is_decision:
             raise create_shared_token_error()
         credential = SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who
-        grants = client.grants if client else None
-        with use_credential(credential), use_grants(grants), supply_fields(operation, supplied):
+        token_rights = partial(grants_right, client.grants) if client else None
+        with use_credential(credential), use_rights(token_rights), supply_fields(operation, supplied):
             yield
 
     return check
