@@ -22,6 +22,7 @@ from esrbridge.commands.options import (
 from esrbridge.commands.plan import Wait
 from esrbridge.exit_codes import SUCCESS
 from shared.contracts.lms.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
+from shared.contracts.personal import is_withheld
 from shared.contracts.training import recalls
 from shared.errors import BridgeError, DecisionError
 
@@ -123,6 +124,8 @@ async def _fetch_recalls(session: "Session") -> "list[Hold]":
 async def _fetch_all_pages(session: "Session", hold_id: str, *, reveal: bool) -> "HoldDetails":
     operation = recalls.GET_HOLD if hold_id.startswith(recalls.HOLD_PREFIX) else GET_HOLD
     page = first = await session.call(operation.at(hold_id), reveal=reveal, limit=MAX_CHANGES)
+    if is_withheld(first, "changes"):
+        return first
     changes = list(first.changes)
     while page.next:
         page = await session.call(operation.at(hold_id), reveal=reveal, limit=MAX_CHANGES, after=page.next)

@@ -19,6 +19,7 @@ from esrbridge.commands.options import (
 )
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.command import Table
+from shared.contracts.personal import is_withheld
 from shared.contracts.reporting import lms_comparison as contract
 from shared.formats.spreadsheets import write_csv, write_xlsx
 
@@ -36,7 +37,7 @@ _TEXT: Final = (
     lambda report: _describe_figure("The LMS", report["lms"]),
     Table({"Cause": "{cause}", "People": "{people:,}", **_CHANGES, "Meaning": "{meaning}"}, of="steps"),
     lambda report: _describe_figure("The bridge", report["bridge"]),
-    Table(_ROW_COLUMNS | _CHANGES, of="rows"),
+    Table(_ROW_COLUMNS | _CHANGES, of="rows", is_personal=True),
     lambda report: report["notes"],
 )
 
@@ -84,7 +85,7 @@ def differences(
 
 def _save_report(report: contract.LmsComparison, output: Path) -> None:
     is_csv = output.suffix.lower() == ".csv"
-    sheets = contract.build_sheets(report, has_people=True, is_csv=is_csv)
+    sheets = contract.build_sheets(report, has_people=not is_withheld(report, "rows"), is_csv=is_csv)
     if is_csv:
         save_file(output, write_csv([sheets[0].headings, *sheets[0].rows]).encode("utf-8-sig"))
     else:

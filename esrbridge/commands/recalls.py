@@ -21,6 +21,7 @@ from esrbridge.commands.options import (
 )
 from shared.common.counts import format_count
 from shared.contracts.command import Table, Text
+from shared.contracts.personal import WITHHELD_NOTE, is_withheld
 from shared.contracts.training.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
 from shared.errors import ConfigurationError
 
@@ -44,6 +45,7 @@ _TEXT: Final[Text] = (
             "Left": "{left_on}",
         },
         of="rows",
+        is_personal=True,
         empty="This list is empty.",
     ),
     *(f"[{label} (--list {name}): {{counts.{name}:,}}]" for name, label in LIST_LABELS.items()),
@@ -79,6 +81,8 @@ def show(
         return
     sheet = build_sheet(recall.rows)
     with exit_on_error():
+        if is_withheld(recall, "rows"):
+            raise ConfigurationError(f"{WITHHELD_NOTE} Leave out --output")
         save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
     typer.echo(f"{output}: {format_count(len(recall.rows), 'row')}")
 

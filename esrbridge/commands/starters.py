@@ -21,6 +21,7 @@ from esrbridge.commands.options import (
 )
 from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
+from shared.contracts.personal import is_withheld
 from shared.contracts.reporting import starters as contract
 from shared.errors import ConfigurationError
 
@@ -78,7 +79,7 @@ def _write_file(report: "StartersReport", output: Path) -> None:
     from shared.formats.spreadsheets import write_csv, write_xlsx
     from shared.sheets.starters_sheet import build_sheets
 
-    sheets = build_sheets(report, has_people=True)
+    sheets = build_sheets(report, has_people=not is_withheld(report, "starters"))
     is_csv = output.suffix.lower() == ".csv"
     content = write_csv([sheets[0].headings, *sheets[0].rows]).encode("utf-8-sig") if is_csv else write_xlsx(sheets)
     save_file(output, content)

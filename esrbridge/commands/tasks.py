@@ -72,7 +72,7 @@ def _describe_list(listed: Mapping[str, Any], target: str, vpd: str) -> Iterator
     for task in listed["tasks"]:
         yield f"Due {task['due']}  {Owner(task['owner']).label}  key {task['key']}"
         if task["people"]:
-            yield "  " + ": ".join(filter(None, (_describe_people(task), task["consequence"])))
+            yield "  " + ": ".join(filter(None, (_describe_people(task), task.get("consequence"))))
         code = f" ({task['code']})" if task["code"] else ""
         yield f"  {task['text']} {task['advice']}{code}"
         for line in list_item_lines(task, MAX_ITEMS_SHOWN):
@@ -85,6 +85,6 @@ def _describe_list(listed: Mapping[str, Any], target: str, vpd: str) -> Iterator
 
 
 def _describe_people(task: Mapping[str, Any]) -> str:
-    if not task["person_id"]:
+    if not task.get("person_id"):
         return format_count(task["people"], "person", "people")
     return ", ".join(filter(None, (f"Person {task['person_id']}", task.get("name"), task.get("ward"))))

@@ -8,6 +8,7 @@ from shared.common.clock import LONDON
 from shared.common.counts import format_count
 from shared.contracts.lms.approvals import DecidedHold, HeldChange, Hold, HoldDetails
 from shared.contracts.lms.plan import MASK
+from shared.contracts.personal import WITHHELD_NOTE, is_withheld
 from shared.formats.cstf import format_competence_name
 
 
@@ -30,10 +31,12 @@ def describe_holds(holds: Sequence[Hold], target: str, vpd: str) -> Iterator[str
 def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
     """Yield a line for each change of a hold, and then the commands that decide them."""
     is_stage = hold.kind == "go-live"  # it needs approval even if it has nothing to write yet
-    if not hold.changes and not is_stage:
+    if not hold.count and not hold.changes and not is_stage:
         yield f"Nothing waits for approval in {hold.id}."
         return
     yield f"{hold.id}: {format_count(hold.count, 'change')}, checksum {hold.checksum}"
+    if is_withheld(hold, "changes"):
+        yield WITHHELD_NOTE
     yield from (f"  {_describe_change(change, has_key=not is_stage)}" for change in hold.changes)
     if any(MASK in (change.before, change.after) for change in hold.changes):
         yield "Names and other values of accounts are hidden. Add --reveal to see them."

@@ -12,6 +12,7 @@ from esrbridge.reports.printable import make_printable
 from shared.common.clock import LONDON
 from shared.common.counts import format_count
 from shared.contracts.command import Details, Each, Table, Text
+from shared.contracts.personal import WITHHELD_NOTE
 from shared.formats.cstf import format_competence_name
 from shared.formats.positions import position_title
 
@@ -67,6 +68,9 @@ class Renderer:
         return make_printable(text).rstrip()
 
     def _render_rows(self, part: Table | Each, data: object) -> Iterator[str]:
+        if part.is_personal and isinstance(data, Mapping) and part.of not in data:
+            yield WITHHELD_NOTE
+            return
         rows = self._look_up(part.of, data) or []
         if isinstance(rows, Mapping):
             rows = [{"key": key, "value": value} for key, value in rows.items()]

@@ -6,6 +6,7 @@ from rich import box
 from rich.console import Console
 from rich.table import Table
 
+from shared.contracts.personal import WITHHELD_NOTE, is_withheld
 from shared.contracts.reporting.starters import Starter, StartersReport
 from shared.formats.cstf import format_competence_name
 from shared.sheets.starters_sheet import ACCOUNTS, RESULTS, describe_need, list_caveats, list_figures
@@ -13,6 +14,8 @@ from shared.sheets.starters_sheet import ACCOUNTS, RESULTS, describe_need, list_
 
 def print_starters(report: StartersReport, screen: Console) -> None:
     """Print the people, then the totals by subject and the figures, which stay on the screen."""
+    if is_withheld(report, "starters"):
+        screen.print(WITHHELD_NOTE)
     _print_people("Starters", report.starters, screen)
     _print_people("Applicants whose start date is missing or has passed (not in the totals)", report.undated, screen)
     if report.subjects:

@@ -150,6 +150,7 @@ async def list_anomalies(
             sent_file=row.sent_file,
             position=row.position or 0,
             found_at=row.found_at,
+            person_id=row.person_id or "",
             about=_describe_content(row),
             text=show_text([row.message_text, row.summary_text], reveal=reveal),
         )

@@ -60,7 +60,12 @@ async def load_text(connection: AsyncConnection, vpd: str, query: contract.TextQ
         settled.where(ITEMS.c.answer_file == query.file, ITEMS.c.answer_line == query.line)
     )
     text = show_text([*texts, *(others or ())], reveal=query.reveal)
-    return contract.AnswerText(file=query.file, line=query.line, text=text)
+    answer = contract.AnswerText(file=query.file, line=query.line, text=text)
+    if query.reveal:
+        sent_for = select(ITEMS.c.person_id).where(ITEMS.c.vpd == vpd, ITEMS.c.reference.in_(references))
+        named = lines.with_only_columns(ANSWERS.c.person_id)
+        answer.person_id = await connection.scalar(sent_for) or await connection.scalar(named) or ""
+    return answer
 
 
 async def group_unknown_texts(
@@ -68,7 +73,7 @@ async def group_unknown_texts(
 ) -> dict[str, list[contract.TextGroup]]:
     """Group the texts of those rejected items that have no classified code. Return them by code, commonest first."""
     query = (
-        select(*ITEMS.c["code", "reference", "answer_file", "answer_line"], ITEM_TEXTS)
+        select(*ITEMS.c["code", "reference", "person_id", "answer_file", "answer_line"], ITEM_TEXTS)
         .where(rejections, ITEMS.c.code.not_in(sorted(CLASSIFIED_CODES)))
         .order_by(ITEMS.c.sent_at.desc(), ITEMS.c.file_number.desc(), ITEMS.c.position)
         .limit(MAX_GROUPED_ITEMS)
@@ -87,5 +92,7 @@ async def group_unknown_texts(
             number=len(rows),
             references=[row.reference for row in rows[:MAX_GROUP_REFERENCES]],
         )
+        if reveal:
+            group.person_id = example.person_id
         groups[example.code].append(group)
     return groups

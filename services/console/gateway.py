@@ -5,12 +5,14 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from fastapi import APIRouter, Depends, HTTPException, Request, Response
+from fastapi.responses import JSONResponse
 
 from services.console.peers import SERVICES
 from shared.catalogue import list_operations
 from shared.contracts.base import NoParameters, RequestModel
 from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
 from shared.contracts.operation import AnyOperation
+from shared.contracts.personal import is_counts_only, withhold_people
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError, ServiceClient, ServiceError
 from shared.platform.service.routing import handle, reject_nul_characters
@@ -43,6 +45,10 @@ def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callabl
         except ServiceError as error:
             outcome = "Try again in a moment" if operation.method == "GET" else "Check whether it was done"
             raise HTTPException(503, f"{error.sentence}. {outcome}") from None
+        if is_counts_only() and response.headers.get("content-type") == "application/json":
+            return JSONResponse(
+                operation.to_json(withhold_people(operation.parse(response.json()))), response.status_code
+            )
         headers = {name: response.headers[name] for name in _FORWARDED_HEADERS if name in response.headers}
         return Response(response.content, response.status_code, headers)
 

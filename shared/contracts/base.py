@@ -7,6 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSche
 from pydantic_core import PydanticCustomError
 
 from shared.contracts.choices import MAX_ROWS
+from shared.contracts.personal import PERSONAL
 
 TRUST: Final = "/v1/trusts/{vpd}"
 """The path prefix of all per-trust routes."""
@@ -89,8 +90,8 @@ class ResponseModel(BaseModel):
 class PersonLabel(ResponseModel):
     """Who a row is about. ``name`` is empty unless personal values were revealed."""
 
-    name: str = ""
-    ward: str = ""
+    name: Annotated[str, PERSONAL] = ""
+    ward: Annotated[str, PERSONAL] = ""
 
 
 class Attributed(ResponseModel):

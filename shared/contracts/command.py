@@ -35,13 +35,15 @@ class Table:
     """The line to print if there are no rows."""
     more: str = ""
     """The options that fetch the next page, as a template over the last row. Printed if the page is full."""
+    is_personal: bool = False
+    """Whether the list is left out for a caller who sees only counts, who must not be told that it is empty."""
 
 
 class Each:
     """A list as some text for each row, where a table would be too wide. The keywords are as in ``Table``."""
 
-    def __init__(self, *text: "Part", of: str = "", empty: str = "", more: str = "") -> None:
-        self.text, self.of, self.empty, self.more = text, of, empty, more
+    def __init__(self, *text: "Part", of: str = "", empty: str = "", more: str = "", is_personal: bool = False) -> None:
+        self.text, self.of, self.empty, self.more, self.is_personal = text, of, empty, more, is_personal
 
 
 @dataclass(frozen=True, slots=True)

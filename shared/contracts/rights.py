@@ -7,19 +7,19 @@ class Right(Enum):
     """A permission that a user can have at a trust."""
 
     SEE = auto()
-    """View nights, files and dead letters, with personal values masked."""
+    """View nights, files, counts and masked dead letters, but no row that says who someone is."""
     SETTINGS = auto()
     """View a trust's settings. Secrets are never shown."""
     REVEAL = auto()
     """Reveal one personal value at a time, with an audited reason."""
     PERSON = auto()
-    """View and export all data held about one person, or the values in a go-live plan, with an audited reason."""
+    """See the rows about single people behind any count, and view and export all data held about one person."""
     TRAINING = auto()
     """Find people by name and see their training. It is audited, and no reason is asked."""
     NAMED_LISTS = auto()
-    """List and download many people by name with their training. This is audited, without a reason."""
+    """List and download many people with their training. This is audited, without a reason."""
     REPORTS = auto()
-    """View the figures on compliance and starters, without names."""
+    """View the figures on compliance and starters, without the people."""
     RESOLVE = auto()
     """Edit, replay, assign, hold and annotate; resend, withdraw or abandon completions.
 

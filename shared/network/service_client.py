@@ -12,6 +12,7 @@ from pydantic_core import to_jsonable_python
 
 from shared.common.credentials import WHO_HEADER, get_relay_headers, list_shared_tokens
 from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
+from shared.contracts.personal import withhold_people
 from shared.errors import BridgeError
 from shared.network.http_client import create_internal_client
 from shared.network.tls import describe_failure
@@ -128,7 +129,7 @@ class ServiceClient:
 def _parse(operation: Operation[..., Result], response: httpx2.Response) -> Result:
     service = operation.service
     try:
-        return operation.parse(response.json())
+        return withhold_people(operation.parse(response.json()))
     except ValidationError:  # do not chain the exception, which may quote personal data
         message = f"{service} sent an unexpected response. Check its URL and version"
         raise ServiceUnavailableError(message, service) from None

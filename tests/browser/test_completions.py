@@ -48,7 +48,12 @@ def test_completions_pages(browser: Browser, axe: str, busy: RunningConsole, nam
 def test_empty_completions_pages(browser: Browser, axe: str, console: RunningConsole, page: str) -> None:
     console.site.responses |= EMPTY
     check_page(
-        browser, axe, console, f"{COMPLETIONS_PAGE}{page}", f"completions-none{page.replace('/', '-')}", "viewer"
+        browser,
+        axe,
+        console,
+        f"{COMPLETIONS_PAGE}{page}",
+        f"completions-none{page.replace('/', '-')}",
+        "learning manager",
     )
 
 

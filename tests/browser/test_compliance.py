@@ -89,7 +89,7 @@ def test_pages_without_requirements_and_with_service_unavailable(
     browser: Browser, axe: str, console: RunningConsole
 ) -> None:
     with open_console_page(browser, axe, console) as checker:
-        sign_in(console, checker.page.context, "viewer")
+        sign_in(console, checker.page.context, "learning manager")
         checker.page.goto(PAGE)
         checker.check("compliance-none")
         checker.page.goto(f"{PAGE}/people")

@@ -19,9 +19,9 @@ def matches_console(console: RunningConsole) -> RunningConsole:
 def test_matches_page_when_empty_and_with_decisions_unavailable(
     browser: Browser, axe: str, console: RunningConsole
 ) -> None:
-    check_page(browser, axe, console, PAGE, "matches-none", "viewer")
+    check_page(browser, axe, console, PAGE, "matches-none", "learning manager")
     console.site.responses["outbound/decisions"] = 503
-    check_page(browser, axe, console, f"{PAGE}?done=new", "matches-done", "viewer")
+    check_page(browser, axe, console, f"{PAGE}?done=new", "matches-done", "learning manager")
 
 
 def test_matches_and_their_forms(browser: Browser, axe: str, matches_console: RunningConsole) -> None:

@@ -5,6 +5,7 @@ import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import cache
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
@@ -27,6 +28,7 @@ from shared.common.credentials import SIGN_IN, use_credential
 from shared.common.request_context import use_request
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.attention.tasks import TaskTotals
+from shared.contracts.personal import use_counts_only
 from shared.contracts.rights import Right
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -35,6 +37,8 @@ from shared.network.service_client import ServiceClient
 
 MAX_FORM_BYTES: Final = 64 * 1024
 MAX_FORM_FIELDS: Final = 1000
+
+_HREF: Final = re.compile(r' href="(?P<path>/trusts/[^"?#]*)[^"]*"')
 
 LinkRights = Sequence[tuple[re.Pattern[str], Right | OpenAccess]]
 """The path and the right of each page that a link can lead to."""
@@ -192,6 +196,16 @@ class PageRequest:
             raise PageError(403, "You do not have permission to do this at this trust.")
         return organisations
 
+    @property
+    def is_counts_only(self) -> bool:
+        """Whether this page must leave out its rows about single people."""
+        if isinstance(self.right, OpenAccess):
+            return True
+        # A report asks for its people separately, within the organisations of that right.
+        if self.right is Right.REPORTS:
+            return not self.may(Right.NAMED_LISTS)
+        return not self.caller.sees_people(self.vpd, self.right)
+
     def may_open(self, url: str) -> bool:
         """Whether the user can follow a link to a page of the console."""
         path = urlsplit(url).path
@@ -201,6 +215,11 @@ class PageRequest:
             if match := pattern.match(path):
                 return isinstance(right, OpenAccess) or self.caller.may(match["vpd"], right)
         return False
+
+    def _remove_closed_links(self, html: str) -> str:
+        """Turn each link to a page that the user may not open into plain words, by removing its address."""
+        may_open = cache(self.may_open)
+        return _HREF.sub(lambda href: href[0] if may_open(href["path"]) else "", html)
 
     @property
     def menu(self) -> list[navigation.MenuEntry]:
@@ -245,7 +264,8 @@ class PageRequest:
         }
         if isinstance(variables.get("problem"), tuple):  # the macro `why` puts the typed reason back
             variables["problem"] = (*variables["problem"], self.form.get("why", ""))
-        response = HTMLResponse(self.site.templates.get_template(template).render(**frame | variables), status)
+        html = self.site.templates.get_template(template).render(**frame | variables)
+        response = HTMLResponse(self._remove_closed_links(html), status)
         if self.fresh:
             self.site.set_cookie(response, "form", self.fresh)
         return response
@@ -284,7 +304,7 @@ def endpoint(site: ConsoleContext, page: Page, link_rights: LinkRights) -> Calla
                 context.form, context.files = await _read_form(request)
                 _check_csrf(context)
             who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
-            with use_credential(SIGN_IN), use_request(who, display_name):
+            with use_credential(SIGN_IN), use_request(who, display_name), use_counts_only(context.is_counts_only):
                 return await page.handler(context)
         except PageError as error:
             return error_page(context, error.status, error.sentence)

@@ -10,6 +10,7 @@ from services.console.web.manual import link_citations
 from services.console.web.outcome_figures import list_bars, summarise_outcome
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.task_wording import describe_item, describe_totals
+from shared.contracts.personal import WITHHELD_NOTE
 from shared.contracts.rights import Right
 from shared.contracts.staff.post_gaps import HOW_TO_SUPPLY, describe_missing
 
@@ -24,5 +25,9 @@ def create_environment() -> Environment:
     environment.filters |= formatting.FILTERS | {"linked": link_citations}
     environment.globals |= {"Right": Right, "describe_missing": describe_missing, "HOW_TO_SUPPLY": HOW_TO_SUPPLY}
     environment.globals |= {"IssueKind": IssueKind, "describe_item": describe_item, "describe_totals": describe_totals}
-    environment.globals |= {"summarise_outcome": summarise_outcome, "list_bars": list_bars}
+    environment.globals |= {
+        "summarise_outcome": summarise_outcome,
+        "list_bars": list_bars,
+        "WITHHELD_NOTE": WITHHELD_NOTE,
+    }
     return environment

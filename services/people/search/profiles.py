@@ -112,6 +112,7 @@ def _describe_post(post: Job, organisations: Mapping[str, str], people: Mapping[
         position=position_title(post.position_name),
         organisation=organisations.get(post.organisation_id) or post.organisation_id,
         manager=_format_name(manager) if manager else "",
+        manager_person_id=manager.person_id if manager else "",
         is_absent=post.paused,
     )
 

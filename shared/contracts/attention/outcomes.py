@@ -233,7 +233,7 @@ LIST_MISSES: Final = Operation(
     MissQuery,
     list[OutcomeMiss],
     Audit("outcomes: reveal", "outcomes", only_if="reveal"),
-    right=Right.SEE,
+    right=Right.PERSON,
     reveal_right=Right.REVEAL,
 )
 

@@ -33,11 +33,11 @@ def describe_item(item: Mapping[str, Any]) -> str:
 def list_item_lines(task: Mapping[str, Any], limit: int) -> list[str]:
     """Return lines about the first items of an ``OperatorTask``, given as JSON, without repeating what it says."""
     items = task.get("items", ())[:limit]
-    people = ["" if task["person_id"] else _name_person(item) for item in items]
+    people = ["" if task.get("person_id") else _name_person(item) for item in items]
     details = [describe_item(item) for item in items]
     rest = task.get("item_count", 0) - len(items)
     ending = [f"and {rest:,} more"] if items and rest > 0 else []
-    if all(task["consequence"].endswith(detail) for detail in details):
+    if all(task.get("consequence", "").endswith(detail) for detail in details):
         names = ", ".join(filter(None, people))
         return [" ".join((names, *ending))] if names else []
     lines = [": ".join(filter(None, parts)) for parts in zip(people, details, strict=True)]

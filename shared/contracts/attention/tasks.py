@@ -19,19 +19,20 @@ from shared.contracts.base import (
 )
 from shared.contracts.command import Argument, Command, Option
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL, Personal
 from shared.contracts.rights import Right
 
 
 class StaffLabel(PersonLabel):
     """Who a task is about. ``name`` and ``employee_number`` are empty unless personal values were revealed."""
 
-    employee_number: str = ""
+    employee_number: Annotated[str, PERSONAL] = ""
 
 
 class TaskItem(StaffLabel):
     """One of the records that a task is about."""
 
-    person_id: str = ""
+    person_id: Annotated[str, PERSONAL] = ""
     subject: str = Field(default="", description="The training, if any. A list of tasks has its name, and not its ID.")
     detail: str = Field(default="", description="What is known of it, such as its dates. It has no personal values.")
     value: str = Field(default="", description="The value that is wrong. Empty unless it is revealed.")
@@ -80,17 +81,19 @@ class OperatorTask(StaffLabel):
     code: str
     owner: Owner
     needs_decision: bool
-    person_id: str
+    person_id: Annotated[str, PERSONAL] = ""
     people: int
     number: int
     since: Timestamp
     due: date
-    consequence: str
+    consequence: Annotated[str, PERSONAL] = ""
     text: str
     advice: str
     page: str
     set_aside: SetAside | None
-    items: list[TaskItem] = Field(default_factory=list, description="Its first 200 records or people.")
+    items: Annotated[list[TaskItem], Personal(only_with="people")] = Field(
+        default_factory=list, description="Its first 200 records or people."
+    )
     item_count: int = Field(default=0, description="How many there are in all.")
 
 

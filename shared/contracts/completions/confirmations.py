@@ -5,7 +5,7 @@ Only ``text``, which is ESR's own wording, may hold a name. It is masked unless 
 
 from dataclasses import replace
 from datetime import date
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
@@ -25,6 +25,7 @@ from shared.contracts.base import (
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.command import Command, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 
@@ -111,6 +112,9 @@ class AnswerText(FileLine):
     """ESR's text on a line, which is empty if there is none."""
 
     text: str = ""
+    person_id: Annotated[str, PERSONAL] = Field(
+        default="", description="Whom a revealed text is about, if it is known."
+    )
 
 
 class TextGroup(AnswerText):
@@ -288,7 +292,8 @@ class Anomaly(CodeExplanation):
     sent_file: str
     position: int
     found_at: Timestamp
-    about: str = ""
+    person_id: Annotated[str, PERSONAL] = ""
+    about: Annotated[str, PERSONAL] = ""
     """The person and competence, as far as the line identifies them."""
     text: str = ""
 
@@ -306,7 +311,7 @@ _REVEAL_ITEMS: Final = replace(_REVEAL, subject="{reference}", people=("person_i
 
 COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts, right=Right.SEE)
 LIST_ITEMS: Final = Operation(
-    "confirmations", "GET", _PATH, ItemQuery, list[Item], _REVEAL_ITEMS, right=Right.SEE, reveal_right=Right.REVEAL
+    "confirmations", "GET", _PATH, ItemQuery, list[Item], _REVEAL_ITEMS, right=Right.PERSON, reveal_right=Right.REVEAL
 )
 GET_LEDGER: Final = Operation(
     "confirmations",
@@ -315,7 +320,7 @@ GET_LEDGER: Final = Operation(
     LedgerQuery,
     LedgerPage,
     _REVEAL_ITEMS,
-    right=Right.SEE,
+    right=Right.PERSON,
     reveal_right=Right.REVEAL,
 )
 LIST_SENT_FILES: Final = Operation(

@@ -170,7 +170,7 @@ WRITE_COMPLETION_FILE: Final = Operation(
     is_routine=True,
 )
 LIST_CASES: Final = Operation(
-    "outbound", "GET", f"{TRUST}/completion-cases", CaseQuery, list[CompletionCase], right=Right.SEE
+    "outbound", "GET", f"{TRUST}/completion-cases", CaseQuery, list[CompletionCase], right=Right.PERSON
 )
 SET_LAST_FILE: Final = Operation(
     "outbound",

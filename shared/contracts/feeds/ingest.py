@@ -329,7 +329,7 @@ UPLOAD_FILE: Final = Operation(
 )
 
 LIST_ABSENT_PEOPLE: Final = Operation(
-    "ingest", "GET", f"{TRUST}/absent", NoParameters, list[AbsentPerson], right=Right.SEE
+    "ingest", "GET", f"{TRUST}/absent", NoParameters, list[AbsentPerson], right=Right.PERSON
 )
 LIST_ALARMS: Final = Operation("ingest", "GET", f"{TRUST}/alarms", NoParameters, list[CalendarAlarm], right=Right.SEE)
 LIST_ALL_FEED_DAYS: Final = Operation("ingest", "GET", "/v1/feed-days", FeedDayQuery, list[FeedDay])

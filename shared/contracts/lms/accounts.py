@@ -1,7 +1,7 @@
 """HTTP contract of ``outbound`` for LMS accounts: matches, held suspensions and LMS connection status."""
 
 from datetime import date
-from typing import Any, Final, Literal
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import ConfigDict, Field
 
@@ -24,6 +24,7 @@ from shared.contracts.base import (
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import REQUIRED, Argument, Command, Option, Table
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 MAX_DECISIONS: Final = 2_000
@@ -193,6 +194,7 @@ class StoredDecision(Attributed):
 
     number: int
     subject: str
+    person_id: Annotated[str, PERSONAL] = Field(default="", description="Empty unless it is about one person.")
     decision: str
     at: Timestamp
     details: dict[str, Any]
@@ -226,7 +228,7 @@ class PendingSuspensions(ResponseModel):
     accounts: int
     allowed: int
     held: bool
-    people: list[PendingSuspension]
+    people: Annotated[list[PendingSuspension], PERSONAL] = Field(default_factory=list)
 
 
 class Account(ResponseModel):
@@ -283,7 +285,7 @@ LIST_MATCHES: Final = Operation(
     RevealQuery,
     list[OpenMatch],
     Audit("revealed matches", "matches", only_if="reveal"),
-    right=Right.SEE,
+    right=Right.PERSON,
     reveal_right=Right.REVEAL,
 )
 DECIDE_MATCH: Final = Operation(
@@ -311,19 +313,21 @@ LIST_UNMATCHED_ACCOUNTS: Final = Operation(
     UnmatchedQuery,
     list[UnmatchedAccount],
     Audit("revealed unmatched accounts", "matches", only_if="reveal"),
-    right=Right.SEE,
+    right=Right.PERSON,
     reveal_right=Right.MATCH,
 )
 LIST_DECISIONS: Final = Operation(
-    "outbound", "GET", f"{TRUST}/decisions", DecisionQuery, list[StoredDecision], right=Right.SEE
+    "outbound", "GET", f"{TRUST}/decisions", DecisionQuery, list[StoredDecision], right=Right.PERSON
 )
 LIST_GUARD_DAYS: Final = Operation("outbound", "GET", f"{TRUST}/guards", NoParameters, list[GuardDay], right=Right.SEE)
 GET_SUSPENSIONS: Final = Operation(
     "outbound", "GET", f"{TRUST}/guards/suspensions", SuspensionQuery, PendingSuspensions, right=Right.SEE
 )
-LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{TRUST}/accounts", AccountQuery, list[Account], right=Right.SEE)
+LIST_ACCOUNTS: Final = Operation(
+    "outbound", "GET", f"{TRUST}/accounts", AccountQuery, list[Account], right=Right.PERSON
+)
 GET_ACCOUNT: Final = Operation(
-    "outbound", "GET", f"{TRUST}/accounts/{{person_id}}", NoParameters, Account, right=Right.SEE
+    "outbound", "GET", f"{TRUST}/accounts/{{person_id}}", NoParameters, Account, right=Right.PERSON
 )
 GET_LMS_STATUS: Final = Operation("outbound", "GET", f"{TRUST}/site", NoParameters, LmsStatus, right=Right.SEE)
 RETRY_LMS: Final = Operation(
@@ -487,7 +491,7 @@ COMMANDS: Final = (
         text=(
             "{suspensions:suspension} due, of {accounts:active account}.[ They are on hold.{held!x}]",
             "The daily limit is {allowed:,}, and {closed_today:account was/accounts were} suspended today.",
-            Table({"Person": "{person_id}", "State": "{state}", "Due": "{closes_on}"}, of="people"),
+            Table({"Person": "{person_id}", "State": "{state}", "Due": "{closes_on}"}, of="people", is_personal=True),
         ),
     ),
 )

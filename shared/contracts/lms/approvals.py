@@ -18,6 +18,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 MAX_CHANGES: Final = 50_000
@@ -89,8 +90,8 @@ class HeldChange(PersonLabel):
 class HoldDetails(Hold):
     """A hold with a page of its changes. ``next`` is the cursor of the next page, or empty."""
 
-    changes: list[HeldChange]
-    next: str
+    changes: Annotated[list[HeldChange], PERSONAL] = Field(default_factory=list)
+    next: Annotated[str, PERSONAL] = ""
 
 
 class DecidedHold(ResponseModel):

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from datetime import date
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import ConfigDict, Field
 
@@ -10,6 +10,7 @@ from shared.contracts.base import TRUST, Confirmed, Identifier, NoParameters, Re
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Command, Details, Table
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
 
@@ -65,7 +66,7 @@ class MergerStatus(ResponseModel):
     taken_over: int
     handed_over: int
     kept_open: int
-    kept_open_people: list[WaitingLeaver]
+    kept_open_people: Annotated[list[WaitingLeaver], PERSONAL] = Field(default_factory=list)
 
 
 def build_refusal(problems: Sequence[str]) -> DecisionError:
@@ -96,7 +97,7 @@ COMMANDS: Final = (
             "[Hands accounts over to: {new_trusts}]",
             Details("problems", "Agreements that have no effect:"),
             "Accounts taken over: {taken_over:,}. Handed over: {handed_over:,}. Leavers kept open: {kept_open:,}.",
-            Table({"Person": "{person_id}", "Kept open since": "{since}"}, of="kept_open_people"),
+            Table({"Person": "{person_id}", "Kept open since": "{since}"}, of="kept_open_people", is_personal=True),
         ),
     ),
 )

@@ -241,7 +241,7 @@ LIST_PLAN_ITEMS: Final = Operation(
     PlanItemQuery,
     list[PlanItem],
     Audit("plan: reveal", "{number}", only_if="reveal"),
-    right=Right.SEE,
+    right=Right.PERSON,
     reveal_right=Right.PERSON,
 )
 APPROVE_STAGE: Final = Operation(

@@ -198,7 +198,7 @@ GET_RUN: Final = Operation(
     "outbound", "GET", f"{_BASE}/runs/{{number}}", NoParameters, ReconciliationRun, right=Right.SEE
 )
 LIST_DIFFERENCES: Final = Operation(
-    "outbound", "GET", f"{_BASE}/differences", DifferenceQuery, list[DifferenceEntry], right=Right.SEE
+    "outbound", "GET", f"{_BASE}/differences", DifferenceQuery, list[DifferenceEntry], right=Right.PERSON
 )
 DECIDE_DIFFERENCES: Final = Operation(
     "outbound",
@@ -216,7 +216,7 @@ LIST_OVERWRITTEN: Final = Operation(
     OverwriteQuery,
     list[OverwrittenValue],
     Audit("reconciliation: reveal", people=("only",), default="repairs", only_if="reveal"),
-    right=Right.SEE,
+    right=Right.PERSON,
     reveal_right=Right.REVEAL,
 )
 UNDO_REPAIRS: Final = Operation(

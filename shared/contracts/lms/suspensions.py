@@ -1,7 +1,7 @@
 """HTTP contract of ``outbound`` for upcoming suspensions and their approval in advance."""
 
 from datetime import date
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import Field
 
@@ -9,6 +9,7 @@ from shared.contracts.base import TRUST, DayOrEmpty, Identifier, RequestModel, R
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_UPCOMING_DAYS
 from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 
@@ -49,7 +50,7 @@ class UpcomingDay(ResponseModel):
     accounts: int
     allowed: int
     held: bool
-    people: list[UpcomingSuspension]
+    people: Annotated[list[UpcomingSuspension], PERSONAL] = Field(default_factory=list)
 
 
 class RevokedSuspensions(ResponseModel):
@@ -88,7 +89,11 @@ COMMANDS: Final = (
         text=Each(
             "{day}: {suspensions:suspension}[, {approved:,} approved]. "
             "Daily limit: {allowed:,}.[ They need approval.{held!x}]",
-            Each("  person {person_id}, {state}[, last day {last_day}][, approved{approved!x}]", of="people"),
+            Each(
+                "  person {person_id}, {state}[, last day {last_day}][, approved{approved!x}]",
+                of="people",
+                is_personal=True,
+            ),
             empty="No suspensions are coming up.",
         ),
     ),

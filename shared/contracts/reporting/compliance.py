@@ -240,7 +240,7 @@ class ComplianceTrend(ResponseModel):
 
 
 class ReportedPerson(ResponseModel):
-    """A person in a report. ``name``, ``email``, ``manager`` and ``manager_email`` are omitted unless revealed."""
+    """A person in a report. ``name``, ``email`` and the manager's details are omitted unless revealed."""
 
     person_id: str
     name: str = ""
@@ -253,6 +253,7 @@ class ReportedPerson(ResponseModel):
     email: str = ""
     manager: str = ""
     manager_email: str = ""
+    manager_person_id: str = ""
 
 
 class RequirementStatus(ResponseModel):
@@ -308,7 +309,7 @@ LIST_PEOPLE: Final = Operation(
     CompliancePeople,
     Audit("revealed names of compliance", "{status}", only_if="reveal"),
     slow=True,
-    right=Right.REPORTS,
+    right=Right.NAMED_LISTS,
     reveal_right=Right.NAMED_LISTS,
 )
 GET_MATRIX: Final = Operation(

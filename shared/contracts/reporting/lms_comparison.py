@@ -1,13 +1,14 @@
 """HTTP contract of ``competency`` for the steps from the LMS's compliance figure to the bridge's."""
 
 from datetime import date
-from typing import Final, Literal, NamedTuple
+from typing import Annotated, Final, Literal, NamedTuple
 
 from pydantic import Field
 
 from shared.contracts.base import TRUST, ResponseModel, Timestamp
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.reporting.compliance import ComplianceReport, PeopleFilter
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
@@ -112,7 +113,7 @@ class LmsComparison(ComplianceReport):
     bridge: ComparedFigure
     steps: list[ComparisonStep]
     total: int
-    rows: list[ComparisonRow]
+    rows: Annotated[list[ComparisonRow], PERSONAL] = Field(default_factory=list)
 
 
 COMPARE_WITH_LMS: Final = Operation(

@@ -12,6 +12,7 @@ from pydantic import Field, model_validator
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.reporting.requirement_source import SourceStatus
 from shared.contracts.rights import Right
 from shared.contracts.staff.post_gaps import PostGaps
@@ -211,9 +212,9 @@ class StartersReport(ResponseModel):
     figures: StarterFigures
     subjects: list[SubjectTotal]
     days: list[DayTotal]
-    starters: list[Starter]
+    starters: Annotated[list[Starter], PERSONAL] = Field(default_factory=list)
     undated_total: int
-    undated: list[Starter]
+    undated: Annotated[list[Starter], PERSONAL] = Field(default_factory=list)
     post_gaps: PostGaps = Field(default_factory=PostGaps)
     requirements: SourceStatus = Field(default_factory=SourceStatus)
 

@@ -1,13 +1,14 @@
 """HTTP contract of erasure and retention. The console takes the requests, and asks the other services first."""
 
 from datetime import date
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, Identifier, Reason, RequestModel, ResponseModel, SampleLimit
 from shared.contracts.command import Argument, Command
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 MAX_PEOPLE: Final = 200
@@ -155,21 +156,15 @@ class RetentionReport(ResponseModel):
 
     days: dict[str, int | None]
     counts: Counts
-    person_ids: list[str]
-    postponed: dict[str, str]
-    unfinished: dict[str, list[str]]
-    coming: dict[str, date] = Field(default_factory=dict)
+    person_ids: Annotated[list[str], PERSONAL] = Field(default_factory=list)
+    postponed: Annotated[dict[str, str], PERSONAL] = Field(default_factory=dict)
+    unfinished: Annotated[dict[str, list[str]], PERSONAL] = Field(default_factory=dict)
+    coming: Annotated[dict[str, date], PERSONAL] = Field(default_factory=dict)
     coming_count: int = 0
     held: int = 0
-    recorded: dict[str, str] = Field(default_factory=dict)
+    recorded: Annotated[dict[str, str], PERSONAL] = Field(default_factory=dict)
     unfinished_count: int = 0
     restored_count: int = 0
-
-    def without_people(self) -> Self:
-        """Return only the periods and the counts."""
-        return self.model_copy(
-            update={"person_ids": [], "postponed": {}, "unfinished": {}, "coming": {}, "recorded": {}}
-        )
 
 
 CHECK_ERASURE: Final = Operation("", "GET", f"{TRUST}/erasure/check", PeopleQuery, ServiceCheck, slow=True)

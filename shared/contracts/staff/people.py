@@ -22,6 +22,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.command import Argument, Command, Details, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
 
@@ -145,6 +146,7 @@ class Post(ResponseModel):
     position: str
     organisation: str
     manager: str
+    manager_person_id: str
     is_absent: bool
 
 
@@ -297,7 +299,7 @@ class Selection(ResponseModel):
     organisations: list[str] = Field(default_factory=list)
     staff_groups: list[str] = Field(default_factory=list)
     assignment_categories: list[str] = Field(default_factory=list)
-    assignment_numbers: list[str] = Field(default_factory=list)
+    assignment_numbers: Annotated[list[str], PERSONAL] = Field(default_factory=list)
 
 
 class RestrictionSettings(ResponseModel):
@@ -321,7 +323,7 @@ class RestrictionEffect(ResponseModel):
     """The people who would move from one state to another."""
 
     people: int
-    person_ids: list[str]
+    person_ids: Annotated[list[str], PERSONAL] = Field(default_factory=list)
 
 
 class RestrictionChange(Attributed):
@@ -351,7 +353,9 @@ class RestrictionResult(ResponseModel):
 _PAIR: Final = f"{TRUST}/duplicates/{{one}}/{{other}}"
 
 COUNT_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/summary", NoParameters, Counts, right=Right.SEE)
-LIST_DUE_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/due", LimitQuery, list[DuePerson], right=Right.SEE)
+LIST_DUE_PEOPLE: Final = Operation(
+    "people", "GET", f"{TRUST}/people/due", LimitQuery, list[DuePerson], right=Right.PERSON
+)
 SEARCH_PEOPLE: Final = Operation(
     "people", "GET", f"{TRUST}/people", PersonSearch, list[PersonSummary], right=Right.PERSON
 )
@@ -414,7 +418,7 @@ DECIDE_DUPLICATE: Final = Operation(
     Audit("duplicates: {decision}", people=("one", "other")),
     right=Right.RESOLVE,
 )
-LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink], right=Right.SEE)
+LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink], right=Right.PERSON)
 GET_RESTRICTION: Final = Operation(
     "people", "GET", f"{TRUST}/restriction", LimitQuery, Restriction, slow=True, right=Right.SEE
 )

@@ -1,13 +1,14 @@
 """HTTP contract of ``competency`` for training decisions. See also ``mappings`` and ``compliance``."""
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, DayOrEmpty, NoParameters, RequestModel, ResponseModel, SampleLimit
 from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 
@@ -65,7 +66,7 @@ class Comparison(ResponseModel):
     compared: int
     equal: int
     differences: Counts
-    list: _Differences
+    list: Annotated[_Differences, PERSONAL] = Field(default_factory=list)
 
 
 class ParkedRecord(ResponseModel):
@@ -91,7 +92,7 @@ LIST_DECISIONS: Final = Operation(
 )
 GET_COMPARISON: Final = Operation("competency", "GET", f"{TRUST}/comparison", SampleQuery, Comparison, right=Right.SEE)
 LIST_PARKED: Final = Operation(
-    "competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord], right=Right.SEE
+    "competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord], right=Right.PERSON
 )
 
 _VERDICTS: Final = {
@@ -147,6 +148,7 @@ COMMANDS: Final = (
                     "Difference": "{difference}[; ESR has {held}]",
                 },
                 of="list",
+                is_personal=True,
                 empty="There are no differences to list.",
             ),
         ),

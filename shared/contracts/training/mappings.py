@@ -20,6 +20,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.contracts.training.catalogue import CatalogueChange, EntryAnswer
 from shared.contracts.training.competency import SampleQuery, TrainingDecision
@@ -195,7 +196,7 @@ class RenewalWarnings(ResponseModel):
     """Warnings counted by code, with examples."""
 
     codes: Counts
-    warnings: list[RenewalWarning]
+    warnings: Annotated[list[RenewalWarning], PERSONAL] = Field(default_factory=list)
 
 
 class Certification(ResponseModel):
@@ -297,7 +298,7 @@ class AffectedPeople(ResponseModel):
     """A count of affected people, with examples."""
 
     people: int
-    person_ids: list[str]
+    person_ids: Annotated[list[str], PERSONAL] = Field(default_factory=list)
 
 
 class PreviewTotals(ResponseModel):
@@ -526,7 +527,12 @@ COMMANDS: Final = (
         (Option("limit", "Maximum warnings to list. All are counted."),),
         text=(
             Each("{key}: {value:record}", of="codes", empty="ESR and the LMS calculate the same dates."),
-            Each("Person {person_id}[, {certification}][, achieved {achieved_on}]", "  {warning}", of="warnings"),
+            Each(
+                "Person {person_id}[, {certification}][, achieved {achieved_on}]",
+                "  {warning}",
+                of="warnings",
+                is_personal=True,
+            ),
         ),
     ),
     Command(

@@ -25,6 +25,7 @@ from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Command, Each
 from shared.contracts.lms import approvals
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 
 Origin = Literal["esr", "lms"]
@@ -145,7 +146,7 @@ class RecallDetails(Recall):
     is_clear: bool
     """Whether it was approved, and neither side has a copy any more."""
     counts: Counts
-    rows: list[RecallRow]
+    rows: Annotated[list[RecallRow], PERSONAL] = Field(default_factory=list)
 
 
 class ArrivalQuery(RequestModel):

@@ -13,6 +13,7 @@ from fastapi import APIRouter, HTTPException, Path, Query, Request, Response
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.base import RequestModel
 from shared.contracts.operation import AnyOperation, Operation
+from shared.contracts.personal import withhold_people
 from shared.errors import DecisionError
 from shared.platform.service.auditing import audit_call
 
@@ -73,7 +74,7 @@ def handle(
                     result = await handler(**arguments)
                 except DecisionError as error:
                     raise HTTPException(409, str(error) if refusal_code else error.sentence) from error
-            return result if isinstance(result, Response) else validate_response(operation, result)
+            return result if isinstance(result, Response) else withhold_people(validate_response(operation, result))
 
         signature = inspect.signature(handler)
         if operation.method == "GET" or operation.has_raw_body:

@@ -12,8 +12,9 @@ import pytest
 from esrbridge.documents.cli_page import list_commands
 from services.console.web.access.rights import ROLES
 from shared.catalogue import list_commands as list_declared_commands
+from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
-from shared.contracts.lms import accounts, plan
+from shared.contracts.lms import plan
 from shared.contracts.reporting import compliance
 from shared.contracts.reporting.requirements import ACCEPT_CHANGES
 from shared.contracts.rights import Right
@@ -101,9 +102,9 @@ async def test_a_token_cannot_act_under_another_name(site):
 
 async def test_masked_values_need_less_than_revealed_ones(site):
     viewer = site.connect(get_token("viewer"))
-    assert (await send(viewer, accounts.LIST_MATCHES, "", reveal=False)).status_code == 200
+    assert (await send(viewer, confirmations.LIST_REFUSALS, "", reveal=False)).status_code == 200
     for reveal in ("1", "YES", "on", "t", ["false", "true"]):
-        assert (await send(viewer, accounts.LIST_MATCHES, "", reveal=reveal)).status_code == 403
+        assert (await send(viewer, confirmations.LIST_REFUSALS, "", reveal=reveal)).status_code == 403
 
 
 async def test_a_managers_token_sees_only_their_organisations(site):

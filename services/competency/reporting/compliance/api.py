@@ -14,6 +14,7 @@ from services.competency.reporting.compliance.figure_cache import FigureCache
 from services.competency.reporting.compliance.reports import ComplianceScope
 from services.competency.reporting.compliance.requirement_versions import load_settings
 from services.competency.reporting.compliance.trend import compute_trend
+from shared.audit.scope import note_people
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
@@ -128,6 +129,10 @@ async def _render(report: _Report, file_format: Format, name: str) -> _Report | 
     """
     if file_format == "json":
         return report
+    if isinstance(report, contract.CompliancePeople | contract.PeopleMatrix):
+        note_people(
+            filter(None, (person_id for row in report.rows for person_id in (row.person_id, row.manager_person_id)))
+        )
     content = await asyncio.to_thread(export_report, report, file_format)
     headers = {"Content-Disposition": f'attachment; filename="{name}-{report.day}.{file_format}"'}
     return Response(content, media_type=MEDIA_TYPES[file_format], headers=headers)

@@ -135,7 +135,7 @@ class PeopleTables:
             manager = self._by_person_id.get(person.manager_person_id)
             row |= {"name": person.name, "email": person.email, "manager": "", "manager_email": ""}
             if manager:
-                row |= {"manager": manager.name, "manager_email": manager.email}
+                row |= {"manager": manager.name, "manager_email": manager.email, "manager_person_id": manager.person_id}
         return row
 
     @cached_property

@@ -22,6 +22,7 @@ from shared.contracts.administration.console import (
     UNACKNOWLEDGE_ISSUE,
 )
 from shared.contracts.operation import AnyOperation
+from shared.contracts.personal import use_counts_only
 from shared.contracts.reporting.board import LIST_MONTH_ENDS
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
@@ -121,9 +122,7 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
         vpd = str(request.path_params.get("vpd", ""))
         caller = client.get_caller(operation, vpd) if client else None
         fields = await _read_fields(request, operation)
-        rights = [operation.right]
-        if "reveal" in operation.fields and str(fields.get("reveal", False)).lower() not in _FALSE:
-            rights.append(operation.reveal_right)
+        rights = _list_rights(operation, fields)
         supplied: dict[str, str] = {}
         for right in rights:
             if client is not None and not vpd:
@@ -136,7 +135,13 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
             raise create_shared_token_error()
         credential = SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who
         token_rights = partial(grants_right, client.grants) if client else None
-        with use_credential(credential), use_rights(token_rights), supply_fields(operation, supplied):
+        is_counts_only = caller is not None and not any(caller.sees_people(vpd, right) for right in rights)
+        with (
+            use_credential(credential),
+            use_rights(token_rights),
+            supply_fields(operation, supplied),
+            use_counts_only(is_counts_only),
+        ):
             yield
 
     return check
@@ -151,6 +156,16 @@ def _check_without_trust(client: ApiClient, right: Right, operation: AnyOperatio
         raise _create_forbidden_error(right, f"for the trust '{EVERY_TRUST}'")
     # A command asks for its token's name at a trust, so here it cannot know it.
     return {"who": client.caller.who} if "who" in operation.fields else {}
+
+
+def _list_rights(operation: AnyOperation, fields: Mapping[str, object]) -> list[Right]:
+    """Return the rights that a request needs."""
+    rights = [operation.right]
+    if "reveal" in operation.fields and str(fields.get("reveal", False)).lower() not in _FALSE:
+        rights.append(operation.reveal_right)
+    if fields.get("staff"):  # a masked row that was found by someone's number says whose it is
+        rights.append(Right.PERSON)
+    return rights
 
 
 def _check_caller(

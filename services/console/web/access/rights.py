@@ -86,6 +86,14 @@ class Caller:
         """Whether the caller has this right at this trust."""
         return right in self.rights(vpd)
 
+    def sees_people(self, vpd: str, right: Right) -> bool:
+        """Whether what this right opens may have rows about single people, or only counts."""
+        if right in (Right.TRAINING, Right.NAMED_LISTS):
+            return True
+        # A manager who is also a viewer has the whole trust's counts, but not its people.
+        has_same_scope = self.organisations_for(vpd, Right.NAMED_LISTS) == self.organisations_for(vpd, right)
+        return has_same_scope and self.may(vpd, Right.NAMED_LISTS)
+
     @property
     def trusts(self) -> list[str]:
         """The trusts in which the user has a role."""

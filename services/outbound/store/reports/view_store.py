@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.store.decision_store import VERDICTS
 from services.outbound.store.reports import report_store
 from services.outbound.store.reports.report_store import OWN_ROWS, count_pending_decisions
-from services.outbound.store.schema import DECISIONS, GUARDS
+from services.outbound.store.schema import ACCOUNTS, DECISIONS, GUARDS
 from services.outbound.store.to_lms import site_store
 from shared.common.credentials import describe_credential
 from shared.common.json_types import Json
@@ -129,11 +129,14 @@ async def list_decisions(
     conditions += [DECISIONS.c.subject == subject] if subject else []
     conditions += [is_match_decision] if accounts else []
     conditions += [DECISIONS.c.number < after] if after else []
-    query = select(DECISIONS, and_(is_match_decision, ~superseded).label("stands")).where(*conditions)
+    is_about_person = exists().where(ACCOUNTS.c.vpd == DECISIONS.c.vpd, ACCOUNTS.c.person_id == DECISIONS.c.subject)
+    stands = and_(is_match_decision, ~superseded).label("stands")
+    query = select(DECISIONS, stands, is_about_person.label("is_about_person")).where(*conditions)
     return [
         StoredDecision(
             number=row.number,
             subject=row.subject,
+            person_id=row.subject if row.is_about_person else row.details.get("person_id", ""),
             decision=row.decision,
             who=row.who,
             **describe_credential(row.credential),

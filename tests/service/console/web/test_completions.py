@@ -321,7 +321,7 @@ async def test_offered_decisions_depend_on_status_and_earlier_decisions(site: Co
     site.responses["outbound/decisions"] = 503
     assert "The outbound service did not respond" in await get_page(site, HISTORY_PAGE)
     site.browser.cookies.clear()
-    await site.sign_in("viewer")
+    await site.sign_in("learning manager")
     assert offered(await get_page(site, HISTORY_PAGE)) == []
 
 
@@ -373,4 +373,4 @@ async def test_text_from_esr_is_linked_and_shown_only_for_an_audited_reason(site
     assert (await last_audit_event(site))[1:] == ("revealed", "ticket 12")
     await site.sign_in("viewer")
     await get_page(site, page, 403)
-    assert "text is hidden" in await get_page(site, f"{COMPLETIONS_PAGE}/items")
+    await get_page(site, f"{COMPLETIONS_PAGE}/items", 403)

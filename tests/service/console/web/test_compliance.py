@@ -179,13 +179,12 @@ async def test_audit_records_filters_only_if_they_match_someone(site: ConsoleRig
         assert list(subjects) == ["due, Estates", "due"]
 
 
-async def test_other_roles_cannot_see_names(site: ConsoleRig) -> None:
+async def test_other_roles_can_neither_list_people_nor_follow_a_link_to_them(site: ConsoleRig) -> None:
     site.browser.cookies.clear()
     await site.sign_in("viewer", "approver", "auditor", who="looks-only")
-    masked = await get_text(site, PEOPLE)
-    assert not any(value in masked for value in (NAME, "1000001", "E77", "Ward Manager", "Download all"))
-    assert ("Ward 2" in masked, "People by subject" in await get_text(site, PAGE)) == (True, False)
-    for path in (f"{PEOPLE}/download", f"{PAGE}/people-matrix", f"{PAGE}/people-matrix/download"):
+    board = await get_text(site, PAGE)
+    assert ("People by subject" in board, f'href="{PEOPLE}' in board) == (False, False)
+    for path in (PEOPLE, f"{PEOPLE}/download", f"{PAGE}/people-matrix", f"{PAGE}/people-matrix/download"):
         await get_text(site, path, 403)
 
 

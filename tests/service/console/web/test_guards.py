@@ -82,7 +82,8 @@ async def test_names_are_for_those_with_the_right_and_are_audited(site: ConsoleR
     assert (await site.audit_events())[1:] == [("991", "person-1", "approvals: reveal", "", "")]
     await site.sign_in("viewer")
     body = await get_page(site, PAGE)
-    assert ("Person 9000001" in body, "Ward 7" in body, "Placeholder" in body) == (True, True, False)
+    assert ("9000001" in body, "Ward 7" in body, "Placeholder" in body) == (False, False, False)
+    assert "Your role sees the numbers, but not the people." in body
 
 
 async def test_each_row_can_have_its_own_decision(site: ConsoleRig) -> None:

@@ -175,16 +175,6 @@ async def test_searching_decisions_by_person_is_audited(site: ConsoleRig) -> Non
     )
 
 
-async def test_viewer_sees_no_forms_or_values(site: ConsoleRig) -> None:
-    page = await find_link(site)
-    site.browser.cookies.clear()
-    await site.sign_in("viewer")
-    body = await get_page(site, page)
-    assert ('type="radio"' in body, 'id="reveal-field"' in body) == (False, False)
-    assert (await site.form(PAGE, f"{page}/decide", decision="new", why="a test")).status_code == 403
-    assert "/undo" not in await get_page(site, PAGE)
-
-
 async def test_pages_work_against_the_real_outbound_service(serve: Serve, site: ConsoleRig) -> None:
     page = await find_link(site)
     async with serve("outbound") as outbound:

@@ -203,7 +203,7 @@ async def test_routes_without_a_trust_follow_the_grants(site, grants, listed, ho
     assert sent.status_code == hosting_test
 
 
-@pytest.mark.parametrize(("role", "person_ids"), [("auditor", []), ("operator", ["9000007"])])
+@pytest.mark.parametrize(("role", "person_ids"), [("auditor", None), ("operator", ["9000007"])])
 async def test_retention_lists_people_only_to_a_role_that_may_see_them(site, monkeypatch, role, person_ids):
     report = RetentionReport(
         days={"leavers_days": 30},
@@ -217,7 +217,7 @@ async def test_retention_lists_people_only_to_a_role_that_may_see_them(site, mon
     monkeypatch.setattr(Retention, "preview", AsyncMock(return_value=report))
     async with robot_client(site, {"991": role}) as client:
         response = await client.get("/v1/trusts/991/retention")
-    assert (response.json()["counts"], response.json()["person_ids"]) == ({"leavers": 1}, person_ids)
+    assert (response.json()["counts"], response.json().get("person_ids")) == ({"leavers": 1}, person_ids)
     assert ("9000007" in response.text) == bool(person_ids)
 
 

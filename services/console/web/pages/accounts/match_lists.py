@@ -123,6 +123,6 @@ PAGES: Final = {
     ("POST", f"{_BASE_PATH}/spreadsheet"): Page(upload, Right.MATCH),
     ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(download_masked, Right.MATCH),
     ("POST", f"{_BASE_PATH}/spreadsheet/download"): Page(download_revealed, Right.REVEAL),
-    ("GET", f"{_BASE_PATH}/unmatched"): Page(list_unmatched, Right.SEE),
+    ("GET", f"{_BASE_PATH}/unmatched"): Page(list_unmatched, Right.PERSON),
     ("POST", f"{_BASE_PATH}/unmatched"): Page(link_any, Right.MATCH),
 }

@@ -290,11 +290,11 @@ def _with_field_revealed(match: OpenMatch, shown: OpenMatch, field: str) -> Open
 _BASE_PATH: Final = "/trusts/{vpd}/matches"
 _MATCH_PATH: Final = f"{_BASE_PATH}/{{person}}"
 PAGES: Final = {
-    ("GET", _BASE_PATH): Page(list_matches, Right.SEE),
-    ("POST", _BASE_PATH): Page(find, Right.SEE),
+    ("GET", _BASE_PATH): Page(list_matches, Right.PERSON),
+    ("POST", _BASE_PATH): Page(find, Right.PERSON),
     ("POST", f"{_BASE_PATH}/decide"): Page(decide_several, Right.MATCH),
     **match_lists.PAGES,  # before the paths that take any word for a person
-    ("GET", _MATCH_PATH): Page(show, Right.SEE),
+    ("GET", _MATCH_PATH): Page(show, Right.PERSON),
     ("POST", f"{_MATCH_PATH}/reveal"): Page(reveal, Right.REVEAL),
     ("POST", f"{_MATCH_PATH}/decide"): Page(decide, Right.MATCH),
     ("GET", f"{_MATCH_PATH}/undo"): Page(confirm_undo, Right.MATCH),

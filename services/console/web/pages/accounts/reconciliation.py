@@ -1,6 +1,5 @@
 """The reconciliation page: the latest check of the LMS, and the differences that need attention."""
 
-import asyncio
 from typing import Final
 
 from starlette.responses import Response
@@ -63,10 +62,11 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     task = await find_task(context, context.query_param("task")) if context.query_param("task") else None
     if task:
         after = f"{task.person_id}/"
-    current, entries = await asyncio.gather(
-        fetch_optional(context, contract.GET_RECONCILIATION.at(context.vpd)),
-        fetch_optional(context, contract.LIST_DIFFERENCES.at(context.vpd), view=view, after=after, limit=PAGE_SIZE + 1),
-    )
+    current = await fetch_optional(context, contract.GET_RECONCILIATION.at(context.vpd))
+    entries: list[contract.DifferenceEntry] | None = []
+    if context.may(contract.LIST_DIFFERENCES.right):
+        operation = contract.LIST_DIFFERENCES.at(context.vpd)
+        entries = await fetch_optional(context, operation, view=view, after=after, limit=PAGE_SIZE + 1)
     if task and entries:
         entries = [entry for entry in entries if (entry.person_id, entry.code) == (task.person_id, task.code)]
     names = await fetch_training_names(context.site.client, context.vpd) if entries else {}
@@ -91,7 +91,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
 _BASE_PATH: Final = "/trusts/{vpd}/reconciliation"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.SEE),
-    ("POST", _BASE_PATH): Page(show, Right.SEE),
+    ("POST", _BASE_PATH): Page(show, contract.LIST_DIFFERENCES.right),
     ("POST", f"{_BASE_PATH}/run"): Page(start_run, contract.START_RUN.right),
     ("POST", f"{_BASE_PATH}/differences"): Page(decide_differences, contract.DECIDE_DIFFERENCES.right),
 }

@@ -96,7 +96,7 @@ _PATH: Final = "/trusts/{vpd}/guards"
 PAGES: Final = {
     ("GET", _PATH): Page(show_inbox, Right.SEE),
     ("GET", f"{_PATH}/holds/{{hold}}"): Page(show_hold, Right.SEE),
-    ("POST", f"{_PATH}/holds/{{hold}}/more"): Page(show_hold, Right.SEE),
+    ("POST", f"{_PATH}/holds/{{hold}}/more"): Page(show_hold, Right.PERSON),
     ("POST", f"{_PATH}/holds/{{hold}}"): Page(decide_hold, approvals.APPROVE_HOLD.right),
     ("POST", f"{_PATH}/questions"): Page(decide_questions, accounts.DECIDE_MATCHES.right),
     ("POST", f"{_PATH}/files/{{name}}"): Page(decide_file, ingest.RELEASE_FILE.right),

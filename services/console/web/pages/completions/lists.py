@@ -125,7 +125,9 @@ async def show_file(
     result = await fetch(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
     if not result.files:
         raise PageError(404, "No completion file with this name has been sent.")
-    first = await fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
+    first = None
+    if context.may(confirmations.LIST_ITEMS.right):
+        first = await fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
     return context.page(
         "completions/file.html",
         status,

@@ -134,7 +134,7 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/imports"): Page(pack.show_imports, Right.SETTINGS),
     ("GET", f"{_BASE_PATH}/imports/download"): Page(pack.download_import, Right.SETTINGS),
     ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT),
-    ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/differences"): Page(differences.show, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/differences/download"): Page(differences.download, Right.REPORTS),

@@ -25,8 +25,12 @@ from shared.contracts.rights import Right
 async def show(context: PageRequest) -> Response:
     """Show the steps, and the people behind a chosen one."""
     query = _read_query(context)
-    cause = context.query_param("cause") if context.query_param("cause") in CAUSES else None
-    named = bool(cause) and context.may(Right.NAMED_LISTS)
+    cause = (
+        context.query_param("cause")
+        if context.query_param("cause") in CAUSES and context.may(Right.NAMED_LISTS)
+        else None
+    )
+    named = bool(cause)
     offset = (query.page - 1) * PAGE_SIZE
     report = await _fetch(context, query, reveal=named, cause=cause, offset=offset, limit=PAGE_SIZE if cause else 0)
     if named:
@@ -39,7 +43,6 @@ async def show(context: PageRequest) -> Response:
         narrowed=describe_filters(query, report),
         chosen=next((step for step in report.steps if step.cause == cause), None),
         paging=Paging(query.page, report.total),
-        named=named,
         hash_person=await load_person_hasher(context) if named else None,
     )
 

@@ -1,4 +1,4 @@
-"""Lists the people behind the statistics: by name, audited, for roles that work with names, else anonymously."""
+"""Lists the people behind the statistics, by name."""
 
 from typing import Final
 
@@ -19,7 +19,6 @@ from services.console.web.pages.compliance.query import (
 )
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.reporting import compliance
-from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 
 HEADINGS: Final = (*exports.PERSON_HEADINGS, "Training", "Status", "Expires on", *exports.CONTACT_HEADINGS)
@@ -75,19 +74,16 @@ async def _download(context: PageRequest, query: ComplianceQuery, requested_form
 
 
 async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None) -> Response:
-    named = context.may(Right.NAMED_LISTS)
     report = await fetch_compliance(
         context,
         compliance.LIST_PEOPLE,
-        Right.NAMED_LISTS if named else None,
         status=query.status,
-        reveal=named,
+        reveal=True,
         offset=(query.page - 1) * PAGE_SIZE,
         limit=PAGE_SIZE,
         **query.params,
     )
-    if named:
-        await audit_names(context, query.status, query, report.total)
+    await audit_names(context, query.status, query, report.total)
     return context.page(
         "compliance/people.html",
         422 if problem else 200,
@@ -98,7 +94,6 @@ async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[s
         choices=CHOICES,
         narrowed=describe_filters(query, report),
         statuses=STATUSES,
-        named=named,
-        hash_person=await load_person_hasher(context) if named else None,
+        hash_person=await load_person_hasher(context),
         problem=problem,
     )

@@ -341,7 +341,7 @@ async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, 
 
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/dead-letters"): Page(list_dead_letters, Right.SEE),
-    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.SEE),
+    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.PERSON),
     ("GET", "/trusts/{vpd}/dead-letters/{letter}"): Page(show, Right.SEE),
     ("POST", "/trusts/{vpd}/dead-letters/{letter}/reveal"): Page(reveal, Right.REVEAL),
     ("POST", "/trusts/{vpd}/dead-letters/{letter}/edit"): Page(edit, Right.RESOLVE),

@@ -120,7 +120,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         current = await refresh_if_outdated(context, current)
     if current and current.plan and current.mode == "plan" and not current.is_plan_pending:
         current = current.model_copy(update={"plan": await _add_doubts(context, current.plan)})
-    stage = _parse_stage(context.query_param("stage"))
+    stage = _parse_stage(context.query_param("stage")) if context.may(contract.LIST_PLAN_ITEMS.right) else None
     kind = context.query_param("kind")
     after = parse_number(context.query_param("after"), contract.MAX_POSITION)
     items = None
@@ -168,6 +168,6 @@ PAGES: Final = {
     ("POST", f"{_BASE_PATH}/make"): Page(make_plan, contract.REQUEST_PLAN.right),
     ("POST", f"{_BASE_PATH}/apply"): Page(apply_stage, contract.APPROVE_STAGE.right),
     ("POST", f"{_BASE_PATH}/rollback"): Page(roll_back_stage, contract.ROLL_BACK_STAGE.right),
-    ("GET", f"{_BASE_PATH}/download"): Page(download, Right.SEE),
+    ("GET", f"{_BASE_PATH}/download"): Page(download, Right.PERSON),
     ("POST", f"{_BASE_PATH}/download"): Page(download_revealed, contract.LIST_PLAN_ITEMS.reveal_right),
 }

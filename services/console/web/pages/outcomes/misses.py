@@ -10,7 +10,7 @@ from services.console.tasks.naming import name_subject
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import fetch, fetch_visible, load_person_hasher
 from shared.contracts.attention.issue_kinds import list_kinds
-from shared.contracts.attention.outcomes import GET_OUTCOMES, LIST_MISSES, Outcome
+from shared.contracts.attention.outcomes import GET_OUTCOMES, LIST_MISSES, Outcome, OutcomeMiss
 
 PAGE_SIZE: Final = 100
 MAX_CURSOR_LENGTH: Final = 50
@@ -24,8 +24,10 @@ async def show_misses(context: PageRequest) -> Response:
     outcome = Outcome(chosen) if chosen else None
     after = context.query_param("after")[:MAX_CURSOR_LENGTH]
     figures = await fetch(context, GET_OUTCOMES.at(context.vpd))
-    operation = LIST_MISSES.at(context.vpd)
-    misses = await fetch_visible(context, operation, outcome=outcome, after=after, limit=PAGE_SIZE + 1)
+    misses: list[OutcomeMiss] | None = []
+    if context.may(LIST_MISSES.right):
+        operation = LIST_MISSES.at(context.vpd)
+        misses = await fetch_visible(context, operation, outcome=outcome, after=after, limit=PAGE_SIZE + 1)
     if misses is None:
         raise PageError(503, "The list could not be read. Try again in a moment.")
     return context.page(
@@ -42,4 +44,4 @@ async def show_misses(context: PageRequest) -> Response:
     )
 
 
-PAGES: Final = {("GET", "/trusts/{vpd}/outcomes"): Page(show_misses, LIST_MISSES.right)}
+PAGES: Final = {("GET", "/trusts/{vpd}/outcomes"): Page(show_misses, GET_OUTCOMES.right)}

@@ -17,6 +17,7 @@ HIDDEN: Final = "hidden"
 NOT_SET: Final = "not set"
 _SECRET: Final = re.compile(r"(password|secret|token|passphrase|credential|private_key)(?!.*_file$)")
 _LOGIN: Final = re.compile(r"(?<=://)[^/@\s]+@")
+_LISTS_OF_PEOPLE: Final = ("assignment_numbers",)
 
 Row = tuple[str, str]
 
@@ -43,6 +44,8 @@ async def show(context: PageRequest) -> Response:
     async with context.site.work.reading() as connection:
         failing = await list_failing_recipients(connection, list_trust_channels([context.trust]))
         hosting = await list_failing_recipients(connection, list_hosting_channels(context.site.config.console))
+    if context.is_counts_only:
+        explicit = [(name, [_hide_people(row) for row in rows]) for name, rows in explicit]
     return context.page(
         "oversight/settings.html",
         trust=context.trust,
@@ -53,6 +56,11 @@ async def show(context: PageRequest) -> Response:
         failing=failing,
         failing_hosting=hosting,
     )
+
+
+def _hide_people(row: Row) -> Row:
+    path, _ = row
+    return (path, HIDDEN) if path.endswith(_LISTS_OF_PEOPLE) else row
 
 
 async def _file_kinds(context: PageRequest) -> list[tuple[str, str, str]]:

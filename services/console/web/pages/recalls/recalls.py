@@ -18,6 +18,7 @@ from services.console.web.page_helpers import (
     parse_number,
     submit_action,
 )
+from shared.contracts.rights import Right
 from shared.contracts.training import mappings
 from shared.contracts.training import recalls as contract
 from shared.network.service_client import RefusedError
@@ -128,6 +129,6 @@ PAGES: Final = {
     ("GET", _PATH): Page(list_recalls, contract.LIST_RECALLS.right),
     ("POST", _PATH): Page(open_recall, contract.OPEN_RECALL.right),
     ("GET", f"{_PATH}/{{number}}"): Page(show_recall, contract.GET_RECALL.right),
-    ("GET", f"{_PATH}/{{number}}/download"): Page(download, contract.GET_RECALL.right),
+    ("GET", f"{_PATH}/{{number}}/download"): Page(download, Right.PERSON),
     ("POST", f"{_PATH}/{{number}}"): Page(decide, contract.APPROVE_HOLD.right),
 }

@@ -11,6 +11,7 @@ from services.console.web.page_helpers import load_person_hasher, may_reveal, re
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.task_wording import list_item_lines
 from shared.contracts.attention.tasks import LIST_TASKS, OperatorTask
+from shared.contracts.personal import withhold_people
 from shared.platform.task_causes import MAX_ITEMS
 
 ITEMS_IN_ROW: Final = 3
@@ -54,7 +55,7 @@ async def add_labels(
     )
     if any(task.name or any(item.name or item.value for item in task.items) for task in labelled):
         await record_action(context, LIST_TASKS.at(context.vpd), {"reveal": True}, "done")
-    return labelled
+    return withhold_people(labelled)
 
 
 async def build_rows(context: PageRequest, tasks: Sequence[OperatorTask]) -> list[TaskRow]:
@@ -74,7 +75,7 @@ def build_row(context: PageRequest, task: OperatorTask, hash_person: Callable[[s
         lines=list_item_lines(task.to_json(), ITEMS_IN_ROW),
         person_url=person_url if context.may_open(person_url) else "",
         case_url=case_url if context.may_open(case_url) else "",
-        details_url=details_url if task.item_count > 1 and case_url != details_url else "",
+        details_url=details_url if task.items and task.item_count > 1 and case_url != details_url else "",
     )
 
 
