@@ -40,6 +40,7 @@ x-service: &service
     postgres: {condition: service_healthy}
     rabbitmq: {condition: service_healthy}
     migrate: {condition: service_completed_successfully}
+    secret-copier: {condition: service_healthy}
 
 x-backend: &backend
   restart: unless-stopped
@@ -154,6 +155,23 @@ services:
       - "${ESRBRIDGE_ARCHIVE:-archive}:/var/lib/esrbridge/archive"
       - "${ESRBRIDGE_EXPORTS:-./deploy/compose/exports}:/exports"
 
+  # Copies each service's own secrets to the volume that it has in place of the folder `secrets`.
+  secret-copier:
+    <<: *service
+    command: [admin, secrets, /etc/esrbridge, /var/lib/esrbridge/secrets, --watch]
+    networks: [inside]
+    healthcheck:
+      test: [CMD, test, -e, /var/lib/esrbridge/secrets/console/.copied-secrets]
+      interval: 5s
+      start_period: 60s
+    depends_on: {}
+    volumes:
+      - *config
+      - *trusts
+      - ingest_secrets:/var/lib/esrbridge/secrets/ingest
+      - outbound_secrets:/var/lib/esrbridge/secrets/outbound
+      - console_secrets:/var/lib/esrbridge/secrets/console
+
   ingest:
     <<: *service
     command: [admin, serve, ingest]
@@ -164,6 +182,7 @@ services:
     volumes:
       - *config
       - *trusts
+      - ingest_secrets:/etc/esrbridge/secrets:ro
       - "${ESRBRIDGE_FILES:-files}:/var/lib/esrbridge/files"
       - "${ESRBRIDGE_ARCHIVE:-archive}:/var/lib/esrbridge/archive"
 
@@ -174,7 +193,7 @@ services:
       - {source: people_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
       - {source: api_token, target: esrbridge_api_token}
-    volumes: [*config, *trusts]
+    volumes: [*config, *trusts, &no_secrets "no_secrets:/etc/esrbridge/secrets:ro"]
 
   competency:
     <<: *service
@@ -183,7 +202,7 @@ services:
       - {source: competency_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
       - {source: api_token, target: esrbridge_api_token}
-    volumes: [*config, *trusts]
+    volumes: [*config, *trusts, *no_secrets]
 
   outbound:
     <<: *service
@@ -196,6 +215,7 @@ services:
     volumes:
       - *config
       - *trusts
+      - outbound_secrets:/etc/esrbridge/secrets:ro
       - "${ESRBRIDGE_FILES:-files}:/var/lib/esrbridge/files"
 
   confirmations:
@@ -205,7 +225,7 @@ services:
       - {source: confirmations_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
       - {source: api_token, target: esrbridge_api_token}
-    volumes: [*config, *trusts]
+    volumes: [*config, *trusts, *no_secrets]
 
   console:
     <<: *service
@@ -219,7 +239,7 @@ services:
       - {source: console_database_url, target: esrbridge_database_url}
       - {source: broker_url, target: esrbridge_broker_url}
       - {source: api_token, target: esrbridge_api_token}
-    volumes: [*config, *trusts]
+    volumes: [*config, *trusts, "console_secrets:/etc/esrbridge/secrets:ro"]
 
   sandbox-lms:
     <<: *service
@@ -260,6 +280,11 @@ volumes:
   files: {}
   archive: {}
   sandbox: {}
+  ingest_secrets: {}
+  outbound_secrets: {}
+  console_secrets: {}
+  # Stays empty.
+  no_secrets: {}
 
 secrets:
   postgres_password: {file: "${ESRBRIDGE_SECRETS:-./deploy/compose/secrets}/postgres_password"}

@@ -98,6 +98,7 @@ COMMANDS: Final = _LISTED_FIRST | {
     "admin nights run": "nights.run",
     "admin nights show": "nights.show",
     "admin notify test": "notify.send_test",
+    "admin secrets": "running.copy_secrets",
     "approvals approve": "approvals.approve",
     "approvals list": "approvals.list_holds",
     "approvals reject": "approvals.reject",

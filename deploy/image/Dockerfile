@@ -40,7 +40,7 @@ LABEL org.opencontainers.image.title="ESR Bridge" \
 RUN rm -rf /usr/local/bin/pip* /usr/local/lib/python3.13/ensurepip /usr/local/lib/python3.13/site-packages/* \
  && echo "esrbridge:x:10001:" >> /etc/group \
  && echo "esrbridge:x:10001:10001:ESR Bridge:/nonexistent:/usr/sbin/nologin" >> /etc/passwd \
- && for folder in files archive sandbox; do \
+ && for folder in files archive sandbox secrets/ingest secrets/outbound secrets/console; do \
         mkdir -p "/var/lib/esrbridge/$folder" && chown 10001:10001 "/var/lib/esrbridge/$folder"; \
     done
 COPY --from=build /opt/esrbridge /opt/esrbridge

@@ -127,12 +127,14 @@ def check_first_account(host: Host) -> None:
 
 
 def check_mounts(host: Host) -> None:
-    """Check that every container that reads settings has the profile, and that none can open the passwords."""
+    """Check that every container that reads settings has the profile, no passwords and only its own secrets."""
     script = "cd /etc/esrbridge; test -r profiles/999.yaml && echo profile; test -x passwords && echo passwords; true"
     commands = {service: ("exec", "-T", service, "sh") for service in SERVICES}
     commands |= {"admin": ("run", "--rm", "-T", "--entrypoint", "sh", "admin")}
     for name, command in commands.items():
         require(host.stack.compose(*command, "-c", script).split() == ["profile"], f"{name}: profile, no passwords")
+        secrets = host.stack.compose(*command, "-c", "ls /etc/esrbridge/secrets")
+        require(("token-" in secrets) == (name in ("console", "admin")), f"{name}: the host's token only if it uses it")
 
 
 def check_changes(host: Host, init: str) -> None:

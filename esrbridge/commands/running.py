@@ -48,6 +48,27 @@ def migrate(
     typer.echo("the database is up to date")
 
 
+def copy_secrets(
+    settings: Annotated[Path, typer.Argument(help="The host's folder of settings.", exists=True, file_okay=False)],
+    output: Annotated[Path, typer.Argument(help="The folder for the copies.", file_okay=False)],
+    watch: Annotated[bool, typer.Option("--watch", help="Keep the copies up to date until stopped.")] = False,
+) -> None:
+    """Copy the files in `secrets` into a folder for each service that uses them: ingest, outbound and console.
+
+    Mount each of these in place of `secrets`. A copy is deleted with its original, or when no setting names it.
+    """
+    from esrbridge.folder import CONFIG
+    from esrbridge.settings import secret_copies
+    from shared.network.transport.local import translate_storage_errors
+
+    with exit_on_error(), translate_storage_errors():
+        if watch:
+            secret_copies.keep_copying(settings / CONFIG, output)
+        copied = secret_copies.copy_once(settings / CONFIG, output)
+    for service, names in copied.items():
+        typer.echo(f"{output / service}: {', '.join(names) or 'no secrets'}")
+
+
 @returns(note="the content of `manifest.json`, and after a handover the `uncollected` files by folder")
 def export(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],

@@ -27,7 +27,7 @@ from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.revocation import ListedRights
 from shared.settings.service_faults import group_by_part
 from shared.settings.syncing import LEAD_POLLS, ConfigSynchroniser
-from shared.settings.watching import FileSignatures, read_signatures, secret_files
+from shared.settings.watching import FileSignatures, list_secret_files, read_signatures
 
 log = structlog.get_logger(__name__)
 
@@ -230,7 +230,7 @@ class FileConfigSource:
             config = await live_trusts.apply_to(connection, config)
             config = config.apply_pauses(await pauses.load_all(connection))
             self.relay_key = await store.get_relay_key(connection)
-        self._secret_files = secret_files(config)
+        self._secret_files = frozenset(list_secret_files(config))
         self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
         self._stored_parts, self._active_parts = present, active
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.

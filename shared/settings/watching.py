@@ -5,8 +5,6 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
-from shared.config import BridgeConfig
-
 FileSignatures = dict[Path, tuple[int, int, int] | None]
 """Each file's modification time, size and inode; None if it does not exist."""
 
@@ -23,12 +21,7 @@ def read_signatures(paths: Iterable[Path]) -> FileSignatures:
 
 def take_snapshot(section: BaseModel) -> object:
     """Return a value that equals a later one while these settings and their secret files are unchanged."""
-    return section, {path: _signature(path) for path in _referenced_files(section)}
-
-
-def secret_files(config: BridgeConfig) -> frozenset[Path]:
-    """Return the secret files that the settings refer to: passwords, keys, tokens and certificates."""
-    return frozenset(_referenced_files(config))
+    return section, {path: _signature(path) for path in list_secret_files(section)}
 
 
 def _signature(path: Path) -> tuple[int, int, int] | None:
@@ -39,10 +32,11 @@ def _signature(path: Path) -> tuple[int, int, int] | None:
     return stat.st_mtime_ns, stat.st_size, stat.st_ino
 
 
-def _referenced_files(section: BaseModel) -> Iterator[Path]:
+def list_secret_files(section: BaseModel) -> Iterator[Path]:
+    """Yield the secret files that settings refer to: passwords, keys, tokens and certificates."""
     for name, value in section:
         if isinstance(value, Path) and name.endswith("_file"):
             yield value
         for item in value if isinstance(value, tuple) else (value,):
             if isinstance(item, BaseModel):
-                yield from _referenced_files(item)
+                yield from list_secret_files(item)

@@ -24,7 +24,13 @@ trusts:
   configMap: esrbridge-trusts
   # Map of file name to content, as above.
   files: {}
-  # Names of Secrets whose keys are the files that bridge.yaml and the trusts refer to as `secrets/NAME`.
+  # Each service's own Secret. Its keys are the files that the service reads as `secrets/NAME`, which
+  # `esrbridge admin secrets` sorts out. The other services have none.
+  secretOf:
+    ingest: esrbridge-ingest-secrets
+    outbound: esrbridge-outbound-secrets
+    console: esrbridge-console-secrets
+  # Names of further such Secrets, which all three of these services can read. They need not exist.
   secrets: [esrbridge-trusts]
 
 profiles:

@@ -7,6 +7,7 @@ import kubernetes_validate
 import pytest
 import yaml
 
+from esrbridge.settings.secret_copies import READERS
 from shared.db.releases import SERVICES
 from shared.messaging.topology import QUEUES
 from shared.platform.service.runtime import STARTUP_TIMEOUT_SECONDS
@@ -104,6 +105,18 @@ def test_upgrade_stops_the_old_pods_while_its_migration_waits(values):
 @each_values
 def test_the_admin_pod_runs_only_on_request(values):
     assert of_kind("Deployment", values)[f"{NAME}-admin"]["spec"]["replicas"] == 0
+
+
+@pytest.mark.parametrize(
+    ("pod", "readers"),
+    [*((name, [name] if name in READERS else []) for name in SERVICES), ("admin", sorted(READERS))],
+)
+def test_a_pod_has_only_its_own_secrets(pod, readers):
+    volumes = [
+        volume for volume in pods("trusts: {secrets: []}")[pod]["spec"]["volumes"] if volume["name"] == "secrets"
+    ]
+    names = [source["secret"]["name"] for volume in volumes for source in volume["projected"]["sources"]]
+    assert names == [f"esrbridge-{name}-secrets" for name in readers]
 
 
 def test_migration_job_can_be_disabled():

@@ -136,14 +136,14 @@ that the values already mount is left out, and `helm upgrade --reuse-values` may
 {{- toYaml $folders }}
 {{- end }}
 
-{{/* The mounts of the folder of settings. Takes root, choices and hasSecrets. */}}
+{{/* The mounts of the folder of settings. Takes root, choices and secretsOf, a list of services. */}}
 {{- define "esrbridge.settingsMounts" -}}
 - {name: config, mountPath: /etc/esrbridge, readOnly: true}
 - {name: trusts, mountPath: /etc/esrbridge/trusts.d, readOnly: true}
 {{- range $name, $_ := include "esrbridge.settingsFolders" . | fromYaml }}
 - {name: settings-{{ $name }}, mountPath: /etc/esrbridge/{{ $name }}, readOnly: true}
 {{- end }}
-{{- if and .hasSecrets .root.Values.trusts.secrets }}
+{{- if .secretsOf }}
 - {name: secrets, mountPath: /etc/esrbridge/secrets, readOnly: true}
 {{- end }}
 {{- end }}
@@ -155,13 +155,16 @@ that the values already mount is left out, and `helm upgrade --reuse-values` may
 {{- range $name, $configMap := include "esrbridge.settingsFolders" . | fromYaml }}
 - {name: settings-{{ $name }}, configMap: {name: {{ $configMap }}, optional: true}}
 {{- end }}
-{{- if and .hasSecrets .root.Values.trusts.secrets }}
+{{- if .secretsOf }}
 - name: secrets
   projected:
     defaultMode: 0440
     sources:
       {{- range .root.Values.trusts.secrets }}
       - secret: {name: {{ . }}, optional: true}
+      {{- end }}
+      {{- range .secretsOf }}
+      - secret: {name: {{ index $.root.Values.trusts.secretOf . }}, optional: true}
       {{- end }}
 {{- end }}
 {{- end }}

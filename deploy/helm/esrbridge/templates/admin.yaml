@@ -1,6 +1,6 @@
 {{- $of := dict "root" $ "name" "admin" }}
 {{- $choices := .Values.defaults }}
-{{- $settings := dict "root" $ "choices" dict "hasSecrets" true }}
+{{- $settings := dict "root" $ "choices" dict "secretsOf" (keys $.Values.trusts.secretOf | sortAlpha) }}
 # A place for the commands that need the owner's database login and both disks: see docs/hosting/kubernetes.md.
 apiVersion: apps/v1
 kind: Deployment

@@ -1,7 +1,7 @@
 {{- range $name, $is := include "esrbridge.services" . | fromYaml }}
 {{- $of := dict "root" $ "name" $name }}
 {{- $choices := include "esrbridge.choices" $of | fromYaml }}
-{{- $settings := dict "root" $ "choices" $choices "hasSecrets" $is.outside }}
+{{- $settings := dict "root" $ "choices" $choices "secretsOf" (ternary (list $name) (list) (hasKey $.Values.trusts.secretOf $name)) }}
 {{- $env := deepCopy $choices.env }}
 {{- $controllers := list $.Values.ingress.controllerAddresses $.Values.httpRoute.controllerAddresses | compact }}
 {{- if and (eq $name "console") $controllers }}
