@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from esrbridge.compaction import compact_after_erasure
+from esrbridge import compaction
 from esrbridge.folder import archive_of
 from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
 from esrbridge.last_run import record_run
@@ -112,7 +112,8 @@ class Bridge:
         jobs = [job for stage in stages for job in stage]
         # Named from the start, so that the statement stays the same and is prepared once.
         due_runs = [part.nights.has_due_runs for part in parts if part.nights]
-        runner = TaskRunner(self.database, self.clock, jobs, [self._has_waiting_input, self._has_published, *due_runs])
+        conditions = [self._has_waiting_input, self._has_published, compaction.IS_DUE, *due_runs]
+        runner = TaskRunner(self.database, self.clock, jobs, conditions)
         later_phases = [phase for phase in Phase if phase not in (Phase.RECOVER, Phase.MAIN)]
         if not at_once:
             later_phases.remove(Phase.SEND_EARLY)
@@ -140,6 +141,8 @@ class Bridge:
         self.waiting_for = next(iter(waits), "")
         await self._save_marks(runner.failures)
         record_run(self.folder, self.clock)
+        if await runner.holds(compaction.IS_DUE):  # only now, because the published messages had their values too
+            await compaction.compact_after_erasure(self.database)
         if runner.failures:
             raise runner.failures[0].error
 
@@ -262,7 +265,6 @@ async def open_bridge(
             stack.push_async_callback(component.leave)
         await bridge.recover()
         yield bridge
-        await compact_after_erasure(database)
 
 
 def _build_sweep_task(outbox: Outbox) -> BackgroundTask:

@@ -189,6 +189,8 @@ class ErasureRequests:
         async with self._work.reading() as connection:
             tombstone = (await register.find(connection, [(vpd, person_id)])).get((vpd, person_id))
             unfinished = (await register.list_unfinished(connection, vpd)).get(person_id, [])
+            if not unfinished and self._is_embedded and await register.awaits_rewrite(connection, vpd, person_id):
+                unfinished = [register.STORAGE]
         if tombstone is None:
             return ErasureProgress(erased_on=None, unfinished=unfinished)
         finished_on = None if unfinished else tombstone.finished_on

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 FIRST_SERVICE: Final = "people"
 """The others wait for it, because it cancels the erasure of someone who has been rehired since the request."""
 STORAGE: Final = "storage"
-"""The task of rewriting a folder's database files. It does not count as an unfinished erasure."""
+"""The task of rewriting a folder's database files. It follows the services' first passes, and is never overdue."""
 REPEAT_AFTER: Final = timedelta(minutes=10)
 """Each service erases twice. The second pass removes what work that was already in flight has written since."""
 
@@ -136,6 +136,12 @@ async def list_unfinished(connection: AsyncConnection, vpd: str) -> dict[str, li
     for person_id, service in await connection.execute(query.order_by(TASKS.c.person_id, TASKS.c.service)):
         unfinished.setdefault(person_id, []).append(service)
     return unfinished
+
+
+async def awaits_rewrite(connection: AsyncConnection, vpd: str, person_id: str) -> bool:
+    """Whether a folder's database files may still hold a person's deleted rows."""
+    query = exists().where(TASKS.c.vpd == vpd, TASKS.c.person_id == person_id, TASKS.c.service == STORAGE)
+    return bool(await connection.scalar(select(query)))
 
 
 async def count_overdue(connection: AsyncConnection, vpds: Collection[str], before: date) -> dict[str, int]:
