@@ -107,7 +107,7 @@ def completions(vpd: str) -> bytes:
 def answers(vpd: str) -> bytes:
     """Return ESR's confirmation: one success, one failure and one line for a record that was never sent."""
     sent = SENT.format(vpd=vpd)
-    return _file(vpd, ANSWERS, "20260304 061200", "20260303 060000", "20260304 060000", [
+    return build_file(vpd, ANSWERS, "20260304 061200", "20260303 060000", "20260304 060000", [
         f"CFH~{sent}~PARTIAL~3~1~0~2~WARNING~F000~2 of 3 records were not loaded",
         f"CFD~1~TCA~L{vpd}-0000000001~SUCCESS~~~~9000001~12000101~",
         f"CFD~2~TCA~L{vpd}-0000000002~FAIL~ERROR~B202~Last name does not match~9000002~~",
@@ -118,7 +118,7 @@ def answers(vpd: str) -> bytes:
 def last_changes(vpd: str) -> bytes:
     """Return the changes that add Orla, mirror Fern's own completion and include one invalid record."""
     gases = f"{vpd}|LOCAL|Ward Medical Gases - 2 Years|"
-    return _file(vpd, LAST_CHANGES, "20260304 031500", "20260303 000000", "20260304 000000", [
+    return build_file(vpd, LAST_CHANGES, "20260304 031500", "20260303 000000", "20260304 000000", [
         _row("PRA", 44, {2: "9000099", 3: "20260302", 4: "47121231", 5: "29900099", 6: "Ms.", 7: "Specimen",
                          8: "Orla", 14: "19920708", 15: "QQ123456D", 17: "20260302", 34: "EMP", 35: "Employee",
                          36: "orla.specimen@trust.example", 39: "20260303"}),
@@ -140,7 +140,7 @@ def _row(code: str, width: int, columns: Mapping[int, str]) -> str:
     return "~".join([code, *(columns.get(position, "") for position in range(2, width + 1))])
 
 
-def _file(vpd: str, name: str, created: str, previous: str, current: str, lines: Iterable[str]) -> bytes:
+def build_file(vpd: str, name: str, created: str, previous: str, current: str, lines: Iterable[str]) -> bytes:
     data = list(lines)
     header = f"HDR~{name.format(vpd=vpd)}~{created}~{vpd}~{previous}~{current}~01"
     return ("\r\n".join([header, *data, f"TRL~{len(data)}"]) + "\r\n").encode("iso-8859-1")

@@ -115,7 +115,7 @@ def confirm_all(folder: Path, now: datetime) -> list[tuple[str, str]]:
         ]
         if not list((folder / VPD / "from-esr").glob(f"*_CMC_*_{number:08}.DAT")):
             name, stamp = f"CS_{VPD}_CST_CMC_{now:%Y%m%d}_{number:08}.DAT", f"{now:%Y%m%d %H%M%S}"
-            story.put(folder, VPD, name, story._file(VPD, name, stamp, stamp, stamp, lines))
+            story.put(folder, VPD, name, story.build_file(VPD, name, stamp, stamp, stamp, lines))
     return changes
 
 

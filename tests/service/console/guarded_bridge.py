@@ -24,6 +24,11 @@ from tests.support.trust_settings import build_bridge_config
 SHARED = "the token that the services share"
 RELAY_KEY = "the key in the database"
 WARD = "5000010"
+COMBINED_ROLES = ("manager and viewer",)
+
+
+def split_roles(role):
+    return role.split(" and ")
 
 
 def get_token(role):
@@ -55,7 +60,9 @@ class GuardedBridge:
     async def sign_in(self, role):
         """Return a browser with a session, and its CSRF token."""
         sessions = SessionStore(self.bridge.components["console"].work.engine, self.bridge.config.console.session)
-        cookie = await sessions.open(Caller(get_holder(role), "A Person", {"991": frozenset({role})}, {"991": (WARD,)}))
+        cookie = await sessions.open(
+            Caller(get_holder(role), "A Person", {"991": frozenset(split_roles(role))}, {"991": (WARD,)})
+        )
         transport, cookies = httpx2.ASGITransport(self.apps["console"]), {"__Host-esrbridge-session": cookie}
         browser = httpx2.AsyncClient(transport=transport, base_url="https://console", cookies=cookies)
         return browser, re.search(r'name="csrf" value="([^"]+)"', (await browser.get("/accessibility")).text)[1]
@@ -68,34 +75,46 @@ class GuardedBridge:
         return [audit_trail.describe_entry(row).model_dump() for row in rows]
 
 
+def write_tokens(folder):
+    """Return the settings of a token for each role, and for each pair in ``COMBINED_ROLES``."""
+    tokens = []
+    for role in (*ROLES, *COMBINED_ROLES):
+        (folder / role).write_text(get_token(role), encoding="utf-8")
+        grants = [
+            {"trust": "991", "roles": [name], "organisations": [WARD] if name == "manager" else []}
+            for name in split_roles(role)
+        ]
+        tokens.append({"name": get_holder(role), "token_file": folder / role, "grants": grants})
+    return tokens
+
+
+def guard_bridge(bridge):
+    guarded, config = GuardedBridge(bridge, {}), bridge.config
+    context = Context(
+        config,
+        bridge.components["console"].work,
+        bridge.broker,
+        bridge.clock,
+        bridge.readers["console"],
+        bridge.folder,
+        bridge.folder,
+        embedded=False,
+        api_token=SHARED,
+        relay_key=RELAY_KEY,
+        peers=lambda service: guarded.connect(SHARED, service),
+    )
+    for name, component in {**bridge.components, "console": main.build(context)}.items():
+        app = guarded.apps[name] = FastAPI()
+        guard = component.guard or create_token_guard(SHARED, RELAY_KEY, config, component.sender_routes)
+        add_api_routes(app, component, bridge.readers[name], lambda: config.trusts, guard)
+        if component.pages:
+            app.mount("/", component.pages)
+    return guarded
+
+
 @asynccontextmanager
 async def open_guarded_bridge(folder, **trust_settings):
-    tokens = []
-    for role in ROLES:
-        (folder / role).write_text(get_token(role), encoding="utf-8")
-        grant = {"trust": "991", "roles": [role], "organisations": [WARD] if role == "manager" else []}
-        tokens.append({"name": get_holder(role), "token_file": folder / role, "grants": [grant]})
-    console = {"tokens": tokens}
+    console = {"tokens": write_tokens(folder)}
     config = build_bridge_config({"trusts": [{"vpd": "991"} | trust_settings, {"vpd": "992"}], "console": console})
     async with open_bridge(config, folder, FixedClock(NOON)) as bridge:
-        guarded = GuardedBridge(bridge, {})
-        context = Context(
-            config,
-            bridge.components["console"].work,
-            bridge.broker,
-            bridge.clock,
-            bridge.readers["console"],
-            folder,
-            folder,
-            embedded=False,
-            api_token=SHARED,
-            relay_key=RELAY_KEY,
-            peers=lambda service: guarded.connect(SHARED, service),
-        )
-        for name, component in {**bridge.components, "console": main.build(context)}.items():
-            app = guarded.apps[name] = FastAPI()
-            guard = component.guard or create_token_guard(SHARED, RELAY_KEY, config, component.sender_routes)
-            add_api_routes(app, component, bridge.readers[name], lambda: config.trusts, guard)
-            if component.pages:
-                app.mount("/", component.pages)
-        yield guarded
+        yield guard_bridge(bridge)
