@@ -27,20 +27,24 @@ async def open_database(folder: Path) -> AsyncIterator[AsyncEngine]:
     with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         engine = make_engine(server.url, name="esrbridge-folder", is_direct=True)
         try:
-            await migrate_if_behind(engine)
+            if await migrate_if_behind(engine):
+                from esrbridge.migrations.own_folders import mark_folders_of_init  # noqa: PLC0415 - rarely needed
+
+                mark_folders_of_init(folder)
             yield engine
         finally:
             await engine.dispose()
 
 
-async def migrate_if_behind(database: AsyncEngine) -> None:
-    """Migrate a folder's database if that is due. Raises ConfigurationError if it is a later release's."""
+async def migrate_if_behind(database: AsyncEngine) -> bool:
+    """Migrate a folder's database, and return whether that was due. Raises ConfigurationError for a later release's."""
     async with autocommit(database) as connection:
         if await is_migrated(connection):
-            return
+            return False
     from shared.db.migrate import migrate_at  # noqa: PLC0415 - rarely needed and slow to import
 
     await migrate_at(get_url(database), _create_passwords())
+    return True
 
 
 async def reset_passwords(database: AsyncEngine) -> dict[str, str]:

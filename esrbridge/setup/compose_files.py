@@ -7,8 +7,10 @@ from pathlib import Path
 from typing import Final
 
 from esrbridge.setup.host_files import PASSWORDS, can_give_to_containers, make_data_folder, write_file
-from esrbridge.setup.new_folder import TRUST_FOLDERS
+from esrbridge.setup.new_folder import OUTBOXES
 from esrbridge.setup.templates import render_template
+from shared.common.inboxes import INBOX_FOLDERS
+from shared.common.own_folders import mark_own_folder
 from shared.db.releases import SERVICES
 from shared.errors import ConfigurationError
 
@@ -73,5 +75,9 @@ def find_data_folder(folder: Path, name: str) -> Path | None:
 def make_trust_folders(files: Path, vpd: str) -> None:
     """Create a trust's folders, if this process may. A missing disk is never replaced by an empty folder."""
     if files.is_dir() and can_give_to_containers():
-        for name in ("", *TRUST_FOLDERS):
+        for name in ("", *OUTBOXES):
             make_data_folder(files / vpd / name)
+        for inbox in (files / vpd / name for name in INBOX_FOLDERS.values()):
+            if not inbox.is_dir():
+                make_data_folder(inbox)
+                mark_own_folder(inbox)

@@ -11,6 +11,8 @@ from esrbridge.folder import CONFIG
 from esrbridge.setup.answers import Answers, get_guide
 from esrbridge.setup.templates import render_template
 from esrbridge.setup.trust_copy import TrustDraft, check_copy, copy_trust
+from shared.common.inboxes import INBOX_FOLDERS
+from shared.common.own_folders import make_own_folder
 from shared.config.bridge import FORMAT
 from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
 from shared.config.named_files import FileKind
@@ -19,7 +21,7 @@ from shared.formats.parsing.yaml_reader import read_yaml
 
 SCHEMA: Final = "bridge.schema.json"
 SECRETS: Final = "secrets"
-TRUST_FOLDERS: Final = ("from-esr", "from-lms", "from-posts", "from-trust", "to-esr", "to-lms")
+OUTBOXES: Final = ("to-esr", "to-lms")
 
 _LMS_SECRET: Final = f"{SECRETS}/lms"
 _ESR_PASSWORD: Final = f"{SECRETS}/esr"
@@ -44,7 +46,9 @@ def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str,
     folder.mkdir(parents=True, exist_ok=True)
     # Other accounts may pass through the folder itself, because PostgreSQL runs as one of them under root.
     (folder / answers.vpd).mkdir(0o770, exist_ok=True)
-    for name in TRUST_FOLDERS:
+    for name in INBOX_FOLDERS.values():
+        make_own_folder(folder / answers.vpd / name)
+    for name in OUTBOXES:
         (folder / answers.vpd / name).mkdir(exist_ok=True)
     (folder / SECRETS).mkdir(0o700, exist_ok=True)
     for name, secret in draft.typed.items():

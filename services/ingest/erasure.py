@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
+from pathlib import Path
 
 from msgspec.structs import replace
 from sqlalchemy import func, select
@@ -10,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import FILES
 from services.ingest.source import SourceLine
+from shared.common.inboxes import INBOX_FOLDERS
 from shared.config.bridge import BridgeConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.erasure import register
@@ -41,7 +43,7 @@ async def find_erased_users(work: UnitOfWorkFactory, vpd: str, idnumbers: Iterab
         return {f"{vpd}-{person_id}" for _, person_id in await register.find(connection, keys)}
 
 
-async def inspect(config: BridgeConfig, connection: AsyncConnection, subject: DataSubject) -> Findings:
+async def inspect(config: BridgeConfig, files: Path, connection: AsyncConnection, subject: DataSubject) -> Findings:
     """Describe the raw files that remain. They are not searched, so any of them may contain the person."""
     is_held = (FILES.c.status == "held") & (FILES.c.stream == FEED_STREAM)
     query = select(func.count(), func.max(FILES.c.received_at), func.count().filter(is_held))
@@ -58,9 +60,10 @@ async def inspect(config: BridgeConfig, connection: AsyncConnection, subject: Da
             f"Raw files are not changed. The archive has {count}, and the newest is due to be deleted on {last_day} "
             f"(archive_days: {trust.archive_days}). A later file that lists the person is archived for as long."
         )
-    if not trust.retention.purge_delivered_files:
+    inboxes = [files / trust.vpd / name for name in INBOX_FOLDERS.values()]
+    if kept := [inbox.name for inbox in inboxes if inbox.is_dir() and not trust.retention.purges(inbox)]:
         remains.append(
-            "Files that others put into the trust's folders, until you delete them or set "
+            f"Files that others put into {', '.join(kept)}, until you delete them or set "
             "retention.purge_delivered_files."
         )
     reason = "a file from ESR is on hold, and may correct their record"

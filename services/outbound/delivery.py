@@ -34,7 +34,7 @@ from shared.errors import (
     TransportFolderError,
     TransportUnavailableError,
 )
-from shared.lms.drop_files import IMPORT_FILES, IMPORT_LOGS, OTHER_OWN_FILES, PURGED_SUFFIX
+from shared.lms.drop_files import IMPORT_FILES, LOG_FOLDER, OTHER_OWN_FILES, PURGED_SUFFIX
 from shared.network.transport.local import open_local_file, read_block, translate_storage_errors
 from shared.network.transport.names import decode_name, is_safe
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
@@ -312,7 +312,8 @@ async def purge_outgoing(work: UnitOfWorkFactory, files: Path, trust: TrustConfi
             async with work.reading() as database:
                 delivered = await outfile_store.list_delivered(database, trust.vpd, [path.name for path in paths])
         deleted += await asyncio.to_thread(_delete_old_files, paths, before, delivered)
-    patterns = IMPORT_FILES + OTHER_OWN_FILES + (IMPORT_LOGS if trust.retention.purge_delivered_files else ())
+    purges_logs = await asyncio.to_thread(trust.retention.purges, files / trust.vpd / LOG_FOLDER)
+    patterns = IMPORT_FILES + OTHER_OWN_FILES + ((f"{LOG_FOLDER}/[!.]*",) if purges_logs else ())
     return deleted + await asyncio.to_thread(_purge_drop_folders, files / trust.vpd, patterns, before)
 
 

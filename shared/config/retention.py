@@ -1,8 +1,11 @@
 """The ``retention`` section of a trust in ``bridge.yaml``: how long personal data is stored."""
 
+from pathlib import Path
 from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
+
+from shared.common.own_folders import is_own_folder
 
 PERIODS: Final = ("leavers_days", "withdrawn_applicants_days", "dead_letters_days", "audit_days")
 
@@ -25,5 +28,12 @@ class RetentionSettings(BaseModel):
     """Days after a dead letter was resolved or discarded until it is deleted, with its edits. Open ones are kept."""
     audit_days: int | None = Field(default=None, ge=365, le=36_500)
     """Days until an entry of the audit trail is deleted."""
-    purge_delivered_files: bool = False
-    """Whether files that others put into the trust's folders are deleted after ``archive_days`` too."""
+    purge_delivered_files: bool | None = None
+    """Whether files that others put into the trust's folders are deleted after ``archive_days`` too.
+
+    By default they are deleted only from the folders that the bridge made.
+    """
+
+    def purges(self, folder: Path) -> bool:
+        """Whether the files that others put into this folder are deleted."""
+        return is_own_folder(folder) if self.purge_delivered_files is None else self.purge_delivered_files

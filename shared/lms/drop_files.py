@@ -8,6 +8,6 @@ OTHER_OWN_FILES: Final = (
     "completion-upload/ready/.esrbridge-*.part",
     "hr-import/ready/.*.csv.part",
 )
-IMPORT_LOGS: Final = ("hr-import/reports/*",)
+LOG_FOLDER: Final = "hr-import/reports"
 PURGED_SUFFIX: Final = ".purged"
 """Of the hidden, empty file that the purge leaves in place of a file that HR Import never took."""

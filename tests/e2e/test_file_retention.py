@@ -2,11 +2,18 @@
 
 import json
 import os
-from datetime import UTC, datetime
+import re
+import shutil
+from datetime import UTC, datetime, timedelta
+from itertools import chain, repeat
+from unittest.mock import AsyncMock
 from zipfile import ZipFile
 
 import pytest
 
+from esrbridge import folder_database
+from esrbridge.migrations.own_folders import mark_folders_of_init
+from shared.common.own_folders import MARKER
 from tests.e2e import story
 from tests.support.cli import run_cli
 from tests.support.trust_settings import format_settings
@@ -69,3 +76,56 @@ def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(t
     assert list(volunteers.parent.iterdir()) == [newer]
     assert "log.csv" not in list_drop_folders()
     assert list((folder / VPD / "from-esr").iterdir()) == []
+
+
+@pytest.mark.parametrize("made_by", ["this release", "an earlier release"])
+def test_the_period_is_true_of_the_folders_that_init_made_and_of_no_other(tmp_path, monkeypatch, made_by):
+    folder, share = tmp_path / "bridge", tmp_path / "share"
+    inbox, content = folder / VPD / "from-esr", story.sample(VPD, story.FULL)
+    run_cli("init", folder, "--vpd", VPD, "--lms", "files")
+    if made_by == "an earlier release":
+        settings = folder / "bridge.yaml"
+        settings.write_text(re.sub("# raw files.*", "# raw files", settings.read_text()))
+        for marker in folder.rglob(MARKER):
+            marker.unlink()
+        monkeypatch.setattr(folder_database, "is_migrated", AsyncMock(side_effect=chain([False], repeat(True))))
+    share.mkdir()
+    shutil.rmtree(folder / VPD / "from-trust")
+    (folder / VPD / "from-trust").symlink_to(share)
+    (inbox / "old").mkdir()
+    (inbox / "linked").symlink_to(share)
+    full = inbox / story.FULL.format(vpd=VPD)
+    kept = {share / "list.csv", share / "upload.part", inbox / ".settings"}
+    others = (
+        "repeated.DAT",
+        "upload.filepart",
+        ".upload.part",
+        "old/file.DAT",
+        "../from-lms/a.csv",
+        "../from-posts/a.csv",
+    )
+    for path in (full, *kept, *(inbox / name for name in others)):
+        path.write_bytes(content)
+        os.utime(path, (0, 1_000_000_000))
+    (inbox / "cut.DAT").write_bytes(content[:-30])
+
+    def list_copies(days):
+        run_cli("once", folder, "--now", f"{datetime.now(UTC) + timedelta(days):%Y-%m-%dT06:00}", code=None)
+        files = [path for path in tmp_path.rglob("*") if path.is_file() and "postgres" not in path.parts]
+        return {path for path in files if content[:-30] in path.read_bytes()}
+
+    assert list_copies(0) == list_copies(398) > kept | {full, inbox / "old/file.DAT"}
+    assert list_copies(402) == kept
+
+    full.write_bytes(content)
+    os.utime(full, (0, 900_000_000))
+    list_copies(403)
+    assert list_copies(404) == kept
+
+
+def test_init_does_not_claim_a_folder_that_exists(tmp_path):
+    (tmp_path / VPD / "from-esr").mkdir(parents=True)
+    (tmp_path / VPD).chmod(0o750)
+    run_cli("init", tmp_path, "--vpd", VPD, "--lms", "files")
+    mark_folders_of_init(tmp_path)
+    assert {marker.parent.name for marker in tmp_path.rglob(MARKER)} == {"from-lms", "from-posts", "from-trust"}

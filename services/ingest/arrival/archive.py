@@ -136,8 +136,17 @@ class ArchivePurger:
                 event = events.ArchivePurged(vpd=vpd, cause=NO_CAUSE, files=len(rows), size=size)
                 uow.emit(event, before.isoformat())
                 log.info("archive purged", vpd=vpd, count=len(rows))
+        await self._delete_copies_made_again(vpd)
         await asyncio.to_thread(self._archive.clean_up, vpd, before)
         return len(rows)
+
+    async def _delete_copies_made_again(self, vpd: str) -> None:
+        """A purged file that is put back with its old date is archived before it is recognised."""
+        paths = await asyncio.to_thread(list, self._archive.folder(vpd).glob("*.dat"))
+        async with self._work.reading() as connection:
+            purged = await connection.scalars(_ALL_PURGED, {"vpd": vpd, "checksums": [path.stem for path in paths]})
+        for sha256 in purged:
+            await asyncio.to_thread(self._archive.path(vpd, sha256).unlink, missing_ok=True)
 
 
 async def _list_expired(connection: AsyncConnection, vpd: str, before: datetime) -> Sequence[Row[*tuple[Any, ...]]]:
@@ -150,4 +159,8 @@ _EXPIRED: Final = text(
     "AND status IN ('complete', 'quarantined', 'refused', 'discarded') AND answered AND NOT EXISTS ("
     "SELECT 1 FROM ingest.files o WHERE o.vpd = f.vpd AND o.sha256 = f.sha256 AND o.purged_at IS NULL "
     "AND (o.received_at >= :before OR NOT o.answered)) FOR UPDATE"
+)
+_ALL_PURGED: Final = text(
+    "SELECT sha256 FROM ingest.files WHERE vpd = :vpd AND sha256 = ANY(CAST(:checksums AS text[])) "
+    "GROUP BY sha256 HAVING bool_and(purged_at IS NOT NULL)"
 )

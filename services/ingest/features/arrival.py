@@ -106,7 +106,7 @@ def _build_purge(context: Context) -> ScheduledTask:
     from services.ingest.arrival.inbox_purge import InboxPurger
 
     archive = ArchivePurger(context.work, context.config.trusts, context.share(build_archive))
-    inboxes = InboxPurger(context.work, context.config.trusts, context.files)
+    inboxes = InboxPurger(context.work, context.config.trusts, context.files, context.share(build_sources).keys())
 
     async def purge(night: StepRun) -> dict[str, int]:
         return {"files": await archive.purge_trust(night.vpd), "originals": await inboxes.purge_trust(night.vpd)}

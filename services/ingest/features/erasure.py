@@ -36,7 +36,7 @@ def _build_parts(context: Context) -> Parts:
 def _build_erasure(context: Context) -> Erasure:
     from services.ingest import erasure
 
-    return Erasure(context.share(_build_recorder).erase_people, partial(erasure.inspect, context.config))
+    return Erasure(context.share(_build_recorder).erase_people, partial(erasure.inspect, context.config, context.files))
 
 
 FEATURE: Final = Feature(

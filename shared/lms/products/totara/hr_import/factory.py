@@ -1,5 +1,6 @@
 """Creates the writer from a trust's settings."""
 
+from shared.common.own_folders import make_own_folder
 from shared.lms.contexts import WriterContext
 from shared.lms.driver_state import DriverStateStorage
 from shared.lms.products.totara.drop_folder import create_drop_folder
@@ -16,8 +17,8 @@ async def create_hr_import_writer(
 ) -> HrImport:
     """Create the HR Import writer and load its stored state."""
     folder, hr_import = context.folder / "hr-import", context.settings.hr_import
-    for name in ("ready", "reports"):
-        (folder / name).mkdir(parents=True, exist_ok=True)
+    (folder / "ready").mkdir(parents=True, exist_ok=True)
+    make_own_folder(folder / "reports")
     drop_folder = create_drop_folder(hr_import.connection, folder / "ready", folder / "reports")
     # The trust's profile fields are enabled in the site's source, so every file needs those columns, even if it
     # contains only suspensions.

@@ -1,0 +1,1 @@
+"""Converts what earlier releases left in a folder, outside its database."""
