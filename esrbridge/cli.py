@@ -67,6 +67,7 @@ _LISTED_FIRST: Final = {
     "go-live plan": "plan.plan",
     "go-live apply": "plan.apply",
     "go-live rollback": "plan.rollback",
+    "go-live start": "plan.start",
     "once": "folders.once",
     "console": "setup.console",
     "status": "folders.status",

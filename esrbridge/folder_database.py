@@ -16,9 +16,10 @@ from shared.db.conditions import any_of, has_rows
 from shared.db.engine import autocommit, make_engine
 from shared.db.releases import SERVICES, is_migrated
 from shared.db.rights.roles import DEFAULT_ROLES
-from shared.settings import live_trusts, pauses
+from shared.settings import leaver_periods, live_trusts, pauses
 
-_HAS_OVERRIDES: Final = text("SELECT " + any_of(has_rows("settings.live_trusts"), has_rows("settings.pauses")))
+_OVERRIDES: Final = ("settings.live_trusts", "settings.leaver_periods", "settings.pauses")
+_HAS_OVERRIDES: Final = text("SELECT " + any_of(*map(has_rows, _OVERRIDES)))
 
 
 @asynccontextmanager
@@ -67,9 +68,10 @@ def _create_passwords() -> dict[str, str]:
 
 
 async def apply_go_lives(database: AsyncEngine, config: BridgeConfig) -> BridgeConfig:
-    """Return a folder's settings with the trusts live whose go-live was approved, and without the paused ones."""
+    """Return a folder's settings with the approved go-lives and leavers' periods, and without the paused trusts."""
     async with autocommit(database) as connection:
         if not await connection.scalar(_HAS_OVERRIDES):
             return config.apply_pauses({})
         config = await live_trusts.apply_to(connection, config)
+        config = await leaver_periods.apply_to(connection, config)
         return config.apply_pauses(await pauses.load_all(connection))

@@ -1,13 +1,30 @@
-"""``esrbridge go-live plan``, ``apply`` and ``rollback``: see what going live would do, and approve it in stages."""
+"""``esrbridge go-live plan``, ``apply``, ``rollback`` and ``start``: see what going live would do, and approve it."""
 
+import sys
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from esrbridge.commands.options import JsonOption, Now, TargetArgument, Trust, Why, create_target, returns, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    Why,
+    create_target,
+    is_terminal,
+    print_result,
+    returns,
+    run_async,
+)
 from shared.contracts.choices import PlanStage
-from shared.contracts.lms.plan import GET_PLAN_STATUS, LIST_PLAN_ITEMS
+from shared.contracts.lms.plan import GET_PLAN_STATUS, GO_LIVE, LIST_PLAN_ITEMS, WENT_LIVE
+from shared.contracts.staff.erasure import MAX_DAYS, NOTICE_DAYS
+
+if TYPE_CHECKING:
+    from esrbridge.targets.session import Session
+    from shared.contracts.lms.plan import PlanStatus
 
 StageOption = Annotated[PlanStage, typer.Option("--stage", help="The stage.")]
 Organisation = Annotated[
@@ -86,3 +103,56 @@ def rollback(
 
     go_live = GoLive(create_target(target, trust, now), target, "", wait, as_json=json_)
     raise typer.Exit(run_async(go_live.roll_back(stage, why)))
+
+
+@returns(GO_LIVE)
+def start(
+    target: TargetArgument,
+    why: Why,
+    leavers_days: Annotated[
+        int | None,
+        typer.Option(min=NOTICE_DAYS, max=MAX_DAYS, help="Erase leavers this many days after their last day."),
+    ] = None,
+    keep_leavers: Annotated[
+        bool, typer.Option("--keep-leavers", help="Keep leavers until someone erases them.")
+    ] = False,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Go live, once every stage is approved for everyone.
+
+    The nightly reconciliation starts, and its first repairs wait for approval. This overrides `mode: plan`. Unless the
+    settings or an option say how long leavers are kept, a terminal asks. Without one, a task asks afterwards.
+    """
+    if leavers_days and keep_leavers:
+        raise typer.BadParameter("use --leavers-days or --keep-leavers, not both")
+    destination = create_target(target, trust, now)
+    if not (leavers_days or keep_leavers or json_) and _can_ask():
+        status = run_async(destination.run_reads(lambda session: session.call(GET_PLAN_STATUS)))
+        if status.mode == "plan" and status.is_fully_approved and status.asks_leavers_period:
+            leavers_days = _ask_for_period()
+            keep_leavers = leavers_days is None
+
+    async def go_live(session: "Session") -> "PlanStatus":
+        who = destination.who
+        status = await session.call(GO_LIVE, who=who, why=why, leavers_days=leavers_days, keep_leavers=keep_leavers)
+        await session.wait_until_idle()
+        return status
+
+    print_result(run_async(destination.run_actions(go_live)).to_json(), WENT_LIVE, as_json=json_, target=destination)
+
+
+def _can_ask() -> bool:
+    return is_terminal() and sys.stdin.isatty()
+
+
+def _ask_for_period() -> int | None:
+    """Return a number of days, or None to keep leavers."""
+    while True:
+        answer = typer.prompt("Days until a leaver is erased, or 'keep' to keep leavers").strip().lower()
+        if answer == "keep":
+            return None
+        if answer.isdecimal() and NOTICE_DAYS <= int(answer) <= MAX_DAYS:
+            return int(answer)
+        typer.echo(f"Enter a number from {NOTICE_DAYS} to {MAX_DAYS}, or keep.", err=True)

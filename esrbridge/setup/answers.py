@@ -86,7 +86,8 @@ class Interviewer:
             self._complete_esr(answers)
         for key, question in RETENTION_QUESTIONS.items():
             days = answers.retention[key]
-            answers.retention[key] = self._ask(key, days, f"{question} (empty: never)", _parse_period(key), "")
+            if_empty = "decide when going live" if key == "leavers_days" else "never"
+            answers.retention[key] = self._ask(key, days, f"{question} (empty: {if_empty})", _parse_period(key), "")
         question = "Days until raw files are deleted"
         answers.archive_days = self._ask(
             "archive_days", answers.archive_days, question, _parse_days, str(DEFAULT_ARCHIVE_DAYS)

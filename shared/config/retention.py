@@ -1,9 +1,9 @@
 """The ``retention`` section of a trust in ``bridge.yaml``: how long personal data is stored."""
 
 from pathlib import Path
-from typing import Final
+from typing import Final, Self
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from shared.common.own_folders import is_own_folder
 
@@ -20,6 +20,8 @@ class RetentionSettings(BaseModel):
 
     It is never sooner than 30 days after the bridge learnt of that day.
     """
+    keep_leavers: bool = False
+    """Whether the trust has chosen to keep leavers until someone erases them. A live trust is otherwise asked."""
     withdrawn_applicants_days: int | None = Field(default=None, ge=7, le=36_500)
     """Days after ESR withdrew an applicant until they are erased."""
     max_erasures: int = Field(default=10, ge=1)
@@ -33,6 +35,17 @@ class RetentionSettings(BaseModel):
 
     By default they are deleted only from the folders that the bridge made.
     """
+
+    @model_validator(mode="after")
+    def _check_leavers(self) -> Self:
+        if self.keep_leavers and self.leavers_days:
+            raise ValueError("set 'leavers_days' or 'keep_leavers', not both")
+        return self
+
+    @property
+    def has_leavers_answer(self) -> bool:
+        """Whether someone has said how long leavers are kept."""
+        return self.keep_leavers or self.leavers_days is not None
 
     def purges(self, folder: Path) -> bool:
         """Whether the files that others put into this folder are deleted."""

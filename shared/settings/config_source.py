@@ -21,7 +21,7 @@ from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
-from shared.settings import live_trusts, pauses, store
+from shared.settings import leaver_periods, live_trusts, pauses, store
 from shared.settings.merging import list_values
 from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.revocation import ListedRights
@@ -228,6 +228,7 @@ class FileConfigSource:
             active = await self._revoke_rights(present)
             config = build_config(active, removed, self._path.parent)
             config = await live_trusts.apply_to(connection, config)
+            config = await leaver_periods.apply_to(connection, config)
             config = config.apply_pauses(await pauses.load_all(connection))
             self.relay_key = await store.get_relay_key(connection)
         self._secret_files = frozenset(list_secret_files(config))

@@ -10,6 +10,7 @@ from sqlalchemy import (
     DateTime,
     Identity,
     Index,
+    Integer,
     MetaData,
     Table,
     Text,
@@ -67,6 +68,11 @@ LIVE_TRUSTS: Final = Table(
     Column("since", DateTime(timezone=True), nullable=False),
 )
 """Trusts that went live by an approval, while their files still say ``mode: plan``."""
+
+LEAVER_PERIODS: Final = Table(
+    "leaver_periods", METADATA, Column("vpd", Text, primary_key=True), Column("days", Integer)
+)
+"""How long the trusts keep leavers whose files do not say. Without ``days`` they have chosen to keep them."""
 
 PAUSES: Final = Table(
     "pauses",

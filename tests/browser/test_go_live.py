@@ -27,7 +27,7 @@ def sample_trust(tmp_path):
     settings = yaml.safe_load((folder / "bridge.yaml").read_text("utf-8"))
     del settings["trusts"][0]["mappings"]
     (folder / "bridge.yaml").write_text(yaml.safe_dump(settings), "utf-8")
-    [full_file] = (folder / "999/from-esr").iterdir()
+    [full_file] = (folder / "999/from-esr").glob("*.DAT")
     with keep_database_running(folder):
         yield folder, full_file.rename(tmp_path / full_file.name), lms_port
 
@@ -151,9 +151,16 @@ def test_a_trust_goes_from_its_first_file_to_live_without_a_terminal(browser, ax
         expect(page.locator("#pending")).to_contain_text(f"{len(COMPLETED)} to be sent at the next cut-off")
         page.fill("#why", "agreed by the project board")
         page.get_by_role("button", name="Go live").click()
+        expect(page.get_by_role("alert")).to_contain_text("or else keep leavers")
+        page.fill("#leavers-days", "2190")
+        page.fill("#why", "agreed by the project board")
+        page.get_by_role("button", name="Go live").click()
         expect(page.get_by_text("This trust went live on")).to_be_visible()
         checker.check("go-live-done")
         poll(page, lambda: page.reload() and not page.get_by_role("link", name="Go live", exact=True).count())
+        page.goto("/trusts/999/retention")
+        checker.check("retention")
+        expect(page.locator("#period")).to_contain_text("erased 2,190 days after")
         page.goto("/trusts/999/audit?deed=go+live")
         expect(page.get_by_role("cell", name="agreed by the project board")).to_have_count(1)
 

@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 from datetime import UTC, datetime, timedelta
-from itertools import chain, repeat
 from unittest.mock import AsyncMock
 from zipfile import ZipFile
 
@@ -88,7 +87,7 @@ def test_the_period_is_true_of_the_folders_that_init_made_and_of_no_other(tmp_pa
         settings.write_text(re.sub("# raw files.*", "# raw files", settings.read_text()))
         for marker in folder.rglob(MARKER):
             marker.unlink()
-        monkeypatch.setattr(folder_database, "is_migrated", AsyncMock(side_effect=chain([False], repeat(True))))
+        monkeypatch.setattr(folder_database, "migrate_if_behind", AsyncMock(return_value=True))
     share.mkdir()
     shutil.rmtree(folder / VPD / "from-trust")
     (folder / VPD / "from-trust").symlink_to(share)

@@ -36,7 +36,7 @@ class Bridge:
         self._run("go-live plan", "--trust", vpd)
         for stage in ("accounts", "training", "completions"):
             self._run("go-live apply", "--trust", vpd, "--stage", stage, *WHY)
-        self._run("go-live start", "--trust", vpd, *WHY)
+        self._run("go-live start", "--keep-leavers", "--trust", vpd, *WHY)
 
     def run_night(self) -> dict:
         return self._run("once")

@@ -5,7 +5,7 @@ import yaml
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.bridge import FORMAT
 
-LIVE = {"format": FORMAT, "mode": "live"}
+LIVE = {"format": FORMAT, "mode": "live", "retention": {"keep_leavers": True}}
 
 
 def build_trust_config(section=(), /, **settings):

@@ -47,6 +47,12 @@ def make_erasure_router(requests: ErasureRequests, retention: Retention) -> APIR
         with _require_all_services():
             return await retention.preview(vpd, query)
 
+    @handle(router, contract.SET_LEAVERS_PERIOD)
+    async def set_leavers_period(vpd: Vpd, body: contract.LeaversAnswer) -> contract.LeaversPeriod:
+        """Say how long leavers are kept, or that they are kept until erased. Refused if the trust's settings say so."""
+        await retention.set_leavers_period(vpd, body)
+        return contract.LeaversPeriod(leavers_days=body.leavers_days)
+
     return router
 
 

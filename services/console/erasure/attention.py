@@ -1,4 +1,4 @@
-"""Reports erasures that are unfinished, and a record of erasures that was rejected."""
+"""Reports unfinished erasures, a rejected record of erasures, and a missing period for leavers."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -15,6 +15,12 @@ from shared.settings.schema import ERASURES
 
 CONDITION: Final = any_of(register.has_tasks(), history.HAS_ANY)
 """The SQL condition under which there can be an issue."""
+
+
+async def find_unanswered(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+    """Return a task for each live trust that has not said how long leavers are kept."""
+    unanswered = (trust for trust in trusts if not (trust.is_planning or trust.retention.has_leavers_answer))
+    return [Issue(trust.vpd, IssueKind.RETENTION_UNSET, 1) for trust in unanswered]
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:

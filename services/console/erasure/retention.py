@@ -16,9 +16,11 @@ from shared.contracts.staff import erasure as contract
 from shared.contracts.staff.erasure import PersonRecords, RetentionQuery, RetentionReport
 from shared.db.conditions import check_condition, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
 from shared.network.service_client import ServiceClient
 from shared.platform.erasure import history, register
 from shared.platform.scheduler.tasks import StepRun
+from shared.settings import leaver_periods
 
 ROWS_PER_TRANSACTION: Final = 2_000
 PEOPLE_PER_PAGE: Final = 100
@@ -115,6 +117,16 @@ class Retention:
             unfinished_count=len(unfinished),
             restored_count=list(recorded.values()).count("restored"),
         )
+
+    async def set_leavers_period(self, vpd: str, answer: contract.LeaversAnswer) -> None:
+        """Store a trust's answer. Raises DecisionError if there is none, or its settings decide."""
+        trust = self._config.trust(vpd)
+        if trust is None:
+            raise DecisionError("the bridge does not serve this trust")
+        if not answer.is_given:
+            raise DecisionError("give --leavers-days or --keep-leavers")
+        async with self._work.engine.begin() as connection:
+            await leaver_periods.save(connection, trust, answer.leavers_days)
 
     def _get_settings(self, vpd: str) -> RetentionSettings:
         trust = self._config.trust(vpd)

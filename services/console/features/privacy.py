@@ -84,7 +84,10 @@ def _build_erasure(context: Context) -> Erasure:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     steps=(NightlyStep(_schedule_retention, _build_retention_step),),
-    issues=(IssueCheck(erasure_issues.find_issues, erasure_issues.CONDITION),),
+    issues=(
+        IssueCheck(erasure_issues.find_issues, erasure_issues.CONDITION),
+        IssueCheck(erasure_issues.find_unanswered),
+    ),
     add_routes=_add_routes,
     build_erasure=_build_erasure,
 )

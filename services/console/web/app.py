@@ -28,7 +28,7 @@ from services.console.web.pages.outcomes import misses
 from services.console.web.pages.oversight import audit, settings
 from services.console.web.pages.overview import acknowledge, learning_home, resync, tonight
 from services.console.web.pages.people import duplicates, exemptions, training
-from services.console.web.pages.privacy import erasure, subject_access
+from services.console.web.pages.privacy import erasure, retention, subject_access
 from services.console.web.pages.recalls import recalls
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.staff_list import overview as staff_list
@@ -47,7 +47,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
     for module in (
         *(sign_in, manual, tonight, learning_home, tasks, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
-        *(training, duplicates, subject_access, erasure),
+        *(training, duplicates, subject_access, erasure, retention),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, misses, lms),
         *(compliance, starters, mappings, requirements, exemptions),
     )

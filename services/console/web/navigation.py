@@ -70,6 +70,7 @@ MENU: Final = (
     MenuEntry("duplicates", "Duplicates", "ESR records that may be the same person."),
     MenuEntry("person", "Subject access", "Everything that is stored about one person."),
     MenuEntry("erasure", "Erase a person", "Erase someone who has left, or readmit them."),
+    MenuEntry("retention", "How long leavers are kept", "See or choose when the bridge erases leavers."),
     MenuEntry("audit", "Audit", "Who did what, and when.", ("auditor",)),
     MenuEntry("settings", "Settings", "The trust's settings.", ("auditor",)),
 )

@@ -26,11 +26,12 @@ from shared.config import TrustConfig
 from shared.contracts.base import StrictReason
 from shared.contracts.lms import plan as contract
 from shared.contracts.lms.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, MASK, STAGE_LABELS, PlanItemQuery
+from shared.contracts.staff.erasure import LeaversAnswer
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.service.routing import TrustLookup, Vpd, handle
-from shared.settings import live_trusts
+from shared.settings import leaver_periods, live_trusts
 
 _IMPERSONAL_ACCOUNT_KINDS: Final = ("hierarchy", "suspension", "reactivation")
 
@@ -81,8 +82,10 @@ def _add_stage_routes(router: APIRouter, work: UnitOfWorkFactory, reader: TrustR
         trust = get_trust(vpd)
         async with work.reading() as connection:  # the settings take a moment to follow a change of mode
             since = None if trust.is_live_in_files else await live_trusts.get_start(connection, vpd)
+            is_answered = await leaver_periods.is_answered(connection, trust)
         async with reader.trust(vpd) as connection:
-            return await _describe_status(connection, trust, work.clock.today(), query.organisation, since)
+            status = await _describe_status(connection, trust, work.clock.today(), query.organisation, since)
+        return status.model_copy(update={"asks_leavers_period": not is_answered})
 
     @handle(router, contract.REFRESH_PLAN, refusal_code=False)
     async def refresh_plan(vpd: Vpd, body: StrictReason) -> contract.PlanStatus:
@@ -104,8 +107,11 @@ def _add_stage_routes(router: APIRouter, work: UnitOfWorkFactory, reader: TrustR
         return await get_plan_status(vpd, contract.PlanQuery())
 
     @handle(router, contract.GO_LIVE, refusal_code=False)
-    async def approve_go_live(vpd: Vpd, body: StrictReason) -> contract.PlanStatus:
-        """End plan mode, once every stage is approved for everyone. The nightly check starts to repair the LMS."""
+    async def approve_go_live(vpd: Vpd, body: LeaversAnswer) -> contract.PlanStatus:
+        """End plan mode, once every stage is approved for everyone. The nightly check starts to repair the LMS.
+
+        If the status has `asks_leavers_period`, give `leavers_days` or `keep_leavers`. Otherwise a task asks for them.
+        """
         await go_live(work, get_trust(vpd), body)
         return await get_plan_status(vpd, contract.PlanQuery())
 

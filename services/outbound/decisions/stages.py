@@ -22,11 +22,12 @@ from services.outbound.store.to_esr import completion_store
 from shared.config import TrustConfig
 from shared.contracts.base import Reason
 from shared.contracts.lms.plan import STAGE_LABELS, PlanState, StageApproval, StageRollback
+from shared.contracts.staff.erasure import LeaversAnswer
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import LinksChanged
 from shared.events.terms import NO_CAUSE
-from shared.settings import live_trusts
+from shared.settings import leaver_periods, live_trusts
 
 PLAN_SUBJECT: Final = "plan"
 
@@ -160,7 +161,7 @@ async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: S
         await decision_store.record_decision(connection, vpd, decision, now)
 
 
-async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -> None:
+async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: LeaversAnswer) -> None:
     """End plan mode. Every stage must be approved for everyone, so nothing unseen is written. Raises DecisionError."""
     vpd = trust.vpd
     now = work.clock.now()
@@ -173,6 +174,8 @@ async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -
         missing = [stage for stage in ORDER if stage not in stages or not stages[stage].covers(None)]
         if missing:
             raise DecisionError(f"apply the {missing[0]} stage for everyone first")
+        if reason.is_given:
+            await leaver_periods.save(connection, trust, reason.leavers_days)
         await live_trusts.set_start(connection, vpd, now)
         # The LMS assigns training to new accounts some time after the accounts stage has created them.
         uow.emit(LinksChanged(vpd=vpd, cause=NO_CAUSE), uuid4().hex)

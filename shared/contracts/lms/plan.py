@@ -23,6 +23,7 @@ from shared.contracts.choices import MAX_ROWS, PlanStage
 from shared.contracts.command import Command, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.contracts.staff.erasure import LeaversAnswer
 from shared.contracts.staff.post_gaps import describe_missing
 
 MAX_POSITION: Final = 2**31 - 1
@@ -187,6 +188,8 @@ class PlanStatus(ResponseModel):
     """When the go-live was approved. Null in plan mode, and for a trust that is live by its settings."""
     refresh: PlanRefresh | None
     """Set if the latest plan replaced an outdated one automatically."""
+    asks_leavers_period: bool = False
+    """Whether nobody has said yet how long leavers are kept."""
 
     @property
     def is_plan_pending(self) -> bool:
@@ -271,7 +274,7 @@ GO_LIVE: Final = Operation(
     "outbound",
     "POST",
     f"{TRUST}/plan/live",
-    StrictReason,
+    LeaversAnswer,
     PlanStatus,
     Audit("plan: go live", "mode"),
     right=Right.RELEASE,
@@ -295,6 +298,12 @@ _PROGRESS: Final = (
     "[On hold: {held_suspensions:suspension}.]",
     "[The bridge is waiting for the LMS ({lms_error}).]",
 )
+WENT_LIVE: Final = (
+    "The trust is live.",
+    *_PROGRESS,
+    "[{asks_leavers_period!x}Nobody has said how long leavers are kept, so there is a task for it.]",
+    "[{asks_leavers_period!x}next: esrbridge people set-retention {target} --leavers-days DAYS --why REASON]",
+)
 
 
 def _describe_outdated(status: dict[str, Any]) -> Iterator[str]:
@@ -315,15 +324,6 @@ COMMANDS: Final = (
         LIST_ORGANISATIONS,
         "List the wards and other organisations for which a stage can be applied.",
         text=Table({"Name": "{name}", "ID": "{id}"}, empty=describe_missing(["organisations"])),
-    ),
-    Command(
-        "go-live start",
-        GO_LIVE,
-        """Go live, once every stage is approved for everyone.
-
-        The nightly reconciliation starts, and its first repairs wait for approval. This overrides `mode: plan`.
-        """,
-        text=("The trust is live.", *_PROGRESS),
     ),
     Command(
         "go-live undo",

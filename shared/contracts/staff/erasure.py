@@ -1,11 +1,21 @@
 """HTTP contract of erasure and retention. The console takes the requests, and asks the other services first."""
 
 from datetime import date
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, Self
 
-from pydantic import Field
+from pydantic import Field, model_validator
+from pydantic_core import PydanticCustomError
 
-from shared.contracts.base import TRUST, Counts, Identifier, Reason, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.base import (
+    TRUST,
+    Counts,
+    Identifier,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    SampleLimit,
+    StrictReason,
+)
 from shared.contracts.command import Argument, Command
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
@@ -17,10 +27,11 @@ ERASE_ACTION: Final = "people: erase"
 FORCED_ERASE_ACTION: Final = "people: erase by force"
 NOTICE_DAYS: Final = 30
 """Retention erases nobody sooner after the bridge learnt of their leaving, whose date may have been mistyped."""
+MAX_DAYS: Final = 36_500
 AWAITS_SUSPENSION: Final = "their LMS account has not been suspended yet"
 
 PersonId = Annotated[str, Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
-Days = Annotated[int, Field(ge=1, le=36_500)]
+Days = Annotated[int, Field(ge=1, le=MAX_DAYS)]
 
 
 class PeopleQuery(RequestModel):
@@ -145,6 +156,32 @@ class RetentionQuery(RequestModel):
     limit: SampleLimit = 20
 
 
+class LeaversAnswer(StrictReason):
+    """How long leavers are kept, for a trust whose settings do not say."""
+
+    leavers_days: int | None = Field(
+        default=None, ge=NOTICE_DAYS, le=MAX_DAYS, description="Erase leavers this many days after their last day."
+    )
+    keep_leavers: bool = Field(default=False, description="Keep leavers until someone erases them.")
+
+    @model_validator(mode="after")
+    def _refuse_both(self) -> Self:
+        if self.keep_leavers and self.leavers_days:
+            raise PydanticCustomError("both", "give a number of days or keep leavers, not both")
+        return self
+
+    @property
+    def is_given(self) -> bool:
+        """Whether the request has an answer."""
+        return self.keep_leavers or self.leavers_days is not None
+
+
+class LeaversPeriod(ResponseModel):
+    """The days after which leavers are erased. Null if they are kept."""
+
+    leavers_days: int | None
+
+
 class RetentionReport(ResponseModel):
     """What the retention step would remove now.
 
@@ -203,8 +240,29 @@ GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuer
 PREVIEW_RETENTION: Final = Operation(
     "console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True, right=Right.SETTINGS
 )
+SET_LEAVERS_PERIOD: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/retention/leavers",
+    LeaversAnswer,
+    LeaversPeriod,
+    Audit("retention: set the period for leavers", "{leavers_days}", default="kept"),
+    right=Right.ERASE,
+)
 
 COMMANDS: Final = (
+    Command(
+        "people set-retention",
+        SET_LEAVERS_PERIOD,
+        """Say how long leavers are kept, unless the trust's settings do.
+
+        The nightly step then erases those whose period has ended. Try a period first with `people retention`.
+        """,
+        text=(
+            "Saved.[ Leavers are erased {leavers_days:day} after their last day.]",
+            "next: esrbridge people retention {target}",
+        ),
+    ),
     Command(
         "people readmit",
         READMIT_PERSON,

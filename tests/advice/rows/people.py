@@ -126,6 +126,16 @@ def record_of_erasures_is_damaged(case, trust):
     assert search(trust, ["Quillfeather"]) == {}
 
 
+@row(IssueKind.RETENTION_UNSET, own_bridge=True)
+def nobody_has_said_how_long_leavers_are_kept(case, trust):
+    trust.settings |= {"retention": {}}
+    case.go_live()
+    case.expect("Then set it, or choose to keep leavers.")
+
+    trust.run("people set-retention", "--keep-leavers", *WHY)
+    trust.run_nights()
+
+
 @row(IssueKind.ERASURES_HELD, own_bridge=True)
 def many_leavers_pass_their_retention_period(case, trust):
     trust.settings |= {"retention": {"leavers_days": 31, "max_erasures": 1}, "calendar": {"days": []}}

@@ -6,7 +6,9 @@ from datetime import date
 
 import openpyxl
 import pytest
+import typer
 
+from esrbridge.commands import plan as plan_commands
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
 from tests.e2e import feed, story
@@ -49,6 +51,40 @@ def folder(tmp_path):
     story.put(tmp_path, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
     with keep_database_running(tmp_path):
         yield tmp_path
+
+
+@pytest.mark.parametrize("way", ["option", "terminal", "task"])
+def test_going_live_asks_once_how_long_leavers_are_kept(folder, monkeypatch, way):
+    def read_answer():
+        issues = json.loads(run("once", folder, "--json", *NOW))["trusts"][VPD]["needs_somebody"]
+        days = json.loads(run("people", "retention", folder, "--json", *NOW))["days"]["leavers_days"]
+        return "asked" if "retention-unset" in [issue["what"] for issue in issues] else days
+
+    write_settings(folder, {VPD: {"mode": "plan", "retention": {}}})
+    run("go-live", "plan", folder, *NOW)
+    for stage in ("accounts", "training", "completions"):
+        run("go-live", "apply", folder, "--stage", stage, *WHY)
+    assert read_answer() is None
+    answers = iter(["", "21", "2190"])
+    monkeypatch.setattr(plan_commands, "_can_ask", lambda: way == "terminal")
+    monkeypatch.setattr(typer, "prompt", lambda _: next(answers))
+
+    status = json.loads(run("go-live", "start", folder, *WHY, *["--leavers-days=2190"] * (way == "option")))
+
+    assert (status["mode"], status["asks_leavers_period"]) == ("live", way == "task")
+    assert read_answer() == ("asked" if way == "task" else 2190)
+    if way != "task":
+        return
+    for mistake in ([], ["--leavers-days=21"], ["--leavers-days=2190", "--keep-leavers"]):
+        run("people", "set-retention", folder, *WHY, *mistake, code=2)
+    run("people", "set-retention", folder, "--keep-leavers", *WHY)
+    assert read_answer() is None
+    run("people", "set-retention", folder, "--leavers-days=30", *WHY)
+    write_settings(folder, {VPD: {"retention": {"leavers_days": 400}}})
+    assert read_answer() == 400
+    assert "Change 'retention' there" in run("people", "set-retention", folder, "--keep-leavers", *WHY, code=2)
+    write_settings(folder, {VPD: {"retention": {}}})
+    assert read_answer() == "asked"
 
 
 def test_first_plan_can_name_a_ward_of_the_file_that_waits(folder):

@@ -221,6 +221,7 @@ FORMS_ABOUT_A_PERSON = {
     "accounts.DECIDE_MATCH": ("matches/1/decide", {}),
     "console.EXPORT_PERSON": ("person/file", {}),
     "erasure.ERASE_PERSON": ("erasure/confirm", {}),
+    "erasure.SET_LEAVERS_PERIOD": ("retention", {"keep_leavers": "yes"}),
     "erasure.READMIT_PERSON": ("erasure/1/readmit", {}),
     "mappings.SETTLE_ENTRY": ("mappings/settle", {}),
     "people.DECIDE_DUPLICATE": ("duplicates/decide", {}),

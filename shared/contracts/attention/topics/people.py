@@ -144,3 +144,21 @@ ERASURE_RECORD: Final = Declaration(
       own log of requests, and repeat any that are missing. Then delete the file.
     """,
 )
+
+RETENTION_UNSET: Final = Declaration(
+    "retention-unset",
+    meaning="nobody has said how long leavers are kept, so their data is never erased",
+    advice="Ask your information governance team for the period. Then set it, or choose to keep leavers.",
+    page="retention",
+    command=NextCommand("people set-retention", "--leavers-days DAYS --why REASON"),
+    needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
+    alert=Alert("RetentionUnset"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    A live trust has no [retention period](reference/data-protection.md#retention) for leavers. Nothing waits for it.
+    An operator answers once, on *How long leavers are kept* or with `esrbridge people set-retention TARGET`, which
+    takes `--leavers-days` or `--keep-leavers`.
+    """,
+)

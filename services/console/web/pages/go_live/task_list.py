@@ -12,6 +12,7 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import fetch, fetch_optional, submit_action
 from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
+from services.console.web.pages.privacy import retention
 from shared.config.requirements import requirements_from_json
 from shared.contracts.administration import connections
 from shared.contracts.attention.issues import IssueKind
@@ -96,8 +97,12 @@ async def show_pending(context: PageRequest, status: int = 200, problem: tuple[s
 
 
 async def go_live(context: PageRequest) -> Response:
-    """End plan mode."""
-    return await submit_action(context, plan.GO_LIVE, "why", show_pending, context.path("go-live", done="live"))
+    """End plan mode, once someone has said how long leavers are kept."""
+    answer = retention.read_answer(context)
+    if answer is None and not context.trust.retention.has_leavers_answer:
+        return await show_pending(context, 422, retention.NO_ANSWER)
+    done_url = context.path("go-live", done="live")
+    return await submit_action(context, plan.GO_LIVE, "why", show_pending, done_url, **answer or {})
 
 
 async def return_to_plan(context: PageRequest) -> Response:

@@ -1,0 +1,65 @@
+"""The page that asks how long leavers are kept, and the question's fields, which going live has too."""
+
+from typing import Final, TypedDict
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import Page, PageRequest
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_field, form_reason, run_own_action
+from shared.contracts.staff import erasure as contract
+from shared.errors import DecisionError
+from shared.settings import leaver_periods
+
+Problem = tuple[str, str]
+
+NO_ANSWER: Final = (
+    "leavers-days",
+    f"Enter a number of days from {contract.NOTICE_DAYS} to {contract.MAX_DAYS:,}, or else keep leavers",
+)
+
+
+class Answer(TypedDict):
+    """The fields of ``LeaversAnswer``."""
+
+    leavers_days: int | None
+    keep_leavers: bool
+
+
+def read_answer(context: PageRequest) -> Answer | None:
+    """Return the form's answer, unless it is missing or invalid."""
+    days = form_field(context, "leavers_days", 10).replace(",", "")
+    if form_field(context, "keep_leavers"):
+        return None if days else Answer(leavers_days=None, keep_leavers=True)
+    if days.isdecimal() and contract.NOTICE_DAYS <= int(days) <= contract.MAX_DAYS:
+        return Answer(leavers_days=int(days), keep_leavers=False)
+    return None
+
+
+async def show(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
+    """Show the trust's answer, and the form."""
+    return context.page("privacy/retention.html", status, trust=context.trust, problem=problem)
+
+
+async def save(context: PageRequest) -> Response:
+    """Store the answer."""
+    answer = read_answer(context)
+    if answer is None:
+        return await show(context, 422, NO_ANSWER)
+    if not form_reason(context):
+        return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    try:
+        async with (
+            run_own_action(context, contract.SET_LEAVERS_PERIOD.at(context.vpd), **answer),
+            context.site.work.engine.begin() as connection,
+        ):
+            await leaver_periods.save(connection, context.trust, answer["leavers_days"])
+    except DecisionError as error:
+        return await show(context, 409, (NO_ANSWER[0], error.sentence))
+    return RedirectResponse(context.path("retention", done="saved"), 303)
+
+
+_PATH: Final = "/trusts/{vpd}/retention"
+PAGES: Final = {
+    ("GET", _PATH): Page(show, contract.PREVIEW_RETENTION.right),
+    ("POST", _PATH): Page(save, contract.SET_LEAVERS_PERIOD.right),
+}

@@ -1,0 +1,58 @@
+"""Trusts' answers to how long leavers are kept. The bridge cannot edit their files, so it adds them to the settings."""
+
+from typing import Final, TypeVar
+
+from sqlalchemy import select, text
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.config import BridgeConfig, TrustConfig
+from shared.db import locks
+from shared.errors import DecisionError
+from shared.settings.live_trusts import request_reload
+from shared.settings.schema import LEAVER_PERIODS
+
+Config = TypeVar("Config", bound=BridgeConfig)
+
+
+async def apply_to(connection: AsyncConnection, config: Config) -> Config:
+    """Return the settings from the files with the answers added.
+
+    An answer ends once the files have their own, so that removing theirs later does not bring it back.
+    """
+    in_files = [trust.vpd for trust in config.trusts if trust.retention.has_leavers_answer]
+    answers = {row.vpd: row.days for row in await connection.execute(_END_AND_LIST, {"in_files": in_files})}
+    if not answers:
+        return config
+    trusts = tuple(_add_answer(trust, answers[trust.vpd]) if trust.vpd in answers else trust for trust in config.trusts)
+    return config.model_copy(update={"trusts": trusts})
+
+
+def _add_answer(trust: TrustConfig, days: int | None) -> TrustConfig:
+    retention = trust.retention.model_copy(update={"leavers_days": days, "keep_leavers": days is None})
+    return trust.model_copy(update={"retention": retention})
+
+
+async def is_answered(connection: AsyncConnection, trust: TrustConfig) -> bool:
+    """Whether the trust has answered anywhere. The settings take a moment to follow a new answer."""
+    return trust.retention.has_leavers_answer or await _is_stored(connection, trust.vpd)
+
+
+async def save(connection: AsyncConnection, trust: TrustConfig, days: int | None) -> None:
+    """Store a period, or with None that leavers are kept. Raises DecisionError if the trust's files decide."""
+    await locks.lock_for_transaction(connection, locks.SETTINGS)
+    if trust.retention.has_leavers_answer and not await _is_stored(connection, trust.vpd):
+        raise DecisionError("the trust's settings say how long leavers are kept. Change 'retention' there")
+    row = insert(LEAVER_PERIODS).values(vpd=trust.vpd, days=days)
+    await connection.execute(row.on_conflict_do_update(constraint=LEAVER_PERIODS.primary_key, set_={"days": days}))
+    await request_reload(connection, trust.vpd)
+
+
+async def _is_stored(connection: AsyncConnection, vpd: str) -> bool:
+    return await connection.scalar(select(LEAVER_PERIODS.c.vpd).where(LEAVER_PERIODS.c.vpd == vpd)) is not None
+
+
+_END_AND_LIST: Final = text("""
+WITH ended AS (DELETE FROM settings.leaver_periods WHERE vpd = ANY(CAST(:in_files AS text[])))
+SELECT vpd, days FROM settings.leaver_periods WHERE vpd <> ALL(CAST(:in_files AS text[]))
+""")
