@@ -3,7 +3,7 @@
 import hashlib
 import json
 import os
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
@@ -36,6 +36,7 @@ from shared.db.export_trust import TrustTable, copy_rows, list_trust_tables, rea
 from shared.db.releases import require_this_release
 from shared.errors import ConfigurationError
 from shared.network.transport.local import translate_storage_errors
+from shared.platform.erasure import register
 
 Manifest = dict[str, Any]
 
@@ -59,6 +60,7 @@ async def export_trust(
     try:
         async with engine.connect() as connection:
             await require_this_release(connection)
+            await require_finished_erasures(connection, vpd)
         return await write_export(engine, vpd, file, why, now, archive, files)
     finally:
         await engine.dispose()
@@ -89,24 +91,38 @@ async def write_export(
             rows = {table.label: await writer.add_table(connection, table, vpd) for table in tables}
             revisions = await read_revisions(connection)
             unread = await trust_files.list_unread(connection, vpd, files / vpd) if files and is_final else []
+            with translate_storage_errors():
+                left_out = await trust_files.find_left_out(connection, vpd, archive and archive / vpd, unread)
         if not any(rows.values()):
             raise ConfigurationError(f"nothing is stored for trust {vpd}. Check the VPD")
         with translate_storage_errors():
             if files:
+                unread = [path for path in unread if path not in left_out]
                 writer.add_files(FOLDER_PREFIX, files / vpd, trust_files.list_markers(files / vpd) + unread)
             manifest = {
                 "vpd": vpd,
                 "exported_at": now.isoformat(),
                 "version": RELEASE,
                 "rows": rows,
-                "raw_files": writer.add_archive(archive / vpd) if archive else None,
+                "raw_files": writer.add_archive(archive / vpd, left_out) if archive else None,
                 "revisions": revisions,
                 "handed_over": is_final,
+                "left_out": msgspec.to_builtins(list(left_out.values())),
             }
             writer.finish(manifest)
         async with engine.begin() as connection:
             await audit(connection, vpd, "exported the trust's data", why, now)
     return manifest
+
+
+async def require_finished_erasures(connection: AsyncConnection, vpd: str) -> None:
+    """Raise ConfigurationError if a service still has rows of an erased person."""
+    if unfinished := await register.list_unfinished(connection, vpd):
+        services = ", ".join(sorted({service for names in unfinished.values() for service in names}))
+        raise ConfigurationError(
+            f"an erasure has not finished in {services}, so the export would contain that person. Let the services "
+            "run, or for a folder run `esrbridge once`, and try again"
+        )
 
 
 def require_new_file(file: Path) -> None:
@@ -154,10 +170,11 @@ class _MemberWriter:
         self._contents[name] = Member(digest.hexdigest())
         return count
 
-    def add_archive(self, folder: Path) -> int:
+    def add_archive(self, folder: Path, left_out: Collection[Path]) -> int:
         """Add a trust's archive, and return the number of received files."""
-        raw = trust_files.list_raw_files(folder)
-        self.add_files(ARCHIVE_PREFIX, folder, raw + trust_files.list_archive_records(folder))
+        raw = [path for path in trust_files.list_raw_files(folder) if path not in left_out]
+        records = [path for path in trust_files.list_archive_records(folder) if path not in left_out]
+        self.add_files(ARCHIVE_PREFIX, folder, raw + records)
         return len(raw)
 
     def add_files(self, prefix: str, folder: Path, paths: list[Path]) -> None:

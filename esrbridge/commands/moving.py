@@ -125,6 +125,15 @@ def format_resume_command(vpd: str, folder: Path | None) -> str:
     return shlex.join(["esrbridge", "admin", "resume", vpd, *place, "--why", "REASON"])
 
 
+def describe_left_out(files: list[tuple[str, bool]]) -> Iterator[str]:
+    """Yield the lines about the files that an export lacks, given each one's name and whether it is still needed."""
+    if files:
+        yield f"Raw files left out, because they mention erased people: {len(files):,}. manifest.json lists them."
+    for name, is_needed in files:
+        if is_needed:
+            yield f"  {name} has records that are not loaded yet. Supply it again where the export is imported."
+
+
 def _describe_export(report: "ImportReport") -> Iterator[str]:
     from shared.common.clock import LONDON
 
@@ -132,6 +141,7 @@ def _describe_export(report: "ImportReport") -> Iterator[str]:
     yield f"The export of trust {report.vpd} was taken on {taken}. People: {report.people:,}. Rows: {report.rows:,}."
     if report.raw_files is None:
         yield "It has no raw files, so a held or unfinished file has to be supplied again."
+    yield from describe_left_out([(file.name, file.is_needed) for file in report.left_out])
     if not report.handed_over:
         yield "It is not a handover, so it lacks whatever was done since. See docs/hosting/moving.md."
         yield "If it is from another bridge, stop the trust there before it runs here."

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.moving import Files, build_request, choose_disks, format_resume_command
+from esrbridge.commands.moving import Files, build_request, choose_disks, describe_left_out, format_resume_command
 from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
 
 
@@ -92,6 +92,8 @@ def export(
     The file is not encrypted. It has manifest.json with the counts, tables/SERVICE.TABLE.jsonl with one JSON object per
     row (binary values in Base64), and raw/SHA256.dat for each archived file; ingest.files has their names. Without
     --folder it reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does, and the services may keep running.
+
+    A raw file that mentions an erased person is left out, and listed in the manifest under `left_out`.
     """
     from esrbridge import trust_export
     from esrbridge.folder import clock_at
@@ -118,6 +120,8 @@ def export(
         return
     raw_files = "not included" if manifest["raw_files"] is None else manifest["raw_files"]
     typer.echo(f"Wrote {file} for trust {vpd}. Rows: {sum(manifest['rows'].values()):,}. Raw files: {raw_files}.")
+    for line in describe_left_out([(file["name"], file["is_needed"]) for file in manifest["left_out"]]):
+        typer.echo(line)
     if hand_over:
         typer.echo(f"This bridge no longer serves the trust. To undo that, run `{format_resume_command(vpd, folder)}`.")
         for path, count in manifest["uncollected"].items():

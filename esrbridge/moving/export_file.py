@@ -33,6 +33,16 @@ class Member(msgspec.Struct, frozen=True, omit_defaults=True):
     mtime_ns: int = 0
 
 
+class LeftOut(msgspec.Struct, frozen=True):
+    """A file that the export lacks, because it mentions an erased person."""
+
+    name: str
+    sha256: str = ""
+    """That of an archived file."""
+    is_needed: bool = False
+    """Whether the bridge has not finished with it, so that it has to be supplied again."""
+
+
 class Description(msgspec.Struct, frozen=True):
     """The content of ``manifest.json``. An export may lack the keys that have defaults."""
 
@@ -43,6 +53,7 @@ class Description(msgspec.Struct, frozen=True):
     raw_files: int | None
     revisions: dict[str, str] = {}
     handed_over: bool = False
+    left_out: list[LeftOut] = []
 
 
 def name_table_member(table: str) -> str:

@@ -11,11 +11,11 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder_database import get_url
 from esrbridge.moving import migration, withdrawals
-from esrbridge.moving.export_file import ExportFile, open_export
+from esrbridge.moving.export_file import ExportFile, LeftOut, open_export
 from esrbridge.moving.home import Disks, Request, audit, open_home
 from esrbridge.moving.later_decisions import LaterDecision, list_later_decisions
 from esrbridge.moving.pausing import request_resync, wait_for_services
-from esrbridge.moving.trust_files import StagedFiles, list_superseded, require_same_owner
+from esrbridge.moving.trust_files import StagedFiles, list_superseded, mark_left_out, require_same_owner
 from esrbridge.trust_export import require_new_file, write_export
 from shared.db import import_trust
 from shared.db.import_trust import StoredTrust
@@ -48,6 +48,7 @@ class ImportReport:
     decisions: tuple[LaterDecision, ...] = ()
     """Those that were made here and that the export lacks."""
     unsent_withdrawals: int = 0
+    left_out: tuple[LeftOut, ...] = ()
 
 
 async def import_file(request: Request, disks: Disks, file: Path, keep: Path | None, *, apply: bool) -> ImportReport:
@@ -104,6 +105,7 @@ class _Importer:
                 rows=sum(manifest.rows.values()),
                 people=manifest.rows.get("people.people", 0),
                 raw_files=manifest.raw_files,
+                left_out=tuple(manifest.left_out),
                 stored=await import_trust.describe_stored(connection, vpd),
                 paused=bool((await pauses.load(connection, vpd)).reason),
                 decisions=await list_later_decisions(connection, self._export),
@@ -173,6 +175,7 @@ class _Importer:
             await history.merge(connection, vpd, erasures, ())
             if not request.is_folder:  # only a folder rewrites its database's files
                 await connection.execute(delete(TASKS).where(TASKS.c.vpd == vpd, TASKS.c.service == STORAGE))
+            await mark_left_out(connection, self._export, self._disks.archive / vpd, started)
             superseded = await list_superseded(connection, vpd, self._disks.files / vpd)
             await audit(connection, vpd, "imported the trust's data", request.why, started)
             await pauses.save(connection, vpd, replace(pause, is_importing=True, since=started, replaced_at=started))

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.moving.home import Disks, Request, audit, open_home
 from esrbridge.moving.trust_files import count_uncollected
-from esrbridge.trust_export import Manifest, require_new_file, write_export
+from esrbridge.trust_export import Manifest, require_finished_erasures, require_new_file, write_export
 from shared.common.pause import BY_ADMINISTRATOR, HANDED_OVER, Pause
 from shared.db import import_trust
 from shared.errors import ConfigurationError
@@ -54,6 +54,7 @@ async def hand_over(request: Request, disks: Disks, file: Path) -> Manifest:
         async with engine.connect() as connection:
             if not (await import_trust.describe_stored(connection, vpd)).rows:
                 raise ConfigurationError(f"nothing is stored for trust {vpd}. Check the VPD")
+            await require_finished_erasures(connection, vpd)
         for root in (disks.files, disks.archive):
             if not (root / vpd).is_dir():
                 raise ConfigurationError(f"{root} has no folder for trust {vpd}. Check --files and --archive")

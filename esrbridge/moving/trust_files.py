@@ -2,21 +2,25 @@
 
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from datetime import datetime
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from esrbridge.moving.export_file import ARCHIVE_PREFIX, FOLDER_PREFIX, ExportFile
+from esrbridge.moving.erased_files import ErasedMentions
+from esrbridge.moving.export_file import ARCHIVE_PREFIX, FOLDER_PREFIX, ExportFile, LeftOut
 from esrbridge.moving.home import Disks
 from services.ingest.arrival import records
+from services.ingest.schema import FILES, UNANSWERED, WITH_PARKED_COMPLETIONS
 from shared.common.atomic_files import stream_atomically
 from shared.common.inboxes import INBOX_FOLDERS, display_name
+from shared.db.conditions import one_of
 from shared.errors import ConfigurationError
 from shared.network.transport.sent_files import MARKER_FOLDER, OUTBOX, SentFileMarker, record_sent_file
 
@@ -25,6 +29,40 @@ SELECT size, mtime_ns, COALESCE(NULLIF(found_as, ''), name) AS found_as, rank() 
     PARTITION BY COALESCE(NULLIF(found_as, ''), name) ORDER BY length(name) DESC, name DESC) > 1 AS is_superseded
 FROM ingest.files WHERE vpd = :vpd
 """)
+_ARCHIVED: Final = text(f"""
+SELECT sha256, min(name) AS name, bool_or(origin = 'trust') AS is_non_staff_list,
+    bool_or(status NOT IN ('complete', 'quarantined', 'refused', 'discarded') OR {UNANSWERED}
+        OR {WITH_PARKED_COMPLETIONS}) AS is_needed
+FROM ingest.files WHERE vpd = :vpd GROUP BY sha256
+""")  # noqa: S608 - made of constants
+
+
+async def find_left_out(
+    connection: AsyncConnection, vpd: str, archive: Path | None, unread: Sequence[Path]
+) -> dict[Path, LeftOut]:
+    """Return those of a trust's archived and unread files that mention an erased person. Raises OSError."""
+    erased = await ErasedMentions.load(connection, vpd)
+    rows = {row.sha256: row for row in await connection.execute(_ARCHIVED, {"vpd": vpd})}
+    candidates: list[tuple[Path, LeftOut, bool]] = []
+    for path in list_raw_files(archive) if archive else ():
+        if row := rows.get(path.stem):
+            candidates.append((path, LeftOut(row.name, row.sha256, row.is_needed), row.is_non_staff_list))
+        else:  # it is waiting to be read again after a restore
+            candidates.append((path, LeftOut(path.name, path.stem, is_needed=True), True))
+    confirmations = _list_files(archive / "answers") if archive else []
+    candidates += [(path, LeftOut(path.name), False) for path in confirmations]
+    for path in unread:
+        entry = LeftOut(f"{path.parent.name}/{display_name(path)}", is_needed=True)
+        candidates.append((path, entry, path.parent.name == INBOX_FOLDERS["trust"]))
+    return {path: entry for path, entry, is_list in candidates if erased.may_be_in(path, is_non_staff_list=is_list)}
+
+
+async def mark_left_out(connection: AsyncConnection, export: ExportFile, archive: Path, now: datetime) -> None:
+    """Treat finished files that neither the export nor this archive has as deleted, so that none is looked for."""
+    finished = (file.sha256 for file in export.manifest.left_out if file.sha256 and not file.is_needed)
+    missing = [sha256 for sha256 in finished if not (archive / f"{sha256}.dat").exists()]
+    is_missing = (FILES.c.vpd == export.manifest.vpd) & one_of(FILES.c.sha256, missing) & FILES.c.purged_at.is_(None)
+    await connection.execute(update(FILES).where(is_missing, FILES.c.status == "complete").values(purged_at=now))
 
 
 def list_raw_files(archive: Path) -> list[Path]:

@@ -1,17 +1,14 @@
 """Recognises the lines that an erasure has made void. The archive still has them."""
 
-import hashlib
 from collections.abc import Mapping
 from typing import Any, Final, Self
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.platform.erasure import rules
+from shared.platform.erasure import history, rules
 
 _FOR_EVER: Final = 2**63 - 1
-_DIGEST_LENGTH: Final = 32
-"""As in ``shared.platform.erasure.history``."""
 
 
 class ErasedPeople:
@@ -27,8 +24,8 @@ class ErasedPeople:
     async def load(cls, connection: AsyncConnection, vpd: str) -> Self:
         """Load the register and the history of erasures."""
         identities = {row.person_id: row.identity for row in await connection.execute(_REGISTER, {"vpd": vpd})}
-        history = await connection.execute(_HISTORY, {"vpd": vpd, "for_ever": _FOR_EVER})
-        return cls(vpd, identities, {row.digest: row.void_before for row in history})
+        rows = await connection.execute(_HISTORY, {"vpd": vpd, "for_ever": _FOR_EVER})
+        return cls(vpd, identities, {row.digest: row.void_before for row in rows})
 
     def __contains__(self, person_id: object) -> bool:
         """Return whether someone is erased now."""
@@ -45,7 +42,7 @@ class ErasedPeople:
         person_id = fields.get("person_id", "")
         if not person_id:
             return False
-        digest = hashlib.sha256(f"{self._vpd}-{person_id.lower()}".encode()).hexdigest()[:_DIGEST_LENGTH]
+        digest = history.make_digest(self._vpd, person_id)
         return person_id in self or file_no < self._void_before.get(digest, 0)
 
     def notice_person(self, fields: Mapping[str, str]) -> None:

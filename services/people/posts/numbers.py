@@ -40,7 +40,7 @@ async def find_owners(connection: AsyncConnection, vpd: str, numbers: Collection
         likely = [person_id for person_id, state in states.items() if state == "employee"] or list(states)
         if len(likely) == 1:
             person_ids[number] = likely[0]
-    unknown = {_make_digest(vpd, number): number for number in numbers if number not in candidates}
+    unknown = {make_digest(vpd, number): number for number in numbers if number not in candidates}
     query = select(DELETIONS.c.key).where(DELETIONS.c.vpd == vpd, DELETIONS.c.entity == _ERASED_ENTITY)
     digests = await connection.scalars(query.where(one_of(DELETIONS.c.key, unknown)))
     return NumberOwners(person_ids, frozenset(unknown[digest] for digest in digests))
@@ -48,11 +48,18 @@ async def find_owners(connection: AsyncConnection, vpd: str, numbers: Collection
 
 async def mark_erased(connection: AsyncConnection, vpd: str, numbers: Iterable[str]) -> None:
     """Keep a digest of erased people's folded numbers, because a later list knows them by nothing else."""
-    marks = [Deletion(vpd, _ERASED_ENTITY, _make_digest(vpd, number), Version("", 0, 0)) for number in numbers]
+    marks = [Deletion(vpd, _ERASED_ENTITY, make_digest(vpd, number), Version("", 0, 0)) for number in numbers]
     await FactStore(SCHEMA).delete(connection, marks)
 
 
-def _make_digest(vpd: str, number: str) -> str:
+async def list_erased_digests(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Return the digests of a trust's erased numbers."""
+    query = select(DELETIONS.c.key).where(DELETIONS.c.vpd == vpd, DELETIONS.c.entity == _ERASED_ENTITY)
+    return list(await connection.scalars(query))
+
+
+def make_digest(vpd: str, number: str) -> str:
+    """Return the digest of a folded number."""
     return hashlib.sha256(f"{vpd}\n{number}".encode()).hexdigest()
 
 

@@ -6,6 +6,7 @@ that only the record knew, so it has to be applied again. ``rejected`` comes fro
 
 # ruff: noqa: S608 - statements are made of constants
 
+import hashlib
 from collections.abc import Collection, Sequence
 from datetime import date, datetime
 from typing import Final, NamedTuple
@@ -30,6 +31,11 @@ class Entry(NamedTuple):
     erased_on: date
     has_returned: bool
     changed_at: datetime
+
+
+def make_digest(vpd: str, person_id: str) -> str:
+    """Return a person's digest, as ``build_digest`` computes it in SQL."""
+    return hashlib.sha256(f"{vpd}-{person_id.lower()}".encode()).hexdigest()[:32]
 
 
 def build_digest(row: str) -> str:

@@ -101,8 +101,9 @@ async def go_live(context: PageRequest) -> Response:
     answer = retention.read_answer(context)
     if answer is None and not context.trust.retention.has_leavers_answer:
         return await show_pending(context, 422, retention.NO_ANSWER)
+    fields = dict(answer) if answer else {}
     done_url = context.path("go-live", done="live")
-    return await submit_action(context, plan.GO_LIVE, "why", show_pending, done_url, **answer or {})
+    return await submit_action(context, plan.GO_LIVE, "why", show_pending, done_url, **fields)
 
 
 async def return_to_plan(context: PageRequest) -> Response:
