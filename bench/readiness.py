@@ -84,7 +84,7 @@ def write_spreadsheets(folder: Path, full_file: Path, site: SandboxTotara) -> No
             noon = datetime.fromisoformat(f"{achieved}T12:00").replace(tzinfo=LONDON)
             site.learner_completes(username, subject.certification, int(noon.timestamp()))
     for option, rows in tables.items():
-        (folder / f"{option}.csv").write_bytes(write_csv([_HEADINGS[option], *rows]).encode())
+        (folder / f"{option}.csv").write_bytes(write_csv([_HEADINGS[option], *rows]))
         (folder / f"{option}.xlsx").write_bytes(write_xlsx([Sheet(option, _HEADINGS[option], rows)]))
 
 

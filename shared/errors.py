@@ -200,6 +200,21 @@ class DecisionError(BridgeError):
     code = "DECISION"
 
 
+class NoSuchPersonError(BridgeError):
+    """Nobody in the trust has the name or number that was given."""
+
+    code = "NO_SUCH_PERSON"
+
+
+class UnclearPersonError(BridgeError):
+    """A name or number fits several people, or is only part of a name. Give one of the listed person IDs.
+
+    Unlike other errors' messages, this one may have names, so it is never logged or stored.
+    """
+
+    code = "UNCLEAR_PERSON"
+
+
 class UndeliverableError(BridgeError):
     """The broker will not accept a message until an operator fixes the broker. The message is kept."""
 

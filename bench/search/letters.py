@@ -65,7 +65,7 @@ def build_searches(letters: int) -> dict[str, Callable[[], Search]]:
         "discarded ones of the largest file": lambda: Search(file=get_file_name(0), state="discarded"),
         "by the largest file and a rare code": lambda: Search(file=get_file_name(0), code="R999"),
         "by file and line": lambda: Search(file=random_file(), line=RNG.randrange(2, PER_FILE), state=None),
-        "by staff number": lambda: Search(staff=str(RNG.randrange(PEOPLE)), state=None),
+        "by staff number": lambda: Search(staff_hash=f"{RNG.randrange(PEOPLE):032x}", state=None),
         "by staff number that is there": lambda: Search(staff_hash=random_staff_hash(), state=None),
         "by assignee": lambda: Search(assignee=f"person{RNG.randrange(7)}"),
         "by assignee of very many": lambda: Search(assignee="team"),

@@ -21,6 +21,7 @@ from esrbridge.commands.options import (
 )
 from esrbridge.commands.plan import Wait
 from esrbridge.exit_codes import SUCCESS
+from shared.common.person_numbers import split_at_commas
 from shared.contracts.lms.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
 from shared.contracts.personal import is_withheld
 from shared.contracts.training import recalls
@@ -39,7 +40,7 @@ Only = Annotated[
     typer.Option(
         "--only",
         metavar="ID",
-        help="Only this person ID or key. In a surge, also a course or a subject such as 'manager emptied'; for "
+        help="Only this person or key. In a surge, also a course or a subject such as 'manager emptied'; for "
         "assignments, a certification or 'stays-assigned'; for a go-live stage, an organisation ID. Repeat it, or use "
         "commas.",
     ),
@@ -152,9 +153,9 @@ def _decide(
     from esrbridge.reports.approvals import describe_decision
     from shared.contracts.lms.plan import STAGE_LABELS
 
-    chosen = [part.strip() for value in only or () for part in value.split(",")]
+    chosen = [part for value in only or () for part in split_at_commas(value)]
     if not all(chosen):  # a script's unset variable must not decide everything
-        raise typer.BadParameter("give a person ID or a key, not an empty value", param_hint="--only")
+        raise typer.BadParameter("give a person or a key, not an empty value", param_hint="--only")
     destination = create_target(target, trust, now)
     operations = {"approve": APPROVE_HOLD, "reject": REJECT_HOLD}
     if hold_id.startswith(recalls.HOLD_PREFIX):

@@ -128,7 +128,7 @@ def _find_type(option: Option, field: FieldInfo | None) -> tuple[Any, dict[str, 
         for name, bound in (("min", "ge"), ("max", "le"))
         if info.annotation is not str and getattr(constraint, bound, MAX_BIGINT) != MAX_BIGINT
     }
-    return info.annotation, limits
+    return getattr(info.annotation, "__supertype__", info.annotation), limits  # Typer knows no NewType
 
 
 def _convert(option: Option, value: object, fields: dict[str, FieldInfo]) -> object:

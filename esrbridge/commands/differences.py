@@ -87,7 +87,7 @@ def _save_report(report: contract.LmsComparison, output: Path) -> None:
     is_csv = output.suffix.lower() == ".csv"
     sheets = contract.build_sheets(report, has_people=not is_withheld(report, "rows"), is_csv=is_csv)
     if is_csv:
-        save_file(output, write_csv([sheets[0].headings, *sheets[0].rows]).encode("utf-8-sig"))
+        save_file(output, write_csv([sheets[0].headings, *sheets[0].rows]))
     else:
         save_file(output, write_xlsx(sheets))
 

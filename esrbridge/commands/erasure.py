@@ -20,7 +20,9 @@ from esrbridge.commands.options import (
 )
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.targets.address import is_url
+from shared.common.person_numbers import as_entered, refer_to
 from shared.contracts.staff import erasure as contract
+from shared.contracts.staff.lookup import PERSON_HELP
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -45,7 +47,7 @@ _RETENTION_LINES: Final = (
 @returns(contract.ERASE_PERSON)
 def erase(
     target: TargetArgument,
-    person: Annotated[str, typer.Argument(help="Person ID.")],
+    person: Annotated[str, typer.Argument(help=PERSON_HELP)],
     trust: Trust = "",
     yes: Annotated[bool, typer.Option("--yes", help="Erase the person. It cannot be undone.")] = False,
     why: Annotated[str, typer.Option("--why", help="Reason for the audit trail. Do not name the person.")] = "",
@@ -75,10 +77,12 @@ def erase(
         call, vpd, who = session.client.call, session.vpd, await session.resolve_name(destination.who)
         try:
             if not yes:
-                preview = await call(contract.PREVIEW_ERASURE.at(vpd), who=who, person_id=person)
-                identity.extend([] if json_ else await _identify(session, person, reveal=reveal))
+                preview = await call(contract.PREVIEW_ERASURE.at(vpd), who=who, person_id=as_entered(person))
+                identity.extend([] if json_ else await _identify(session, preview.person_ids[0], reveal=reveal))
                 return preview
-            report = await call(contract.ERASE_PERSON.at(vpd), who=who, why=why, person_id=person, force=force)
+            report = await call(
+                contract.ERASE_PERSON.at(vpd), who=who, why=why, person_id=as_entered(person), force=force
+            )
         except ServiceError as error:
             if error.status == HTTPStatus.SERVICE_UNAVAILABLE and isinstance(error.detail, str):
                 return error.detail
@@ -111,7 +115,7 @@ async def _identify(session: "Session", person_id: str, *, reveal: bool) -> list
     from shared.network.service_client import ServiceError
 
     try:
-        person = await session.client.call(GET_PERSON.at(session.vpd, person_id), reveal=reveal)
+        person = await session.client.call(GET_PERSON.at(session.vpd, refer_to(person_id)), reveal=reveal)
     except ServiceError as error:  # they are erased already, or the user may erase but not look people up
         return [] if error.status == HTTPStatus.NOT_FOUND else [f"  Their details are not available: {error.sentence}"]
     number = person.employee_number or person.applicant_number
@@ -133,7 +137,7 @@ async def _wait_for_services(session: "Session", report: "ErasureReport", second
 
     deadline = time.monotonic() + seconds
     while True:
-        progress = [await session.call(contract.GET_PROGRESS, person_id=key) for key in report.person_ids]
+        progress = [await session.call(contract.GET_PROGRESS, person_id=refer_to(key)) for key in report.person_ids]
         unfinished = sorted({service for item in progress for service in item.unfinished})
         if not unfinished or time.monotonic() >= deadline:
             return report.model_copy(update={"unfinished": unfinished, "erased_on": progress[0].erased_on})

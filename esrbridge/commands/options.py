@@ -15,9 +15,15 @@ from typing import TYPE_CHECKING, Annotated, Any, NoReturn, TypeVar
 
 import typer
 
-from esrbridge.exit_codes import FAILED
+from esrbridge.exit_codes import ATTENTION, FAILED
 from esrbridge.reports.printable import make_printable
-from shared.errors import BridgeError, ConfigurationError, DatabaseUnavailableError
+from shared.errors import (
+    BridgeError,
+    ConfigurationError,
+    DatabaseUnavailableError,
+    NoSuchPersonError,
+    UnclearPersonError,
+)
 
 if TYPE_CHECKING:
     from esrbridge.targets.target import Target
@@ -125,12 +131,15 @@ def run_async(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON
 
 @contextmanager
 def exit_on_error() -> Iterator[None]:
-    """Turn any error into a one-line message and exit code 2.
+    """Turn any error into a one-line message and exit code 2, or 1 if it is not known which person is meant.
 
     This includes bugs, because exit code 1 means that something needs attention, and a traceback may quote values.
     """
     try:
         yield
+    except (NoSuchPersonError, UnclearPersonError) as error:
+        typer.echo(str(error), err=True)
+        raise typer.Exit(ATTENTION) from None
     except BridgeError as error:
         _fail(str(error))
     except typer.Abort:  # Ctrl-C or Ctrl-D at a prompt

@@ -2,7 +2,7 @@
 
 import json
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final, Literal
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -20,16 +20,21 @@ from esrbridge.commands.options import (
     run_async,
 )
 from shared.common.atomic_files import create_private_file
+from shared.common.person_numbers import as_entered
 from shared.contracts.administration import console
+from shared.contracts.administration.console import ExportFormat
 from shared.contracts.command import Details, Each
 from shared.contracts.staff import people as contract
+from shared.contracts.staff.lookup import PERSON_HELP
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
 
-PersonId = Annotated[str, typer.Argument(help="Person ID.")]
+PersonArgument = Annotated[str, typer.Argument(help=PERSON_HELP)]
+
+_FORMAT_BY_SUFFIX: Final[dict[str, ExportFormat]] = {".html": "html", ".csv": "csv", ".json": "json"}
 
 _PERSON_TEXT: Final = Each(
     "Person {person_id}: {state}[, {kind}][, absent{paused!x}][, also an applicant{applying!x}]",
@@ -53,61 +58,71 @@ _PERSON_TEXT: Final = Each(
 
 @returns(console.EXPORT_PERSON)
 def file(
-    context: typer.Context,
     target: TargetArgument,
-    person: PersonId,
+    person: PersonArgument,
     why: Why,
     trust: Trust = "",
-    form: Annotated[Literal["json", "csv"], typer.Option("--format", help="The format of a file or pipe.")] = "json",
-    output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
+    form: Annotated[
+        ExportFormat | None, typer.Option("--format", help="The format of a pipe. Default: JSON, or as --output ends.")
+    ] = None,
+    output: Annotated[
+        Path | None, typer.Option("--output", help="Write to this .html, .csv or .json file.", dir_okay=False)
+    ] = None,
     json_: JsonOption = False,
 ) -> None:
     """Export all data stored about one person, unmasked, for a subject access request.
 
-    The request and its reason are audited. As CSV, each row has the service, part, row, name and value.
+    The request and its reason are audited. The web page is the file to give to the person. As CSV, each row has the
+    service, part, row, name and value.
     """
-    from services.console.subject_access import iter_values
-    from shared.formats.spreadsheets import write_csv
-
+    asked: ExportFormat | None = "json" if json_ else form
     with exit_on_error():
         if not why.strip():
             raise ConfigurationError("--why must not be empty")
+        chosen = _choose_format(output, asked) if output else asked or "json"
     destination = create_target(target, trust)
-    data = run_async(destination.read(console.EXPORT_PERSON, who=destination.who, why=why, person_id=person))
-    with exit_on_error():
-        if not data["services"]:
-            raise ConfigurationError("no data found for that person ID")
-        header = ("service", "part", "row", "name", "value")
-        text = json.dumps(data, indent=2) if json_ or form == "json" else write_csv([header, *iter_values(data)])
-    is_format_chosen = json_ or getattr(context.get_parameter_source("form"), "name", "") == "COMMANDLINE"
-    if output is None and is_terminal() and not is_format_chosen:
-        print_result(data, (Details(), "To save this, add --output FILE."), as_json=False)
-        return
-    if output is None:
-        typer.echo(text)
-        return
-    with exit_on_error(), create_private_file(output) as export:
-        export.write(text.encode())
+
+    async def download(session: "Session") -> bytes:
+        return await session.download(
+            console.EXPORT_PERSON, who=destination.who, why=why, person_id=as_entered(person), format=chosen
+        )
+
+    content = run_async(destination.run_reads(download))
+    if output is not None:
+        with exit_on_error(), create_private_file(output) as export:
+            export.write(content)
+    elif asked is None and is_terminal():
+        print_result(json.loads(content), (Details(), "To save this, add --output FILE.html."), as_json=False)
+    else:
+        typer.echo(content, nl=False)
+
+
+def _choose_format(output: Path, asked: ExportFormat | None) -> ExportFormat:
+    """Return the format that a file's name stands for. Raises ConfigurationError if it is missing or contradicted."""
+    named = _FORMAT_BY_SUFFIX.get(output.suffix.lower())
+    if named and asked and named != asked:
+        raise ConfigurationError(
+            f"--output ends in {output.suffix}, but the format asked for is {asked}. Leave one out"
+        )
+    chosen = named or asked
+    if chosen is None:
+        raise ConfigurationError("--output must end in .html (a web page), .csv or .json")
+    if not output.parent.is_dir():
+        raise ConfigurationError(f"the folder {output.parent} does not exist")
+    return chosen
 
 
 @returns(contract.GET_PERSON, note="list of {}")
 def show(
     target: TargetArgument,
-    person: Annotated[str, typer.Argument(help="Person ID or employee number.")],
+    person: PersonArgument,
     trust: Trust = "",
     reveal: Reveal = False,
     json_: JsonOption = False,
 ) -> None:
-    """Show the person with this person ID or employee number: their current state and the facts behind it.
+    """Show a person: their current state and the facts behind it.
 
     Each fact has its file and line. Personal values are masked unless you use --reveal.
     """
-
-    async def read(session: "Session") -> list[object]:
-        matches = await session.call(contract.SEARCH_PEOPLE, q=person)
-        if not matches:
-            raise ConfigurationError("no one in this trust has that person ID or employee number")
-        return [await session.fetch_json(contract.GET_PERSON.at(match.person_id), reveal=reveal) for match in matches]
-
-    people = run_async(create_target(target, trust).run_reads(read))
+    people = [run_async(create_target(target, trust).read(contract.GET_PERSON.at(person), reveal=reveal))]
     print_result(people, _PERSON_TEXT, as_json=json_, request={"is_masked": not reveal})

@@ -20,6 +20,7 @@ from esrbridge.commands.options import (
     save_file,
 )
 from shared.common.counts import format_count
+from shared.common.person_numbers import split_at_commas
 from shared.contracts.command import Table, Text
 from shared.contracts.personal import WITHHELD_NOTE, is_withheld
 from shared.contracts.training.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
@@ -83,7 +84,7 @@ def show(
     with exit_on_error():
         if is_withheld(recall, "rows"):
             raise ConfigurationError(f"{WITHHELD_NOTE} Leave out --output")
-        save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
+        save_file(output, write_csv([sheet.headings, *sheet.rows]))
     typer.echo(f"{output}: {format_count(len(recall.rows), 'row')}")
 
 
@@ -94,16 +95,16 @@ def undo(
     why: Why,
     only: Annotated[
         list[str] | None,
-        typer.Option("--only", metavar="ID", help="Only this person ID or key. Repeat it, or use commas."),
+        typer.Option("--only", metavar="ID", help="Only this person or key. Repeat it, or use commas."),
     ] = None,
     json_: JsonOption = False,
     trust: Trust = "",
     now: Now = None,
 ) -> None:
     """Let recalled training count again, and write its copies back."""
-    chosen = [part.strip() for value in only or () for part in value.split(",")]
+    chosen = [part for value in only or () for part in split_at_commas(value)]
     if not all(chosen):
-        raise typer.BadParameter("give a person ID or a key, not an empty value", param_hint="--only")
+        raise typer.BadParameter("give a person or a key, not an empty value", param_hint="--only")
     destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> None:

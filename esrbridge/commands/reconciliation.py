@@ -33,7 +33,9 @@ POLL_INTERVAL_SECONDS: Final = 0.5
 MAX_ENTRIES_SHOWN: Final = 20
 
 
-PersonOrKey = Annotated[str, typer.Argument(metavar="[PERSON_OR_KEY]", help="A person ID, or the key of one repair.")]
+PersonOrKey = Annotated[
+    str, typer.Argument(metavar="[PERSON_OR_KEY]", help="A person's name or number, or the key of one repair.")
+]
 RepairDay = Annotated[datetime | None, date_option("--day", help="Only the repairs made on this day.")]
 
 _OVERWRITTEN_TEXT: Final = Each(

@@ -81,6 +81,6 @@ def _write_file(report: "StartersReport", output: Path) -> None:
 
     sheets = build_sheets(report, has_people=not is_withheld(report, "starters"))
     is_csv = output.suffix.lower() == ".csv"
-    content = write_csv([sheets[0].headings, *sheets[0].rows]).encode("utf-8-sig") if is_csv else write_xlsx(sheets)
+    content = write_csv([sheets[0].headings, *sheets[0].rows]) if is_csv else write_xlsx(sheets)
     save_file(output, content)
     typer.echo(f"{output}: {format_count(len(sheets[0].rows), 'row')}")

@@ -61,7 +61,7 @@ def list_tasks(
     else:
         sheet = build_sheet(listed.tasks)
         with exit_on_error():
-            save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
+            save_file(output, write_csv([sheet.headings, *sheet.rows]))
         typer.echo(f"{output}: {format_count(len(listed.tasks), 'row')}")
     if listed.unread:
         typer.echo(f"The list may be incomplete, because {', '.join(listed.unread)} did not respond.", err=True)

@@ -54,5 +54,5 @@ def worklist(
         return
     sheet = build_sheet(entries)
     with exit_on_error():
-        save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
+        save_file(output, write_csv([sheet.headings, *sheet.rows]))
     typer.echo(f"{output}: {format_count(len(entries), 'row')}")

@@ -33,7 +33,7 @@ def write_samples(folder: Path, today: date) -> dict[str, Path]:
             raise ConfigurationError(f"{path} already exists. Delete it, or choose another folder")
     folder.mkdir(parents=True, exist_ok=True)
     for option, rows in _invent_tables(today).items():
-        paths[option].write_bytes(write_csv([[_TITLE], [], _HEADINGS[option], *rows]).encode("utf-8-sig"))
+        paths[option].write_bytes(write_csv([[_TITLE], [], _HEADINGS[option], *rows]))
     return paths
 
 

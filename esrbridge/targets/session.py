@@ -9,7 +9,7 @@ from typing import Any, Final, ParamSpec, TypeVar
 
 from shared.contracts.base import TRUST
 from shared.contracts.operation import Operation
-from shared.errors import BridgeError, ConfigurationError, DecisionError
+from shared.errors import BridgeError, ConfigurationError, DecisionError, NoSuchPersonError, UnclearPersonError
 from shared.network.service_client import ServiceClient, ServiceError
 
 Fields = ParamSpec("Fields")
@@ -31,6 +31,9 @@ def convert_refusal(error: ServiceError) -> BridgeError | None:
     detail = error.detail
     if isinstance(detail, list):  # never include the values
         return ConfigurationError("; ".join(f"{field['loc'][-1]}: {field['msg']}" for field in detail))
+    for kind in (NoSuchPersonError, UnclearPersonError):
+        if isinstance(detail, str) and detail.startswith(f"{kind.code}: "):
+            return kind(detail.removeprefix(f"{kind.code}: "))
     if error.status == HTTPStatus.CONFLICT and isinstance(detail, str):
         return _CodedRefusalError(detail) if _ERROR_CODE.match(detail) else DecisionError(detail)
     return None
@@ -103,6 +106,17 @@ class Session(ABC):
         """Send a file to the session's trust. Raises BridgeError."""
         try:
             return await self.client.upload(operation.at(self.vpd), content, *args, **fields)
+        except ServiceError as error:
+            raise self.convert_error(error) from None
+
+    async def download(
+        self, operation: Operation[Fields, Any], /, *args: Fields.args, **fields: Fields.kwargs
+    ) -> bytes:
+        """Return the file with which the session's trust answers. Raises BridgeError."""
+        if "who" in fields:
+            fields["who"] = await self.resolve_name(str(fields["who"]))
+        try:
+            return await self.client.download(operation.at(self.vpd), *args, **fields)
         except ServiceError as error:
             raise self.convert_error(error) from None
 

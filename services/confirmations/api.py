@@ -1,6 +1,6 @@
 """The read-only API of ``confirmations``: items, the ledger, files, nights, refusals and anomalies."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from typing import Final
 
@@ -14,6 +14,7 @@ from shared.config import BridgeConfig
 from shared.contracts.base import Counts, RevealQuery
 from shared.contracts.completions import confirmations as contract
 from shared.db.engine import TrustReader
+from shared.platform.service.person_fields import get_person
 from shared.platform.service.routing import Vpd, handle
 
 _FILTER_COLUMNS: Final = {
@@ -102,8 +103,10 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
             return await store.list_anomalies(connection, vpd, query.after, query.limit, reveal=query.reveal)
 
 
-def _get_filters(query: contract.CompletionFilter) -> dict[str, str]:
-    return {_FILTER_COLUMNS[name]: value for name, value in query if name in _FILTER_COLUMNS and value is not None}
+def _get_filters(query: contract.CompletionFilter) -> dict[str, Sequence[str]]:
+    """Return the values that each column may have. A person stands for all of their merged records."""
+    given = {_FILTER_COLUMNS[name]: value for name, value in query if name in _FILTER_COLUMNS and value is not None}
+    return {name: get_person(value).person_ids if name == "person_id" else [value] for name, value in given.items()}
 
 
 @asynccontextmanager

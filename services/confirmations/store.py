@@ -1,5 +1,6 @@
 """Operator views of items, refusals, anomalies and totals. They use indexes or per-file counts, to stay fast."""
 
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
@@ -50,7 +51,7 @@ def describe_item(row: Row[Any], *, reveal: bool) -> contract.Item:
 async def list_items(
     connection: AsyncConnection,
     vpd: str,
-    filters: dict[str, str],
+    filters: Mapping[str, Sequence[str]],
     after: str = "",
     limit: int = MAX_ROWS,
     *,
@@ -63,7 +64,7 @@ async def list_items(
     that ESR should have confirmed and that have not been resent.
     """
     query = select(ITEMS, ITEM_TEXTS).where(
-        ITEMS.c.vpd == vpd, *(ITEMS.c[name] == value for name, value in filters.items())
+        ITEMS.c.vpd == vpd, *(ITEMS.c[name].in_(values) for name, values in filters.items())
     )
     if overdue:
         query = query.where(ITEMS.c.state == "open", ITEMS.c.overdue_at.is_not(None), ~was_resent())

@@ -4,12 +4,15 @@ from collections.abc import Awaitable, Callable
 from datetime import date
 from typing import TypeVar
 
-from fastapi import APIRouter, Depends, HTTPException
+from fastapi import APIRouter, Depends, HTTPException, Response
 
 from services.console.peers import SERVICES
 from services.console.subject_access import IncompleteExportError, export_and_audit
+from services.console.web.pages.privacy.export_files import create_download
+from services.console.web.templates import create_environment
 from shared.common.clock import Clock
 from shared.common.credentials import get_token_name
+from shared.config import BridgeConfig
 from shared.contracts.administration import common
 from shared.contracts.administration import console as contract
 from shared.contracts.base import Reason
@@ -17,7 +20,7 @@ from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import NotFoundError, RefusedError, ServiceClient, ServiceError
 from shared.platform.scheduler.runner import Scheduler
-from shared.platform.service.routing import Vpd, handle, reject_nul_characters
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters, require_trust
 from shared.platform.service.scheduler_api import StepName, load_night
 
 Result = TypeVar("Result")
@@ -90,21 +93,25 @@ def _add_step_routes(
         raise HTTPException(404, f"unknown step {step}. Run 'esrbridge admin nights show' to list the steps")
 
 
-def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:
+def make_person_router(
+    config: BridgeConfig, reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient
+) -> APIRouter:
     """Return the route that exports everything that the services store about one person."""
     router = APIRouter(tags=["subject access export"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, contract.EXPORT_PERSON)
-    async def export_person(vpd: Vpd, body: contract.ExportRequest) -> contract.SubjectAccessExport:
+    async def export_person(vpd: Vpd, body: contract.ExportRequest) -> Response:
         """Export all data that the services store about one person, unmasked. The requester and reason are audited.
 
-        It is a POST, so that the person ID never appears in a URL. Returns 503 if a service is unavailable, because an
+        It is a POST, so that the person never appears in a URL. Returns 503 if a service is unavailable, because an
         export must be complete.
         """
+        trust = config.last_said_of(vpd) or require_trust(config, vpd)
         try:
-            return await export_and_audit(work, reader, client, vpd, body.person_id, body.who, body.why)
+            export = await export_and_audit(work, reader, client, vpd, body.person_id, body.who, body.why)
         except IncompleteExportError as error:
             raise HTTPException(503, str(error)) from None
+        return create_download(export.to_json(), body.format, trust, create_environment())
 
     return router
 

@@ -11,12 +11,13 @@ from services.console.dead_letters import views
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.grouping import list_groups_by_cause
-from services.console.dead_letters.search import Search, Selection, list_page
+from services.console.dead_letters.search import Search, Selection, hash_for_search, list_page
 from services.console.dead_letters.validation import RecordValidator
 from shared.contracts.administration import dead_letters as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.platform.service.person_fields import get_person
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
@@ -30,7 +31,7 @@ def make_router(
     router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
     validator = validator or RecordValidator()
     _add_lists(router, reader, work, age_monitor or AgeMonitor(work, ()))
-    _add_bulk_actions(router, work, validator)
+    _add_bulk_actions(router, reader, work, validator)
     _add_letter(router, reader, work, validator)
     return router
 
@@ -45,7 +46,8 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
         If ``since`` or ``until`` is set, results are ordered by age instead, unless a file, staff number, assignee or
         ticket is also given. If more results may exist, the ``Link`` header contains the URL of the next page.
         """
-        filters = query.model_dump(exclude={"state", "after", "limit"})
+        filters = query.model_dump(exclude={"state", "staff", "after", "limit"})
+        filters["staff_hash"] = await _hash_staff(reader, vpd, query.staff)
         search = Search(state=None if query.state == "any" else query.state, **filters)
         async with reader.trust(vpd) as connection:
             rows = await list_page(connection, vpd, search, work.clock.now(), after=query.after, limit=query.limit)
@@ -75,26 +77,34 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
             return await views.list_actions(connection, vpd, **dict(query))
 
 
-def _add_bulk_actions(router: APIRouter, work: UnitOfWorkFactory, schemas: RecordValidator) -> None:
+def _add_bulk_actions(
+    router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, schemas: RecordValidator
+) -> None:
     @handle(router, contract.ASSIGN_LETTERS)
     async def assign_letters(vpd: Vpd, body: contract.AssignRequest) -> contract.LetterCount:
         """Assign dead letters to a person."""
         operator = DeadLetterCommands(work, body.who, schemas)
-        return contract.LetterCount(letters=await operator.assign(vpd, to_selection(body), body.assignee, body.why))
+        return contract.LetterCount(
+            letters=await operator.assign(vpd, await to_selection(reader, vpd, body), body.assignee, body.why)
+        )
 
     @handle(router, contract.HOLD_LETTERS)
     async def hold_letters(vpd: Vpd, body: contract.HoldRequest) -> contract.LetterCount:
         """Prevent replays until a given time, or end the hold."""
         until = body.until.astimezone(UTC) if body.until else None
         return contract.LetterCount(
-            letters=await DeadLetterCommands(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)
+            letters=await DeadLetterCommands(work, body.who, schemas).hold(
+                vpd, await to_selection(reader, vpd, body), until, body.why
+            )
         )
 
     @handle(router, contract.ADD_NOTE)
     async def add_note(vpd: Vpd, body: contract.LetterSelection) -> contract.LetterCount:
         """Add ``why`` as a note to dead letters."""
         return contract.LetterCount(
-            letters=await DeadLetterCommands(work, body.who, schemas).note(vpd, to_selection(body), body.why)
+            letters=await DeadLetterCommands(work, body.who, schemas).note(
+                vpd, await to_selection(reader, vpd, body), body.why
+            )
         )
 
     @handle(router, contract.LINK_TICKET)
@@ -102,7 +112,7 @@ def _add_bulk_actions(router: APIRouter, work: UnitOfWorkFactory, schemas: Recor
         """Link dead letters to a ticket."""
         return contract.LetterCount(
             letters=await DeadLetterCommands(work, body.who, schemas).link(
-                vpd, to_selection(body), body.ticket, body.why
+                vpd, await to_selection(reader, vpd, body), body.ticket, body.why
             )
         )
 
@@ -171,6 +181,15 @@ def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[s
     return resolve_id
 
 
-def to_selection(body: contract.LetterSelection) -> Selection:
+async def to_selection(reader: TrustReader, vpd: str, body: contract.LetterSelection) -> Selection:
     """Convert a request body to a dead letter selection."""
-    return Selection(ids=tuple(body.ids), search=Search(**dict(body.match)) if body.match else None)
+    if body.match is None:
+        return Selection(ids=tuple(body.ids))
+    staff_hash = await _hash_staff(reader, vpd, body.match.staff)
+    return Selection(
+        ids=tuple(body.ids), search=Search(staff_hash=staff_hash, **body.match.model_dump(exclude={"staff"}))
+    )
+
+
+async def _hash_staff(reader: TrustReader, vpd: str, person_id: str) -> str:
+    return await hash_for_search(reader, vpd, get_person(person_id)) if person_id else ""

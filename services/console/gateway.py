@@ -15,6 +15,7 @@ from shared.contracts.operation import AnyOperation
 from shared.contracts.personal import is_counts_only, withhold_people
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError, ServiceClient, ServiceError
+from shared.platform.service.person_fields import refer_to_fields, refer_to_path
 from shared.platform.service.routing import handle, reject_nul_characters
 
 _FORWARDED_HEADERS: Final = ("content-type", "content-disposition")
@@ -36,10 +37,11 @@ def make_gateway_router(client: ServiceClient) -> APIRouter:
 
 def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callable[..., Awaitable[Response]]:
     async def forward(request: Request, fields: RequestModel | None = None) -> Response:
+        fields = await refer_to_fields(fields) if fields else None
         values = fields.model_dump(mode="json", exclude_unset=True, by_alias=True) if fields else {}
         content = await _read_upload(request) if operation.has_raw_body else None
         try:
-            response = await client.send(operation.at(*request.path_params.values()), values, content)
+            response = await client.send(operation.at(*refer_to_path(request.path_params)), values, content)
         except RefusedError as error:
             raise HTTPException(error.status, error.detail) from None
         except ServiceError as error:

@@ -12,12 +12,17 @@ from typing import Any, Final
 
 import msgspec
 
-from shared.common.number_references import list_spellings
+from shared.common.person_numbers import Number, NumberKind, hash_number, read_owner
+from shared.contracts.staff.lookup import PersonNumbers
 from shared.esr.specification.layout import ANSWER_STREAM, FEED_STREAM
+from shared.events import NON_STAFF_PREFIX
 from shared.messaging.message import Message
 
-STAFF_NUMBER_FIELDS: Final = ("person_id", "employee_number", "applicant_number", "assignment_number", "user_idnumber")
-"""Record columns and event fields that identify a member of staff."""
+_NUMBER_FIELDS: Final = {
+    "employee_number": NumberKind.EMPLOYEE,
+    "applicant_number": NumberKind.APPLICANT,
+    "assignment_number": NumberKind.ASSIGNMENT,
+}
 
 KEY_BYTES: Final = 32
 _MAX_DEPTH: Final = 6
@@ -43,10 +48,29 @@ def generate_key() -> bytes:
     return secrets.token_bytes(KEY_BYTES)
 
 
-def hash_staff_number(key: bytes, vpd: str, number: str) -> str:
-    """Hash a staff number, ignoring a ``<trust>-`` prefix, surrounding spaces and case."""
-    normalised = number.strip().casefold().removeprefix(f"{vpd}-")
-    return hashlib.blake2b(f"staff\x1f{normalised}".encode(), key=key, digest_size=16).hexdigest()
+def hash_staff_number(key: bytes, vpd: str, person_id: str) -> str:
+    """Hash a person ID, ignoring a ``<trust>-`` prefix, surrounding spaces and case."""
+    return hash_number(key, vpd, read_owner(person_id))
+
+
+def hash_person(key: bytes, vpd: str, person: PersonNumbers) -> list[str]:
+    """Return the hashes of all of a person's IDs and numbers. Whatever has one of them concerns that person."""
+    return sorted({hash_number(key, vpd, number) for number in person.list_numbers()})
+
+
+def list_record_numbers(message: Message, fields: Mapping[str, object]) -> list[Number]:
+    """Return the numbers by which one record of a message names its person."""
+    values = {name: value.strip() for name, value in fields.items() if isinstance(value, str) and value.strip()}
+    if message.type.startswith("non_staff."):  # a placement's employee number is another trust's
+        reference = values.get("reference")
+        return [Number(NumberKind.PERSON_ID, NON_STAFF_PREFIX + reference)] if reference else []
+    numbers = [Number(kind, values[name]) for name, kind in _NUMBER_FIELDS.items() if name in values]
+    if person_id := values.get("person_id"):
+        numbers.append(read_owner(person_id))
+    if idnumber := values.get("user_idnumber"):
+        trust, _, owner = idnumber.partition("-")
+        numbers.append(read_owner(owner) if trust == message.vpd and owner else Number(NumberKind.FOREIGN, idnumber))
+    return numbers
 
 
 def compute_search_hashes(key: bytes, message: Message, own_key: tuple[str, ...] = ()) -> SearchHashes:
@@ -55,20 +79,19 @@ def compute_search_hashes(key: bytes, message: Message, own_key: tuple[str, ...]
         body = msgspec.json.decode(message.body)
     except msgspec.DecodeError:
         return SearchHashes((), "")
-    numbers = {hash_staff_number(key, message.vpd, number) for number in _iter_staff_numbers(body, _MAX_DEPTH)}
-    return SearchHashes(tuple(sorted(numbers)), _hash_record_key(key, message, body, own_key))
+    numbers = [number for fields in _iter_records(body, _MAX_DEPTH) for number in list_record_numbers(message, fields)]
+    hashes = {hash_number(key, message.vpd, number) for number in numbers}
+    return SearchHashes(tuple(sorted(hashes)), _hash_record_key(key, message, body, own_key))
 
 
-def _iter_staff_numbers(data: Any, depth: int) -> Iterator[str]:  # noqa: ANN401 - JSON
+def _iter_records(data: object, depth: int) -> Iterator[Mapping[str, object]]:
     if isinstance(data, Mapping) and depth:
-        for name, value in data.items():
-            if name in STAFF_NUMBER_FIELDS and isinstance(value, str) and value.strip():
-                yield from list_spellings(value) or (value,)
-            else:
-                yield from _iter_staff_numbers(value, depth - 1)
+        yield data
+        for value in data.values():
+            yield from _iter_records(value, depth - 1)
     elif isinstance(data, list) and depth:
         for item in data:
-            yield from _iter_staff_numbers(item, depth - 1)
+            yield from _iter_records(item, depth - 1)
 
 
 def _hash_record_key(key: bytes, message: Message, body: Any, own_key: tuple[str, ...]) -> str:  # noqa: ANN401 - JSON

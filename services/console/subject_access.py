@@ -9,20 +9,24 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from fastapi import HTTPException
 from sqlalchemy import insert, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import views
-from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS, STAFF
-from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
+from services.console.dead_letters.owners import find_letters
+from services.console.schema import ACTIONS, AUDIT_EVENTS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import Clock
+from shared.common.person_numbers import refer_to
 from shared.contracts.administration.common import GET_PERSONAL_DATA, PersonalData, PersonalDataSection
 from shared.contracts.administration.console import SubjectAccessExport
 from shared.contracts.staff.erasure import GET_RECORDS
+from shared.contracts.staff.lookup import PersonNumbers
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import NoSuchPersonError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import KEPT_INDEFINITELY, DataSubject
@@ -55,14 +59,14 @@ async def build_export(
 ) -> SubjectAccessExport:
     """Return the export of all the records that an erasure would cover. Raises IncompleteExportError."""
     try:
-        records = await client.call(GET_RECORDS.at(vpd), person_id=person_id)
+        records = await client.call(GET_RECORDS.at(vpd), person_id=refer_to(person_id))
     except ServiceError:
         raise IncompleteExportError("people") from None
     person_ids = sorted({person_id, *records.file_numbers})
     results = await asyncio.gather(*(_fetch_sections(client, service, vpd, person_ids) for service in SERVICES))
     parts = dict(zip(SERVICES, results, strict=True))
     async with reader.trust(vpd) as connection:
-        letters = await export_dead_letters(connection, vpd, {*person_ids, *list_staff_numbers(parts["people"])})
+        letters = await export_dead_letters(connection, vpd, records.numbers)
         declared = await export_sections(
             connection, DataSubject(vpd, tuple(person_ids)), load_service("console").personal_data
         )
@@ -83,7 +87,7 @@ async def _fetch_sections(
     sections: dict[str, PersonalDataSection] = {}
     for person_id in person_ids:
         try:
-            data = await client.call(GET_PERSONAL_DATA.on(service).at(vpd, person_id))
+            data = await client.call(GET_PERSONAL_DATA.on(service).at(vpd, refer_to(person_id)))
         except ServiceError:
             raise IncompleteExportError(service) from None
         for section in data.sections:
@@ -100,26 +104,20 @@ async def export_and_audit(
     async with work.engine.begin() as connection:
         subject = hash_staff_number(await store.get_or_create_staff_key(connection, vpd), vpd, person_id)
     file = await build_export(client, reader, work.clock, vpd, person_id)
+    if not file.services:
+        raise HTTPException(404, str(NoSuchPersonError("no data is stored about this person")))
     async with work.engine.begin() as connection:
         entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "subject": subject, "column": "", "why": why}
         await connection.execute(insert(AUDIT_EVENTS).values(entry | {"deed": "downloaded a person's file (json)"}))
     return file
 
 
-def list_staff_numbers(sections: Sequence[PersonalDataSection]) -> set[str]:
-    """Return the person's staff numbers other than the person ID."""
-    rows = (row for section in sections if section.name == "facts" for row in section.rows)
-    values = (row["data"].get(name) for row in rows for name in NUMBERS if isinstance(row.get("data"), Mapping))
-    return {value for value in values if isinstance(value, str) and value.strip()}
-
-
-async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[PersonalDataSection]:
-    """Return the dead letters that contain any of these staff numbers, as received and after each edit."""
-    key = await store.get_staff_key(connection, vpd)
-    hashes = sorted({hash_staff_number(key, vpd, number) for number in numbers})
-    about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash.in_(hashes))
-    query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id.in_(about))
-    rows = (await connection.execute(query.order_by(LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id))).all()
+async def export_dead_letters(
+    connection: AsyncConnection, vpd: str, person: PersonNumbers
+) -> list[PersonalDataSection]:
+    """Return a person's dead letters, as received and after each edit."""
+    rows = await find_letters(connection, vpd, [person])
+    about = [row.id for row in rows]
     letters, edits = [], []
     for row in rows:
         letters.append(views.to_summary(row).to_json() | {"record": _decode_body(store.decode_original(row).body)})

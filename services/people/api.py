@@ -8,8 +8,10 @@ from services.people.projection import PersonProjector
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
+from services.people.search.lookup import list_person_ids, look_up
 from shared.contracts.base import Counts, Reason, RevealQuery
 from shared.contracts.staff import people as contract
+from shared.contracts.staff.lookup import LOOK_UP_PERSON, LookupQuery, LookupResult
 from shared.db.engine import TrustReader
 from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle
@@ -30,12 +32,6 @@ def add_people_routes(router: APIRouter, reader: TrustReader) -> None:
         """List the people whose state is next due to change without a new file, with the date of each change."""
         async with reader.trust(vpd) as connection:
             return await views.list_upcoming_changes(connection, vpd, query.limit)
-
-    @handle(router, contract.SEARCH_PEOPLE)
-    async def search_people(vpd: Vpd, query: contract.PersonSearch) -> list[contract.PersonSummary]:
-        """Find people by person ID or employee number."""
-        async with reader.trust(vpd) as connection:
-            return await views.search_people(connection, vpd, query.q)
 
     @handle(router, contract.GET_PERSON)
     async def get_person(vpd: Vpd, person_id: str, query: RevealQuery) -> contract.PersonDetail:
@@ -58,11 +54,17 @@ def add_search_routes(
         async with reader.trust(vpd) as connection:
             return await profiles.find_people(connection, indexes, vpd, body)
 
-    @handle(router, contract.LIST_PERSON_IDS)
-    async def list_person_ids(vpd: Vpd) -> list[str]:
-        """List every person ID."""
+    @handle(router, LOOK_UP_PERSON)
+    async def look_up_person(vpd: Vpd, body: LookupQuery) -> LookupResult:
+        """Say whom a name or number means: one person, a choice or nobody."""
+        return await look_up(reader, indexes, vpd, body)
+
+    @handle(router, contract.SEARCH_PEOPLE)
+    async def search_people(vpd: Vpd, query: contract.PersonSearch) -> list[contract.PersonSummary]:
+        """List everyone who has this whole name, or this number of any kind."""
+        found = (await look_up(reader, indexes, vpd, LookupQuery(text=query.q))).found
         async with reader.trust(vpd) as connection:
-            return await profiles.list_person_ids(connection, vpd)
+            return await views.list_summaries(connection, vpd, list_person_ids(found))
 
     @handle(router, contract.GET_PROFILE)
     async def get_profile(vpd: Vpd, person_id: str, query: contract.ScopeQuery) -> contract.PersonProfile:

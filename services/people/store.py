@@ -145,14 +145,6 @@ async def get_person(connection: AsyncConnection, vpd: str, person_id: str) -> d
     return dict(stored) if stored else None
 
 
-async def find_by_employee_number(connection: AsyncConnection, vpd: str, number: str) -> list[str]:
-    """Return the person IDs that have this employee number. An empty number matches no one."""
-    if not number:
-        return []
-    query = select(PEOPLE.c.person_id).where(PEOPLE.c.vpd == vpd, PEOPLE.c.employee_number == number)
-    return list(await connection.scalars(query.order_by(PEOPLE.c.person_id)))
-
-
 async def page_states(connection: AsyncConnection, vpd: str, after: str, limit: int) -> dict[PersonKey, str]:
     """Return the states of the next page of a trust's people, ordered by person ID."""
     query = select(PEOPLE.c.person_id, PEOPLE.c.state).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id > after)

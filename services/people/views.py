@@ -74,10 +74,9 @@ async def list_upcoming_changes(connection: AsyncConnection, vpd: str, limit: in
     return [DuePerson(person_id=row.person_id, state=row.state, due=row.due) for row in rows]
 
 
-async def search_people(connection: AsyncConnection, vpd: str, text: str) -> list[PersonSummary]:
-    """Return people with this person ID or employee number."""
-    ids = {text, *await store.find_by_employee_number(connection, vpd, text)}
-    matches = [await store.get_person(connection, vpd, person_id) for person_id in sorted(ids)]
+async def list_summaries(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> list[PersonSummary]:
+    """Return these people without their names."""
+    matches = [await store.get_person(connection, vpd, person_id) for person_id in person_ids]
     return [
         PersonSummary(**{name: match[name] for name in PersonSummary.model_fields if name in match})
         for match in matches

@@ -37,11 +37,14 @@ class Sheet:
     """Whether it is text to read, which wraps and is printed on one upright A4 page."""
 
 
-def write_csv(rows: Iterable[Sequence[Any]]) -> str:
-    """Return rows as CSV (RFC 4180)."""
+def write_csv(rows: Iterable[Sequence[Any]], *, continues: bool = False) -> bytes:
+    """Return rows as CSV (RFC 4180). ``continues`` is for the later parts of a file that is streamed.
+
+    A file begins with the byte order mark, without which Excel does not read it as UTF-8.
+    """
     output = io.StringIO()
     csv.writer(output).writerows([_escape_formula(cell) for cell in row] for row in rows)
-    return output.getvalue()
+    return output.getvalue().encode("utf-8" if continues else "utf-8-sig")
 
 
 def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> bytes:

@@ -4,12 +4,14 @@ Each feature lists its tables with personal data and how to find a person's rows
 the schema, so that a new table cannot be forgotten. Values are not masked: the caller authorises and audits access.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from sqlalchemy import ColumnElement, Table, select
+from sqlalchemy import ColumnElement, Table, exists, or_, select, tuple_
+from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.common.person_numbers import PersonId
 from shared.db.conditions import one_of
 
 KEPT_INDEFINITELY: Final = "until the person is erased, on request or after the trust's retention period"
@@ -50,6 +52,18 @@ class PersonalDataTable:
         return (self.table.c.vpd == subject.vpd) & self.condition(subject)
 
 
+async def list_held(
+    connection: AsyncConnection, vpd: str, person_ids: Sequence[PersonId], tables: Sequence[PersonalDataTable]
+) -> list[PersonId]:
+    """Return those of the person IDs that have a row in any of the tables."""
+    held = []
+    for person_id in person_ids:
+        subject = DataSubject(vpd, (person_id,))
+        if await connection.scalar(select(or_(*(exists().where(table.matches(subject)) for table in tables)))):
+            held.append(person_id)
+    return held
+
+
 def by_person(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Return a filter that selects a table's rows by person ID."""
     return lambda subject: one_of(table.c.person_id, subject.person_ids)
@@ -64,8 +78,12 @@ def by_deleted_key(deletions: Table, facts: Table) -> Callable[[DataSubject], Co
     """Return a filter that selects deletions of the person or of any of their facts."""
 
     def condition(subject: DataSubject) -> ColumnElement[bool]:
-        keys = select(facts.c.key).where(facts.c.vpd == subject.vpd, one_of(facts.c.owner, subject.person_ids))
-        return deletions.c.key.in_(keys) | (one_of(deletions.c.key, subject.person_ids))
+        own = select(facts.c.entity, facts.c.key).where(
+            facts.c.vpd == subject.vpd, one_of(facts.c.owner, subject.person_ids)
+        )
+        # An assignment's or another record's key can have the same digits as someone's person ID.
+        is_person = (deletions.c.entity == "person") & one_of(deletions.c.key, subject.person_ids)
+        return tuple_(deletions.c.entity, deletions.c.key).in_(own) | is_person
 
     return condition
 

@@ -2,19 +2,19 @@
 
 from collections.abc import Sequence
 from datetime import date, datetime
-from typing import Annotated, Any
+from typing import Any
 
 import msgspec
-from fastapi import APIRouter, Path
+from fastapi import APIRouter
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.common.person_numbers import PersonId
 from shared.contracts.administration import common
+from shared.contracts.staff.lookup import LIST_HELD, HeldQuery
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle, join_routers
-from shared.platform.subject_access import DataSubject, PersonalDataTable
-
-PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
+from shared.platform.subject_access import DataSubject, PersonalDataTable, list_held
 
 
 def add_export_route(
@@ -30,6 +30,12 @@ def add_export_route(
             return common.PersonalData(
                 service=service, sections=await export_sections(connection, DataSubject(vpd, (person_id,)), tables)
             )
+
+    @handle(combined, LIST_HELD, tags=["subject access export"])
+    async def list_held_people(vpd: Vpd, body: HeldQuery) -> list[PersonId]:
+        """List those of these person IDs about which this service stores anything."""
+        async with reader.trust(vpd) as connection:
+            return await list_held(connection, vpd, body.person_ids, tables)
 
     return combined
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final, Literal
 from unicodedata import normalize
 
+from shared.common.person_numbers import refer_to
 from shared.contracts.command import Argument, Command, Each
 from shared.contracts.lms.accounts import (
     DECIDE_MATCHES,
@@ -140,7 +141,7 @@ def _parse_row(cells: Mapping[str, str]) -> PersonDecision | None:
     if verdict is None:
         raise DecisionError(f"'{DECISION}' must be 'link', 'new' or empty")
     return PersonDecision(
-        person_id=_parse_id(cells[PERSON], PERSON),
+        person_id=refer_to(_parse_id(cells[PERSON], PERSON)),
         decision=verdict,
         lms_id=_parse_id(cells[ACCOUNT], ACCOUNT) if verdict == "link" else "",
         confirmed=parse_confirmation(cells.get(CONFIRM, "")) and verdict == "link",

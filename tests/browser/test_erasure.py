@@ -85,7 +85,7 @@ def test_form_for_a_nameless_person_who_should_wait_is_accessible(
         page.goto("/trusts/991/erasure")
         page.get_by_label("Name, email address or number").fill("7")
         page.get_by_role("button", name="Search").click()
-        page.get_by_role("button", name="Look this up as a person ID").click()
+        page.get_by_role("button", name="Review").click()
         page.get_by_label("Their employee number").fill("7")
         page.get_by_role("button", name="Erase this person").click()
         expect(page.locator("#force-error")).to_be_visible()

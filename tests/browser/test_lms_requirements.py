@@ -21,7 +21,7 @@ def served(console, database, passwords):
     api = console.run(stack.enter_async_context(serve_requirements(database, passwords)))
     console.site.services["competency"] = api.client
     profile = {"person_id": "1", "person_ids": ["1"], "name": "Fern Mockford1", "state": "employee"}
-    console.site.responses |= {"people/people/1/profile": profile, "people/person-ids": ["1"]}
+    console.site.responses |= {"people/people/1/profile": profile}
     assigned = make_assignment("FIRE"), make_assignment("SGA2", due_on=date(2026, 9, 1)), make_assignment("LIFT")
     console.run(api.rig.deliver_people(person("1"), person("2")))
     console.run(api.rig.deliver_records(achieved("1", FIRE, "2026-01-01")))

@@ -29,8 +29,8 @@ def stub_personal_data(console: RunningConsole) -> None:
     for service in SERVICES:
         response = {"service": service, "sections": sections.get(service, [])}
         console.site.responses[f"{service}/people/{ID}/file"] = response
-    console.site.responses["people/erasure/records"] = {"file_numbers": {}}
-    console.site.responses["people/people"] = [{"person_id": ID, "state": "employee"}]
+    console.site.responses["people/erasure/records"] = {"file_numbers": {}, "numbers": {"person_ids": [ID]}}
+    console.site.responses["lookup E77"] = [ID]
     console.run(console.site.add_dead_letter())
 
 
@@ -90,17 +90,14 @@ def test_user_chooses_between_matches_and_unavailable_service_is_named(
     browser: Browser, axe: str, console: RunningConsole
 ) -> None:
     stub_personal_data(console)
-    console.site.responses["people/people"] = [
-        {"person_id": ID, "state": "employee"},
-        {"person_id": "9", "state": "leaver"},
-    ]
+    console.site.responses["lookup E77"] = [ID, "9"]
     with open_console_page(browser, axe, console, java_script_enabled=False) as checker:
         sign_in(console, checker.page.context, "operator")
         page = checker.page
         page.goto(PERSON)
         page.fill("#number", "E77")
         page.get_by_role("button", name="Find").click()
-        page.get_by_role("button", name=f"Person ID {ID}").click()
+        page.get_by_role("button", name=f"Choose person {ID}").click()
         expect(page.get_by_text("Values are hidden until you give a reason for viewing them.")).to_be_visible()
         console.site.responses[f"ingest/people/{ID}/file"] = 503
         page.fill("#why", "request 12")
@@ -112,10 +109,7 @@ def test_choice_and_unavailable_service_pages_are_accessible(
     browser: Browser, axe: str, console: RunningConsole
 ) -> None:
     stub_personal_data(console)
-    console.site.responses["people/people"] = [
-        {"person_id": ID, "state": "employee"},
-        {"person_id": "9", "state": "leaver"},
-    ]
+    console.site.responses["lookup E77"] = [ID, "9"]
     with open_console_page(browser, axe, console) as checker:
         sign_in(console, checker.page.context, "operator")
         page = checker.page
@@ -124,5 +118,5 @@ def test_choice_and_unavailable_service_pages_are_accessible(
         page.get_by_role("button", name="Find").click()
         checker.check("person-choose")
         console.site.responses[f"ingest/people/{ID}/file"] = 503
-        page.get_by_role("button", name=f"Person ID {ID}").click()
+        page.get_by_role("button", name=f"Choose person {ID}").click()
         checker.check("person-away")

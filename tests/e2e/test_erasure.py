@@ -141,7 +141,7 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
         await search_tables(trust.url, VALUES)
     ).keys()
     earlier = [message for message in trust.messages if message.exchange in (EVENTS, RECORDS)]
-    for person, reason in ((STAYS, "works for the trust"), (OLD_RECORD, "merged record"), (1, "No data is stored")):
+    for person, reason in ((STAYS, "works for the trust"), (OLD_RECORD, "merged record"), (1, "Nobody in this trust")):
         with pytest.raises(RefusedError, match=reason):
             await trust.erase(person)
 

@@ -9,12 +9,13 @@ from tests.support.tables import engine_of
 
 
 async def run_migration(database, service, name, *statements):
-    """Undo the migration, run ``statements`` as the administrator, and apply it."""
+    """Undo the migration if it can be, run ``statements`` as the administrator, and apply it."""
     migration = import_module(f"services.{service}.migrations.versions.{name}")
 
     def run(connection):
         with Operations.context(MigrationContext.configure(connection)):
-            migration.downgrade()
+            if hasattr(migration, "downgrade"):
+                migration.downgrade()
             for statement in statements:
                 connection.exec_driver_sql(statement)
             migration.upgrade()

@@ -35,6 +35,7 @@ SAMPLES = {
 
 def make_sample(name, annotation):
     """Return a valid value for a request's field. The action may still find nothing to act on."""
+    annotation = getattr(annotation, "__supertype__", annotation)
     origin, arguments = get_origin(annotation), get_args(annotation)
     if name in SAMPLES:
         return SAMPLES[name]

@@ -33,6 +33,7 @@ def fill_response(service, method, path, values):
 
 def fill(annotation, value=_MISSING):
     """Return ``value`` with a placeholder for each required field that it lacks, at any depth."""
+    annotation = getattr(annotation, "__supertype__", annotation)
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin in (Annotated, Union, UnionType):
         is_empty = value is None or (value is _MISSING and NoneType in arguments)

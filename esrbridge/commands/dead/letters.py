@@ -59,7 +59,7 @@ def list_(
     cause: Annotated[str, typer.Option(help="Filter by cause, as shown by 'dead groups'.")] = "",
     file: Annotated[str, typer.Option(help="Filter by file.")] = "",
     line: Annotated[int, typer.Option(min=0, help="Filter by line number.")] = 0,
-    staff: Annotated[str, typer.Option(help="Filter by staff number.")] = "",
+    staff: Annotated[str, typer.Option(help="Filter by a person's name or any of their numbers.")] = "",
     assignee: Annotated[str, typer.Option(help="Filter by assignee.")] = "",
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 10_000,
     json_: JsonOption = False,

@@ -58,7 +58,7 @@ Code = Annotated[str, typer.Option("--code", help="With --all: filter by code.")
 Type = Annotated[str, typer.Option("--type", help="With --all: filter by record type.")]
 Cause = Annotated[str, typer.Option("--cause", help="With --all: filter by cause, as shown by 'dead groups'.")]
 File = Annotated[str, typer.Option("--file", help="With --all: filter by file.")]
-Staff = Annotated[str, typer.Option("--staff", help="With --all: filter by staff number.")]
+Staff = Annotated[str, typer.Option("--staff", help="With --all: filter by a person's name or number.")]
 
 
 @returns(ASSIGN_LETTERS)

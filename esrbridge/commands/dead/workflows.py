@@ -13,7 +13,7 @@ from shared.contracts.administration import dead_letter_runs as runs
 from shared.contracts.administration import dead_letters as contract
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import AnyOperation
-from shared.errors import ConfigurationError
+from shared.errors import ConfigurationError, NoSuchPersonError
 
 POLL_SECONDS: Final = 0.5
 FULL_ID_LENGTH: Final = 32
@@ -149,16 +149,29 @@ async def control_run(target: Target, number: int, action: str, why: str) -> Jso
 
 
 async def _list_pages(session: Session, filters: Json, limit: int) -> list[contract.LetterSummary]:
+    """Return the dead letters of every trust. A person in the filters need be known to only one of them."""
     letters: list[contract.LetterSummary] = []
-    for vpd in session.list_trusts():
-        after = ""
-        while len(letters) < limit:
-            size = min(MAX_ROWS, limit - len(letters))
-            page = await session.call_for(vpd, contract.LIST_LETTERS, after=after, limit=size, **filters)
-            letters += page
-            if len(page) < size:
-                break
-            after = page[-1].id
+    trusts = session.list_trusts()
+    refusals = []
+    for vpd in trusts:
+        try:
+            letters += await _list_trust_pages(session, vpd, filters, limit - len(letters))
+        except NoSuchPersonError as error:
+            refusals.append(error)
+    if refusals and len(refusals) == len(trusts):
+        raise refusals[0]
+    return letters
+
+
+async def _list_trust_pages(session: Session, vpd: str, filters: Json, limit: int) -> list[contract.LetterSummary]:
+    letters: list[contract.LetterSummary] = []
+    while len(letters) < limit:
+        size = min(MAX_ROWS, limit - len(letters))
+        after = letters[-1].id if letters else ""
+        page = await session.call_for(vpd, contract.LIST_LETTERS, after=after, limit=size, **filters)
+        letters += page
+        if len(page) < size:
+            break
     return letters
 
 

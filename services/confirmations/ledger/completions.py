@@ -26,7 +26,7 @@ CompletionKey = tuple[str, str]
 async def load_ledger(
     connection: AsyncConnection,
     vpd: str,
-    filters: Mapping[str, str],
+    filters: Mapping[str, Sequence[str]],
     trust: TrustConfig | None = None,
     after: str = "",
     limit: int = MAX_COMPLETION_HISTORIES,
@@ -48,7 +48,7 @@ async def load_ledger(
 
 
 async def _page_keys(
-    connection: AsyncConnection, vpd: str, filters: Mapping[str, str], after: str, limit: int
+    connection: AsyncConnection, vpd: str, filters: Mapping[str, Sequence[str]], after: str, limit: int
 ) -> tuple[list[CompletionKey], str]:
     """Return a page of matching completion keys, including completions known only from an item."""
     cursor = tuple(after.split("~", 1)) if after else ("", "")
@@ -62,7 +62,7 @@ async def _page_keys(
             .where(
                 table.c.vpd == vpd,
                 tuple_(table.c.person_id, table.c.key) > tuple_(literal(cursor[0]), literal(cursor[1])),
-                *(table.c[name] == value for name, value in filters.items()),
+                *(table.c[name].in_(values) for name, values in filters.items()),
             )
             .distinct()
             .order_by(table.c.person_id, table.c.key)

@@ -12,7 +12,7 @@ import msgspec
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
-from services.console.dead_letters.search import Selection, build_query, hash_search
+from services.console.dead_letters.search import Selection, build_query
 from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, list_new_findings
 from services.console.domain import (
     DeadLetter,
@@ -215,9 +215,7 @@ async def list_next_ids(
     ids = sorted({letter_id for letter_id in selection.ids if letter_id > after})[:limit]
     if selection.search is None:
         return ids
-    statement = build_query(vpd, await hash_search(uow.connection, vpd, selection.search), now).with_only_columns(
-        LETTERS.c.id
-    )
+    statement = build_query(vpd, selection.search, now).with_only_columns(LETTERS.c.id)
     if selection.ids:
         statement = statement.where(store.match_ids(vpd, ids))
     rows = await uow.connection.scalars(statement.where(LETTERS.c.id > after).order_by(LETTERS.c.id).limit(limit))

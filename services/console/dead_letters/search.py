@@ -10,10 +10,14 @@ from sqlalchemy.dialects.postgresql import ARRAY
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
+from services.console.dead_letters.owners import has_any_hash
 from services.console.domain import STATES, DeadLetterError
-from services.console.schema import LETTERS, STAFF
-from services.console.search_hashes import hash_staff_number
+from services.console.schema import LETTERS
+from services.console.search_hashes import hash_person
+from shared.common.person_numbers import Number, NumberKind, hash_number
 from shared.contracts.choices import DeadLetterState
+from shared.contracts.staff.lookup import PersonNumbers
+from shared.db.engine import TrustReader
 
 DEFAULT_PAGE_SIZE: Final = 100
 MAX_PAGE_SIZE: Final = 1_000
@@ -22,8 +26,8 @@ MAX_PAGE_SIZE: Final = 1_000
 class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     """Filters that a dead letter must all match. Empty ones match everything.
 
-    ``staff`` is a staff number (person ID, employee, applicant or assignment number); ``hash_search`` replaces it with
-    ``staff_hash``, so the number is never stored. ``since`` and ``until`` apply to the first failure.
+    ``staff_hash`` has the hashes of one person's numbers, separated by spaces.
+    ``since`` and ``until`` apply to the first failure.
     """
 
     state: DeadLetterState | None = "open"
@@ -33,7 +37,6 @@ class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     cause: str = ""
     file: str = ""
     line: int = 0
-    staff: str = ""
     staff_hash: str = ""
     assignee: str = ""
     unassigned: bool = False
@@ -45,7 +48,7 @@ class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     @property
     def is_selective(self) -> bool:
         """Whether it has a selective filter with its own index."""
-        return bool(self.file or self.staff or self.staff_hash or self.assignee or self.ticket)
+        return bool(self.file or self.staff_hash or self.assignee or self.ticket)
 
     @property
     def by_age(self) -> bool:
@@ -60,12 +63,16 @@ class Selection(msgspec.Struct, frozen=True, kw_only=True):
     search: Search | None = None
 
 
-async def hash_search(connection: AsyncConnection, vpd: str, search: Search) -> Search:
-    """Return the search with the staff number replaced by its hash."""
-    if not search.staff:
-        return search
-    key = await store.get_staff_key(connection, vpd)
-    return msgspec.structs.replace(search, staff="", staff_hash=hash_staff_number(key, vpd, search.staff))
+async def hash_for_search(reader: TrustReader, vpd: str, person: PersonNumbers) -> str:
+    """Return the ``staff_hash`` that finds a person's dead letters.
+
+    It also finds a record whose ID number in the LMS is one of their numbers without the trust's prefix. That may be
+    someone else's, so it is in no export, but it is what an operator is looking for.
+    """
+    async with reader.trust(vpd) as connection:
+        key = await store.get_staff_key(connection, vpd)
+    unprefixed = {Number(NumberKind.FOREIGN, number.value) for number in person.list_numbers()}
+    return " ".join([*hash_person(key, vpd, person), *sorted(hash_number(key, vpd, number) for number in unprefixed)])
 
 
 async def list_page(
@@ -81,8 +88,7 @@ async def list_page(
     last = await store.find_letter(connection, vpd, after) if after else None
     if after and last is None:
         raise DeadLetterError(f"dead letter {after} not found in trust {vpd}")
-    hashed_search = await hash_search(connection, vpd, search)
-    return await list_matching(connection, vpd, hashed_search, now, last, min(limit, MAX_PAGE_SIZE))
+    return await list_matching(connection, vpd, search, now, last, min(limit, MAX_PAGE_SIZE))
 
 
 async def list_matching(
@@ -94,7 +100,7 @@ async def list_matching(
     limit: int,
     *conditions: ColumnElement[bool],
 ) -> Sequence[store.AnyRow]:
-    """Return the first matches after ``last`` that also meet ``conditions``. ``search`` must be hashed.
+    """Return the first matches after ``last`` that also meet ``conditions``.
 
     Few rows are read however many exist. Each partition (a state, or a state and cause) is ordered in an index, so up
     to ``limit`` rows are taken from each and then merged.
@@ -167,7 +173,7 @@ def get_sort_columns(search: Search) -> tuple[Column[Any], ...]:
 
 
 def build_query(vpd: str, search: Search, now: datetime) -> Select[Any]:
-    """Return the unordered query for a hashed search. ``now`` decides which dead letters are on hold."""
+    """Return the unordered query for a search. ``now`` decides which dead letters are on hold."""
     columns = LETTERS.c
     statement = select(LETTERS).where(columns.vpd == vpd)
     for name in ("state", "code", "queue", "type", "cause", "file", "line", "assignee", "ticket"):
@@ -177,8 +183,7 @@ def build_query(vpd: str, search: Search, now: datetime) -> Select[Any]:
         if getattr(search, name):
             statement = statement.where(columns[name] != "")  # lets the planner use the partial index
     if search.staff_hash:
-        about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash == search.staff_hash)
-        statement = statement.where(columns.id.in_(about))
+        statement = statement.where(has_any_hash(vpd, search.staff_hash.split()))
     if search.unassigned:
         statement = statement.where(columns.assignee == "")
     if search.held is not None:

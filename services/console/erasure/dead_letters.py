@@ -1,6 +1,6 @@
 """Finds and deletes dead letters with their edits and notes, and keeps erased people out of new ones."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from datetime import date
 from typing import Final
 
@@ -10,10 +10,11 @@ from sqlalchemy import delete, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
+from services.console.dead_letters.owners import find_letters, list_versions
 from services.console.schema import ACTIONS, AUDIT_EVENTS, EDITS, ITEMS, LETTERS, SCHEMA, STAFF
-from services.console.search_hashes import hash_staff_number
 from shared.accounting import MAX_REVISION, LineFate
-from shared.common.number_references import list_spellings
+from shared.common.person_numbers import PersonId
+from shared.contracts.staff.lookup import PersonNumbers
 from shared.db.conditions import one_of
 from shared.db.ledger import OutcomeLedger
 from shared.messaging.message import Message
@@ -27,38 +28,6 @@ ERASED_REASON: Final = "[erased]"
 ALLOW_ERASING: Final = text("SELECT set_config('esrbridge.erasing', 'on', true)")
 
 _LEDGER: Final = OutcomeLedger(SCHEMA)
-_NUMBER_FIELDS: Final = ("employee_number", "applicant_number", "assignment_number")
-
-
-async def find_letters(
-    connection: AsyncConnection, subject: DataSubject, numbers: Collection[str] = ()
-) -> Sequence[store.AnyRow]:
-    """Return the dead letters about these people, also those that have only one of their staff ``numbers`` right."""
-    vpd = subject.vpd
-    key = await store.get_staff_key(connection, subject.vpd)
-    hashes = {hash_staff_number(key, vpd, number) for number in (*subject.person_ids, *numbers)}
-    hashed = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, one_of(STAFF.c.hash, hashes))
-    # A non-staff reference has no hash.
-    is_candidate = LETTERS.c.id.in_(hashed) | LETTERS.c.type.startswith("non_staff.")
-    rows = await connection.execute(select(LETTERS).where(LETTERS.c.vpd == vpd, is_candidate).order_by(LETTERS.c.id))
-    person_ids = {person_id.lower() for person_id in subject.person_ids}
-    return [row for row in rows if any(_is_about(message, person_ids, numbers) for message in _list_versions(row))]
-
-
-def _list_versions(row: store.AnyRow) -> Iterator[Message]:
-    yield store.decode_original(row)
-    if row.edited is not None:
-        yield store.decode_current(row)
-
-
-def _is_about(message: Message, person_ids: Collection[str], numbers: Collection[str]) -> bool:
-    """Whether a message names the person. Its hashes cannot tell, as one person's ID may be another's number."""
-    fields = rules.read_fields(message)
-    if rules.get_owner(message.vpd, message.type, fields).strip().lower() in person_ids:
-        return True
-    if not list_spellings(fields.get("user_idnumber", "")).isdisjoint(numbers):
-        return True
-    return not message.type.startswith("non_staff.") and any(fields.get(name) in numbers for name in _NUMBER_FIELDS)
 
 
 async def delete_letters(connection: AsyncConnection, vpd: str, letter_ids: Collection[str]) -> None:
@@ -86,7 +55,7 @@ async def remove_mentions(connection: AsyncConnection, subject: DataSubject) -> 
     query = select(LETTERS).where(LETTERS.c.vpd == subject.vpd, may_mention).order_by(LETTERS.c.id)
     await connection.execute(ALLOW_ERASING)
     for row in (await connection.execute(query)).all():
-        before = list(_list_versions(row))
+        before = list(list_versions(row))
         after = [_without_mentions(message, subject.person_ids) for message in before]
         if after == before:
             continue
@@ -129,7 +98,9 @@ def _unbundle(message: Message) -> list[Message]:
 
 async def find_erased_letters(connection: AsyncConnection, subject: DataSubject, today: date) -> list[str]:
     """Return the IDs of erased people's dead letters, except those that ask whether someone else has their ID now."""
-    items = {row.id: read_message(store.decode_original(row)) for row in await find_letters(connection, subject)}
+    people = PersonNumbers(person_ids=[PersonId(person_id) for person_id in subject.person_ids])
+    rows = await find_letters(connection, subject.vpd, [people], with_contested=True)
+    items = {row.id: read_message(store.decode_original(row)) for row in rows}
     mentioned = [
         (vpd, key) for vpd, kind, fields, _ in items.values() for key in rules.list_mentioned(vpd, kind, fields)
     ]

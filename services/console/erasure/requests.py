@@ -10,10 +10,12 @@ from typing import Final
 from sqlalchemy import insert
 
 from services.console import store
+from services.console.dead_letters import owners
 from services.console.erasure import dead_letters
 from services.console.peers import SERVICES
 from services.console.schema import AUDIT_EVENTS
 from services.console.search_hashes import hash_staff_number
+from shared.common.person_numbers import refer_to
 from shared.contracts.staff import erasure as contract
 from shared.contracts.staff.erasure import ErasureProgress, ErasureReport, PersonRecords, ServiceCheck
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -58,7 +60,7 @@ class ErasureRequests:
 
     async def preview(self, vpd: str, person_id: str) -> tuple[PersonRecords, ErasureReport]:
         """Return a person's records and what erasing them would do. Raises DecisionError if nothing is stored."""
-        person = await self._client.call(contract.GET_RECORDS.at(vpd), person_id=person_id)
+        person = await self._client.call(contract.GET_RECORDS.at(vpd), person_id=refer_to(person_id))
         person_ids = sorted(person.file_numbers)
         checks = await self.check_services(vpd, person_ids)
         rows = {service: check.rows for service, check in checks.items() if check.rows}
@@ -104,7 +106,7 @@ class ErasureRequests:
             raise DecisionError(
                 f"not erased: {'; '.join(report.waits)}. Try again later, or use --force to leave that undone"
             )
-        if any(number in request.why for number in person.numbers if len(number) > 4):
+        if any(number in request.why for number in _list_other_numbers(person) if len(number) > 4):
             raise DecisionError("the reason stays in the audit trail, so leave the person's numbers out of it")
         action = contract.FORCED_ERASE_ACTION if report.waits else contract.ERASE_ACTION
         await self.register(vpd, [person], request.who, action, request.why)
@@ -145,7 +147,7 @@ class ErasureRequests:
     async def find_letters(self, vpd: str, person: PersonRecords) -> Sequence[store.AnyRow]:
         """Return a person's dead letters."""
         async with self._work.reading() as connection:
-            return await dead_letters.find_letters(connection, _to_subject(vpd, [person]), person.numbers)
+            return await owners.find_letters(connection, vpd, [person.numbers])
 
     async def register(
         self,
@@ -161,14 +163,12 @@ class ErasureRequests:
         Dead letters are deleted here already, because the staff numbers that find some of them are not stored.
         """
         subject = _to_subject(vpd, people)
-        numbers: set[str] = set()
         tombstones = []
         for person in people:
-            numbers.update(person.numbers)
             tombstones += _build_tombstones(person, days or {}, self._work.clock.today())
         async with self._work.engine.begin() as connection:
             await register.add(connection, vpd, tombstones, storage=self._is_embedded)
-            letters = await dead_letters.find_letters(connection, subject, numbers)
+            letters = await owners.find_letters(connection, vpd, [person.numbers for person in people])
             await dead_letters.delete_letters(connection, vpd, [row.id for row in letters])
             key = await store.get_or_create_staff_key(connection, vpd)
             entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "deed": action, "column": "", "why": why}
@@ -197,13 +197,17 @@ class ErasureRequests:
         return ErasureProgress(erased_on=finished_on or tombstone.erased_on, unfinished=unfinished)
 
 
+def _list_other_numbers(person: PersonRecords) -> list[str]:
+    return [*person.numbers.employee_numbers, *person.numbers.applicant_numbers, *person.numbers.assignment_numbers]
+
+
 def _to_subject(vpd: str, people: Sequence[PersonRecords]) -> DataSubject:
     return DataSubject(vpd, tuple(person_id for person in people for person_id in person.file_numbers))
 
 
 def _build_tombstones(person: PersonRecords, days: Mapping[str, date], today: date) -> list[Tombstone]:
     return [
-        Tombstone(person_id, days.get(person_id, today), file_number, person.identities.get(person_id, ""))
+        Tombstone(person_id, days.get(person_id, today), file_number, person.numbers.identities.get(person_id, ""))
         for person_id, file_number in person.file_numbers.items()
     ]
 

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from services.console.erasure.requests import ErasureRequests
     from services.console.erasure.restored import RestoredErasures
     from services.console.erasure.retention import Retention
+    from shared.platform.service.person_lookup import PersonLookup
 
 
 def _build_requests(context: Context) -> ErasureRequests:
@@ -71,8 +72,17 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console.erasure.api import make_erasure_router
     from shared.platform.service.peers import create_peer_client
 
-    router.routes += make_person_router(context.reader, context.work, context.share(create_peer_client)).routes
+    router.routes += make_person_router(
+        context.config, context.reader, context.work, context.share(create_peer_client)
+    ).routes
     router.routes += make_erasure_router(context.share(_build_requests), context.share(_build_retention)).routes
+
+
+def _build_lookup(context: Context) -> PersonLookup:
+    from services.console.person_lookup import create_lookup
+    from shared.platform.service.peers import create_peer_client
+
+    return create_lookup(context.share(create_peer_client), context.reader)
 
 
 def _build_erasure(context: Context) -> Erasure:
@@ -90,4 +100,5 @@ FEATURE: Final = Feature(
     ),
     add_routes=_add_routes,
     build_erasure=_build_erasure,
+    build_lookup=_build_lookup,
 )

@@ -37,7 +37,7 @@ def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> 
         ``state`` is ``proposed`` if a second person has to approve the plan, otherwise ``planned``.
         """
         options = RunOptions(body.canary, body.per_second, body.allowed_percent, body.insist)
-        return await planner.plan(vpd, body.kind, to_selection(body), body.who, body.why, options)
+        return await planner.plan(vpd, body.kind, await to_selection(reader, vpd, body), body.who, body.why, options)
 
     @handle(router, contract.GET_RUN)
     async def get_run(vpd: Vpd, number: RunNumber) -> contract.RunDetail:

@@ -15,7 +15,7 @@ from sqlalchemy import insert, select, update
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
-from services.console.dead_letters.search import Selection, hash_search
+from services.console.dead_letters.search import Selection
 from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import (
     DeadLetterError,
@@ -96,7 +96,6 @@ class BulkPlanner:
         if allowed_percent is None:
             allowed_percent = self.limits.allowed_percent
         async with self._work.unit() as uow:
-            search = await hash_search(uow.connection, vpd, selection.search) if selection.search else None
             values = {
                 "vpd": vpd,
                 "kind": kind,
@@ -105,7 +104,7 @@ class BulkPlanner:
                 "why": why,
                 "created_at": self._work.clock.now(),
                 "changed_at": self._work.clock.now(),
-                "selection": msgspec.to_builtins(search) if search else NO_SEARCH,
+                "selection": msgspec.to_builtins(selection.search) if selection.search else NO_SEARCH,
                 "ids": sorted(set(selection.ids)),
                 "canary": options.canary or self.limits.canary,
                 "per_second": options.per_second or self.limits.per_second,

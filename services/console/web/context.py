@@ -80,8 +80,6 @@ class ConsoleContext:
     """Whether every page says that the data is invented."""
     faults: SettingsErrors = dict
     """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
-    person_ids: dict[str, dict[str, str]] = field(default_factory=dict)
-    """A cache of each trust's person IDs, by the keyed hash that stands for them in URLs."""
     counted_tasks: dict[str, CountedTasks] = field(default_factory=dict)
     """A cache by VPD, for the page that lists all trusts."""
     templates: Environment = field(init=False, default_factory=create_environment)

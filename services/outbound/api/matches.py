@@ -3,6 +3,7 @@
 Personal values are masked unless ``reveal``.
 """
 
+import re
 from datetime import datetime
 from typing import Final
 
@@ -13,12 +14,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.decisions import matches
 from services.outbound.decisions.matches import MatchDecision, refuse_neighbours_accounts
 from services.outbound.decisions.merger_table import import_table
+from services.outbound.decisions.stages import PLAN_SUBJECT
 from services.outbound.model.accounts import AccountRow
+from services.outbound.model.holds import HoldKind
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
 from services.outbound.rules.accounts.idnumbers import describe_new_idnumber
 from services.outbound.store.accounts import handover_store, match_store, people_store
-from services.outbound.store.reports import report_store, view_store
+from services.outbound.store.reports import entry_store, report_store, view_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.base import PersonLabel, RevealQuery, StrictReason
@@ -31,6 +34,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.identity import Evidence
 from shared.lms.writer_port import Candidate
+from shared.platform.service.person_fields import resolve_among_keys
 from shared.platform.service.routing import Vpd, handle
 
 _PERSON_FIELDS: Final = (
@@ -42,6 +46,10 @@ _PERSON_FIELDS: Final = (
     "preferred_name",
     "previous_last_name",
 )
+
+_OTHER_SUBJECTS: Final = (*HoldKind, PLAN_SUBJECT, entry_store.SUBJECT, "completion-files")
+_NOT_A_PERSON: Final = re.compile(r"|L[0-9]{3,4}-[0-9]{10}|\S+_\S+\.[A-Za-z]+")
+"""No subject, a completion's reference or a file's name."""
 
 
 def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: BridgeConfig) -> APIRouter:
@@ -92,9 +100,12 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
         To get the next page, set ``after`` to the last decision's number. Set ``accounts`` to list only match
         decisions.
         """
+        subject = query.subject
+        if not _NOT_A_PERSON.fullmatch(subject):
+            (subject,) = await resolve_among_keys([subject], _OTHER_SUBJECTS, checks_ids=True)
         async with reader.trust(vpd) as connection:
             return await view_store.list_decisions(
-                connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
+                connection, vpd, subject, accounts=query.accounts, after=query.after, limit=query.limit
             )
 
     return router

@@ -25,6 +25,7 @@ from shared.contracts.lms import reconciliation as contract
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.platform.service.person_fields import resolve_among_keys
 from shared.platform.service.routing import TrustLookup, Vpd, handle
 
 _ADVICE_BY_STATE: Final = {
@@ -108,8 +109,9 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
     @handle(router, contract.LIST_OVERWRITTEN)
     async def list_overwritten(vpd: Vpd, query: contract.OverwriteQuery) -> list[contract.OverwrittenValue]:
         """List the values that repairs have overwritten. To get the next page, set ``after`` to the last ``cursor``."""
+        only = await _resolve_only(reader, vpd, query.only)
         async with reader.trust(vpd) as connection:
-            values = await earlier_store.list_overwritten(connection, vpd, query)
+            values = await earlier_store.list_overwritten(connection, vpd, query.model_copy(update={"only": only}))
         return [
             contract.OverwrittenValue(
                 key=value.key,
@@ -130,7 +132,8 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
     async def undo_repairs(vpd: Vpd, body: contract.RepairUndo) -> contract.UndoneRepairs:
         """Put overwritten values back, and accept the differences. Returns 409 unless there are ``expected``."""
         get_trust(vpd)
-        query = contract.OverwriteQuery.model_construct(only=body.only, day=body.day, limit=2**31 - 1)
+        only = await _resolve_only(reader, vpd, body.only)
+        query = contract.OverwriteQuery.model_construct(only=only, day=body.day, limit=2**31 - 1)
         now = work.clock.now()
         async with work.engine.begin() as connection:
             values = await earlier_store.list_overwritten(connection, vpd, query)
@@ -189,3 +192,11 @@ def _describe_entry(row: entry_store.EntryRow) -> contract.DifferenceEntry:
         can_repair=entry_store.can_repair(row),
         cursor=f"{row.person_id}/{row.id}",
     )
+
+
+async def _resolve_only(reader: TrustReader, vpd: str, only: str) -> str:
+    if not only:
+        return ""
+    async with reader.trust(vpd) as connection:
+        keys = await earlier_store.list_repair_keys(connection, vpd)
+    return (await resolve_among_keys([only], keys, checks_ids=True))[0]

@@ -195,7 +195,7 @@ def _check_subject(
     decision: MatchDecision, accounts: dict[str, MatchSubject], decided: set[str], owners: dict[str, str]
 ) -> None:
     if decision.person_id not in accounts:
-        raise DecisionError("this person is not known. Use the ESR person ID")
+        raise DecisionError("this person is not known. Check their name or number")
     if accounts[decision.person_id].is_handed_over:
         raise DecisionError("this person's account was handed over in a merger. Undo the link in the new trust first")
     if decision.person_id in decided:

@@ -18,8 +18,7 @@ def add_erasure_routes(router: APIRouter, reader: TrustReader, engine: AsyncEngi
     async def get_records(vpd: Vpd, query: contract.PersonQuery) -> contract.PersonRecords:
         """List all of a person's records in the trust, and say whether they have ended."""
         async with reader.trust(vpd) as connection:
-            person_id = await records.resolve_spelling(connection, vpd, query.person_id)
-            return (await records.load_people(connection, vpd, [person_id], clock.today()))[person_id]
+            return (await records.load_people(connection, vpd, [query.person_id], clock.today()))[query.person_id]
 
     @handle(router, contract.LIST_EXPIRED, tags=["erasure"])
     async def list_expired(vpd: Vpd, query: contract.ExpiredQuery) -> contract.ExpiredPeople:

@@ -1,6 +1,6 @@
 """Loads people with all of their merged records, for erasure and retention."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from datetime import date
 from typing import Final
 
@@ -12,27 +12,19 @@ from services.people.duplicates.pairs import load_duplicate_groups
 from services.people.erasure.restored import LISTED
 from services.people.erasure.status import StoredRecord, classify_person
 from services.people.schema import DELETIONS, FACTS, PEOPLE, SCHEMA
+from services.people.search.numbers import load_numbers
 from shared.contracts.staff.erasure import ExpiredQuery, PersonRecords, RestoredPeople
+from shared.contracts.staff.lookup import PersonNumbers
 from shared.db.conditions import one_of
 from shared.db.facts import FactStore
 from shared.events import Person
 from shared.facts import newest
-from shared.platform.erasure.rules import describe_identity
 
 PAGE_SIZE: Final = 100
 """Records examined for one page. With their merged records, they still fit into one request to a service."""
 
-_NUMBER_FIELDS: Final = ("employee_number", "applicant_number", "assignment_number")
 _DELETES_FACT: Final = and_(*(DELETIONS.c[name] == FACTS.c[name] for name in ("vpd", "entity", "key")))
 _FACTS: Final = FactStore(SCHEMA)
-
-
-async def resolve_spelling(connection: AsyncConnection, vpd: str, person_id: str) -> str:
-    """Return a person ID as it is stored. The register ignores case, so another spelling would hide the same person."""
-    same = select(PEOPLE.c.person_id).where(
-        PEOPLE.c.vpd == vpd, func.lower(PEOPLE.c.person_id) == func.lower(person_id)
-    )
-    return await connection.scalar(same.order_by(PEOPLE.c.person_id != person_id).limit(1)) or person_id
 
 
 async def load_people(
@@ -42,20 +34,11 @@ async def load_people(
     merged = await load_duplicate_groups(connection, [(vpd, person_id) for person_id in person_ids])
     groups = {person_id: merged.get((vpd, person_id), (person_id,)) for person_id in person_ids}
     records = await load_records(connection, vpd, {member for group in groups.values() for member in group})
-    identities = await _load_identities(connection, vpd, records.keys())
+    numbers = await load_numbers(connection, vpd, list(groups.values()))
     return {
-        person_id: _describe([records[member] for member in group], identities, today)
-        for person_id, group in groups.items()
+        person_id: _describe([records[member] for member in group], own, today)
+        for (person_id, group), own in zip(groups.items(), numbers, strict=True)
     }
-
-
-async def _load_identities(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, str]:
-    """Return the check digits of each record's latest details. A deleted record counts, because its account remains."""
-    query = select(FACTS.c.owner, FACTS.c.data).where(
-        FACTS.c.vpd == vpd, one_of(FACTS.c.owner, person_ids), FACTS.c.entity.in_(("person", "non_staff"))
-    )
-    rows = await connection.execute(query.order_by(FACTS.c.data["effective_start"].astext, FACTS.c.file_no))
-    return {owner: identity for owner, data in rows if (identity := describe_identity(owner, data))}
 
 
 async def load_records(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, StoredRecord]:
@@ -114,15 +97,12 @@ async def list_restored(connection: AsyncConnection, vpd: str, after: str, today
     return RestoredPeople(people=people, next=page[-1] if len(page) == PAGE_SIZE else "", erased_on=days, states=states)
 
 
-def _describe(records: Sequence[StoredRecord], identities: Mapping[str, str], today: date) -> PersonRecords:
+def _describe(records: Sequence[StoredRecord], numbers: PersonNumbers, today: date) -> PersonRecords:
     status, ended_on = classify_person(records, today)
-    # A placement's employee number is the employer's, and may be someone else's in this trust.
-    facts = [fact for record in records for fact in record.facts if fact.entity != "non_staff"]
     return PersonRecords(
         file_numbers={item.person.person_id: max(item.file_no, newest(item.facts).file_no) for item in records},
-        numbers=sorted({fact.data[name] for fact in facts for name in _NUMBER_FIELDS if fact.data.get(name)}),
+        numbers=numbers,
         status=status,
         ended_on=ended_on,
         learnt_on=max(filter(None, (item.ended_on for item in records)), default=ended_on),
-        identities={item.person.person_id: identities.get(item.person.person_id, "") for item in records},
     )

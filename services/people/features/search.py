@@ -6,13 +6,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.people.features.records import build_projector
-from shared.platform.features.declaration import Feature
+from shared.platform.features.declaration import Feature, load_service
 from shared.platform.service.component import BackgroundTask, Context, Parts
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
 
     from services.people.search.index_cache import SearchIndexCache
+    from shared.platform.service.person_lookup import PersonLookup
 
 
 def _build_indexes(context: Context) -> SearchIndexCache:
@@ -33,4 +34,12 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     add_search_routes(router, context.reader, context.share(build_projector), context.share(_build_indexes))
 
 
-FEATURE: Final = Feature(build_parts=_build_parts, add_routes=_add_routes)
+def _build_lookup(context: Context) -> PersonLookup:
+    from services.people.search.lookup import look_up
+    from shared.platform.service.person_lookup import PersonLookup, find_own
+
+    ask = partial(look_up, context.reader, context.share(_build_indexes))
+    return PersonLookup(ask, partial(find_own, context.reader, load_service("people").personal_data))
+
+
+FEATURE: Final = Feature(build_parts=_build_parts, add_routes=_add_routes, build_lookup=_build_lookup)

@@ -1,13 +1,14 @@
 """Ranks people against a search text. No I/O.
 
-Names tolerate accents, punctuation, short forms and typing errors. Numbers must be exact, because a number that is
-nearly right is someone else's.
+Names tolerate accents, punctuation, short forms and typing errors. Numbers are not searched here: they must be
+exact, because a number that is nearly right is someone else's.
 """
 
 import re
 import sys
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import product
 from typing import Final
 
 import msgspec
@@ -41,7 +42,6 @@ class SearchEntry(msgspec.Struct, frozen=True, gc=False):
     sort_name: str
     words: tuple[tuple[str, int], ...]
     """Each normalised word of the names, with the bonus for its kind of name."""
-    numbers: tuple[str, ...]
     email: str
     organisation_ids: tuple[str, ...]
 
@@ -56,15 +56,12 @@ def build_entry(person: Person) -> SearchEntry:
         (person.preferred_name, _FIRST_NAME_BONUS),
         (person.last_name, _LAST_NAME_BONUS),
     )
-    numbers = {person.person_id, person.employee_number, person.applicant_number, person.assignment_number}
-    numbers.update(job.assignment_number for job in person.jobs)
     return SearchEntry(
         person.person_id,
         person.same_as or person.person_id,
         person.state,
         f"{person.last_name} {person.first_name}".casefold(),
         tuple((word, bonus) for name, bonus in names if name and is_named for word in _list_words(name)),
-        tuple({_normalise_number(number) for number in numbers if number}),
         person.email.strip().casefold() if is_named else "",
         list_organisation_ids(person),
     )
@@ -81,18 +78,29 @@ def _list_words(name: str) -> Iterable[str]:
     return map(sys.intern, (*words, "".join(words)) if len(words) > 1 else words)
 
 
-def _normalise_number(number: str) -> str:
-    """Ignore case, spaces and the leading zeros that spreadsheets drop."""
-    return "".join(number.casefold().split()).lstrip("0") or "0"
+def is_whole_name(text: str, person: Person) -> bool:
+    """Whether a text is all of a first and a last name of the person, in either order."""
+    typed = _split_text(text)
+    given_names = (person.first_name, person.preferred_name, f"{person.first_name} {person.middle_names}")
+    for given, family in product(given_names, (person.last_name, person.previous_last_name)):
+        first, last = split_name(given), split_name(family)
+        if not (first and last):
+            continue
+        if sorted(typed) == sorted(first + last) or "".join(typed) in ("".join(first + last), "".join(last + first)):
+            return True
+    return False
+
+
+def _split_text(text: str) -> tuple[str, ...]:
+    return split_name(_NOT_NAME_LETTERS.sub(" ", text))
 
 
 class SearchIndex:
-    """A trust's people, indexed by the words of their names, their numbers and their e-mail addresses."""
+    """A trust's people, indexed by the words of their names and by their e-mail addresses."""
 
     def __init__(self, entries: Iterable[SearchEntry]) -> None:
         self._entries = {entry.person_id: entry for entry in entries}
         self._by_word: dict[str, dict[str, int]] = defaultdict(dict)
-        self._by_number: dict[str, list[str]] = defaultdict(list)
         self._by_email: dict[str, list[str]] = defaultdict(list)
         self._merged_organisations: dict[str, tuple[str, ...]] = defaultdict(tuple)
         for person_id, entry in self._entries.items():
@@ -100,8 +108,6 @@ class SearchIndex:
                 self._merged_organisations[entry.primary_id] += entry.organisation_ids
             for word, bonus in entry.words:
                 self._by_word[word][person_id] = bonus
-            for number in entry.numbers:
-                self._by_number[number].append(person_id)
             if entry.email:
                 self._by_email[entry.email].append(person_id)
         self._words = list(self._by_word)
@@ -111,10 +117,12 @@ class SearchIndex:
         """Whether there are people, and none of them is in an organisation."""
         return bool(self._entries) and not any(any(entry.organisation_ids) for entry in self._entries.values())
 
-    def search(self, text: str, organisation_ids: Collection[str] | None = None) -> list[tuple[str, int]]:
+    def rank(self, scores: Mapping[str, int], organisation_ids: Collection[str] | None = None) -> list[tuple[str, int]]:
         """Return the person ID and score of each match, best first. Merged records are found as their primary one."""
         best: dict[str, int] = {}
-        for person_id, score in self._score_records(text.strip()).items():
+        for person_id, score in scores.items():
+            if person_id not in self._entries:
+                continue
             primary = self._entries.get(self._entries[person_id].primary_id) or self._entries[person_id]
             works_in = primary.organisation_ids + self._merged_organisations.get(primary.person_id, ())
             if organisation_ids is None or any(key in organisation_ids for key in works_in):
@@ -126,14 +134,12 @@ class SearchIndex:
 
         return sorted(best.items(), key=rank)
 
-    def _score_records(self, text: str) -> dict[str, int]:
+    def score_records(self, text: str) -> dict[str, int]:
+        """Return the score of each record whose name or e-mail address resembles a text."""
         if "@" in text:
-            return self._score_emails(text.casefold())
-        by_number = dict.fromkeys(self._by_number.get(_normalise_number(text), ()), EXACT) if text else {}
-        if by_number:
-            return by_number
+            return self._score_emails(text.strip().casefold())
         scores: dict[str, int] = {}
-        for words in _list_readings(split_name(_NOT_NAME_LETTERS.sub(" ", text))[:_MAX_WORDS]):
+        for words in _list_readings(_split_text(text)[:_MAX_WORDS]):
             for person_id, score in self._score_names(words).items():
                 scores[person_id] = max(score, scores.get(person_id, 0))
         return scores

@@ -8,10 +8,12 @@ from sqlalchemy import or_, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates import pairs
-from services.people.schema import DUPLICATES, HIERARCHY, PEOPLE
+from services.people.schema import DUPLICATES, HIERARCHY
 from services.people.search.index_cache import PeopleLoader, SearchIndexCache
 from services.people.search.loading import is_future_dated
 from services.people.search.matching import CURRENT_STATES, EXACT, list_organisation_ids
+from services.people.search.numbers import find_holders
+from shared.common.person_numbers import list_readings
 from shared.contracts.staff.people import NamedPerson, PersonFinder, PersonMatch, PersonMatches, PersonProfile, Post
 from shared.events import Job, Person
 from shared.formats.positions import position_title
@@ -24,8 +26,12 @@ async def find_people(
 ) -> PersonMatches:
     """Return the best matches and the number of all matches."""
     index = await cache.load(connection, vpd)
-    # The LMS shows a person ID with the trust's number in front.
-    matches = index.search(query.text.strip().removeprefix(f"{vpd}-"), await _load_scope(connection, vpd, query.within))
+    scores: dict[str, int] = {}
+    for number in list_readings(vpd, query.text):
+        scores |= dict.fromkeys(await find_holders(connection, vpd, number), EXACT)
+    if not (scores and any(map(str.isdigit, query.text))):
+        scores = index.score_records(query.text) | scores
+    matches = index.rank(scores, await load_scope(connection, vpd, query.within))
     shown = dict(matches[: query.limit])
     people = await cache.load_people(connection, vpd, list(shown))
     return PersonMatches(
@@ -33,11 +39,6 @@ async def find_people(
         lacks_wards=index.lacks_wards,
         people=[PersonMatch(**dict(_summarise(people[key])), is_exact=score >= EXACT) for key, score in shown.items()],
     )
-
-
-async def list_person_ids(connection: AsyncConnection, vpd: str) -> list[str]:
-    """Return every person ID of a trust."""
-    return list(await connection.scalars(select(PEOPLE.c.person_id).where(PEOPLE.c.vpd == vpd)))
 
 
 async def load_profile(
@@ -49,7 +50,7 @@ async def load_profile(
     if person_id not in records:
         return None
     person = records.get(records[person_id].same_as, records[person_id])
-    scope = await _load_scope(connection, vpd, within)
+    scope = await load_scope(connection, vpd, within)
     current = [person, *(item for item in records.values() if item is not person and item.state in CURRENT_STATES)]
     if not any(_is_in_scope(record, scope) for record in current):
         return None
@@ -72,7 +73,8 @@ async def load_profile(
     )
 
 
-def _format_name(person: Person) -> str:
+def format_name(person: Person) -> str:
+    """Return a person's first and last name."""
     return " ".join(filter(None, (person.first_name, person.last_name)))
 
 
@@ -80,7 +82,7 @@ def _summarise(person: Person) -> NamedPerson:
     return NamedPerson(
         person_id=person.person_id,
         state="applicant" if is_future_dated(person) else person.state,
-        name=_format_name(person),
+        name=format_name(person),
         preferred_name=person.preferred_name if person.preferred_name != person.first_name else "",
         previous_last_name=person.previous_last_name if person.previous_last_name != person.last_name else "",
         employee_number=person.employee_number,
@@ -111,8 +113,8 @@ def _describe_post(post: Job, organisations: Mapping[str, str], people: Mapping[
         assignment_number=post.assignment_number,
         position=position_title(post.position_name),
         organisation=organisations.get(post.organisation_id) or post.organisation_id,
-        manager=_format_name(manager) if manager else "",
         manager_person_id=manager.person_id if manager else "",
+        manager=format_name(manager) if manager else "",
         is_absent=post.paused,
     )
 
@@ -126,7 +128,7 @@ def _is_in_scope(person: Person, scope: Collection[str] | None) -> bool:
     return scope is None or any(key in scope for key in list_organisation_ids(person))
 
 
-async def _load_scope(connection: AsyncConnection, vpd: str, within: str) -> set[str] | None:
+async def load_scope(connection: AsyncConnection, vpd: str, within: str) -> set[str] | None:
     """Return these organisations and all beneath them; None for the whole trust."""
     if not within:
         return None

@@ -25,6 +25,7 @@ from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import Person
 
 
 class IssueDecision(Reason):
@@ -43,10 +44,14 @@ class AcknowledgeRequest(IssueDecision):
     ] = None
 
 
+ExportFormat = Literal["json", "csv", "html"]
+
+
 class ExportRequest(Reason):
     """A request to export one person's data."""
 
-    person_id: str = Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")
+    person_id: Person
+    format: ExportFormat = "json"
 
 
 class AuditQuery(RequestModel):

@@ -10,13 +10,14 @@ from shared.contracts.choices import DEFAULT_PAGE_SIZE, DeadLetterState
 from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import NO_PERSON, PersonOrEmpty
 
 SearchTerm = Annotated[str, Field(max_length=200)]
 LineNumber = Annotated[int, Field(ge=0, le=2**31 - 1)]
 
 
 class LetterFilter(RequestModel):
-    """A dead letter filter. ``staff`` is a person ID or an employee, applicant or assignment number."""
+    """A dead letter filter."""
 
     state: DeadLetterState | None = "open"
     code: str = ""
@@ -25,7 +26,7 @@ class LetterFilter(RequestModel):
     cause: str = ""
     file: str = ""
     line: LineNumber = 0
-    staff: str = ""
+    staff: PersonOrEmpty = NO_PERSON
     assignee: str = ""
     unassigned: bool = False
     ticket: str = ""
@@ -44,7 +45,7 @@ class LetterQuery(RequestModel):
     cause: SearchTerm = ""
     file: SearchTerm = ""
     line: LineNumber = 0
-    staff: SearchTerm = ""
+    staff: PersonOrEmpty = NO_PERSON
     assignee: SearchTerm = ""
     unassigned: bool = False
     ticket: str = Field(default="", max_length=500)

@@ -27,12 +27,13 @@ from shared.contracts.command import Command, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import PersonOrNone
 
 
 class CompletionFilter(RevealQuery):
     """Filters on completions."""
 
-    person_id: Identifier | None = None
+    person_id: PersonOrNone = None
     key: Identifier | None = None
     reference: Identifier | None = None
     file: Identifier | None = None
@@ -368,7 +369,7 @@ GET_TEXT: Final = Operation(
 _SHOW_TEXTS: Final = Option("reveal", "Show ESR's texts, which may name people. This is audited.")
 _FILE: Final = Option("file", "Filter by completion file.")
 _FILTERS: Final = (
-    Option("person_id", "Filter by ESR person ID.", name="--person"),
+    Option("person_id", "Only this person's: a name or any of their numbers.", name="--person"),
     Option("key", "Filter by completion key (the LMS's own reference)."),
     Option("reference", "Filter by the reference sent to ESR."),
     _FILE,

@@ -10,6 +10,7 @@ from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Argument, Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import NO_PERSON, PersonOrEmpty
 
 
 class CompletionReason(RequestModel):
@@ -50,7 +51,7 @@ class CompletionDecision(CompletionReason):
     reference: Identifier = ""
     file: Identifier = ""
     code: Identifier = ""
-    person_id: Identifier = ""
+    person_id: PersonOrEmpty = NO_PERSON
     key: Identifier = ""
 
     @model_validator(mode="after")
@@ -211,7 +212,7 @@ CLOSE_WORKLIST_ENTRY: Final = Operation(
 _REFERENCE: Final = Option("reference", "Any of the completion's references, as returned by ESR.")
 _COMPLETION: Final = (
     _REFERENCE,
-    Option("person_id", "ESR person ID. Use with --key.", name="--person"),
+    Option("person_id", "The person's name or any of their numbers. Use with --key.", name="--person"),
     Option("key", "Completion key. Use with --person."),
 )
 _DECIDED_TEXT: Final = "Recorded the decision '{decision}' for person {person_id}.[ The completion is now {state}.]"

@@ -26,6 +26,7 @@ from shared.contracts.command import REQUIRED, Argument, Command, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import PERSON_HELP, Person
 
 MAX_DECISIONS: Final = 2_000
 HOW_TO_CONFIRM_IN_BULK: Final = "link it on its own, or enter 'yes' in the spreadsheet's column 'Confirm'"
@@ -89,7 +90,7 @@ class PersonDecision(RequestModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    person_id: Identifier
+    person_id: Person
     decision: Literal["link", "new"]
     lms_id: Identifier = ""
     confirmed: Confirmed = False
@@ -346,7 +347,7 @@ MATCH_RESULT_TEXT: Final = (
     "{note}",
 )
 
-_PERSON: Final = Argument("person_id", "ESR person ID.", name="PERSON")
+_PERSON: Final = Argument("person_id", PERSON_HELP, name="PERSON")
 _ACCOUNT_NOTES: Final = (
     "[Refused by the LMS: {refused}. ][Job refused: {jobs_refused}. ][Warnings: {warnings}. ]"
     "[Not cleared in the LMS: {uncleared}. ][May be person {may_be_same_as}. ][Access ends: {closes_on}.]"
@@ -448,7 +449,7 @@ COMMANDS: Final = (
         `stands` is true for the latest decision about a person's account.
         """,
         (
-            Option("subject", "Filter by person ID, or 'suspensions'."),
+            Option("subject", "Filter by a person's name or number, or 'suspensions'."),
             Option("after", "Continue after this decision number."),
         ),
         omit=("accounts",),

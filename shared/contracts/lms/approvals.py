@@ -39,7 +39,7 @@ class HoldDecision(StrictReason):
     only: list[Identifier] = Field(
         default_factory=list,
         max_length=MAX_ROWS,
-        description="Person IDs, keys, or a surge's courses or subjects. For a go-live stage, one organisation.",
+        description="People, keys, or a surge's courses or subjects. For a go-live stage, one organisation.",
     )
 
 

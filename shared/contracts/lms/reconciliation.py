@@ -47,7 +47,7 @@ class DifferenceQuery(RequestModel):
 
 
 class OverwriteQuery(RevealQuery):
-    """Query parameters for a page of overwritten values. ``only`` is a person ID or a key."""
+    """Query parameters for a page of overwritten values. ``only`` is a person's name or number, or a key."""
 
     only: Identifier = ""
     day: date | None = None
@@ -65,7 +65,7 @@ class RepairUndo(StrictReason):
     @model_validator(mode="after")
     def _require_selector(self) -> Self:
         if not (self.only or self.day):
-            raise ValueError("give a person ID, a key or a day")
+            raise ValueError("give a person, a key or a day")
         return self
 
 
@@ -299,7 +299,7 @@ COMMANDS: Final = (
         a value that has changed again since is left as it is.
         """,
         (
-            Argument("only", "A person ID, or the key of one repair.", name="[PERSON_OR_KEY]"),
+            Argument("only", "A person's name or number, or the key of one repair.", name="[PERSON_OR_KEY]"),
             Option("day", "Only the repairs made on this day."),
             Option("expected", "Number of repairs you saw that can be undone."),
         ),

@@ -12,7 +12,6 @@ from shared.contracts.base import (
     MAX_BIGINT,
     STORABLE,
     TRUST,
-    Identifier,
     NoParameters,
     RequestModel,
     ResponseModel,
@@ -23,6 +22,7 @@ from shared.contracts.command import Argument, Command, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.reporting.compliance import Heading
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import Person, PersonOrNone
 
 ExemptionState = Literal["scheduled", "active", "ended", "cancelled"]
 """``cancelled``: it was ended before it had covered a whole day."""
@@ -41,7 +41,7 @@ class ExemptionAction(RequestModel):
 class ExemptionRequest(ExemptionAction):
     """Exempts a person from a subject, or from one of its levels."""
 
-    person_id: Identifier = Field(description="ESR's person ID, which is not the employee number.")
+    person_id: Person
     subject: _Text = Field(description="A subject's key, a level such as resuscitation:2, or a competence name.")
     reason: _Text = Field(description="The reason. It is in no report, and not in the audit trail.")
     starts_on: date | None = Field(default=None, description="The first day. Default: today.")
@@ -51,7 +51,7 @@ class ExemptionRequest(ExemptionAction):
 class ExemptionQuery(RevealQuery):
     """The exemptions to list."""
 
-    person_id: Identifier | None = Field(default=None, description="Only those of this person.")
+    person_id: PersonOrNone = None
     ended: bool = Field(default=False, description="Include those that have ended.")
 
 

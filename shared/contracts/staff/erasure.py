@@ -7,6 +7,7 @@ from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 
 from shared.contracts.base import (
+    STORABLE,
     TRUST,
     Counts,
     Identifier,
@@ -20,6 +21,7 @@ from shared.contracts.command import Argument, Command
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import Person, PersonNumbers
 
 MAX_PEOPLE: Final = 200
 """People in one request to a service."""
@@ -30,14 +32,15 @@ NOTICE_DAYS: Final = 30
 MAX_DAYS: Final = 36_500
 AWAITS_SUSPENSION: Final = "their LMS account has not been suspended yet"
 
-PersonId = Annotated[str, Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 Days = Annotated[int, Field(ge=1, le=MAX_DAYS)]
 
 
 class PeopleQuery(RequestModel):
     """The records to erase."""
 
-    person_ids: list[PersonId] = Field(min_length=1, max_length=MAX_PEOPLE)
+    person_ids: list[Annotated[str, Field(min_length=1, max_length=60, pattern=STORABLE)]] = Field(
+        min_length=1, max_length=MAX_PEOPLE
+    )
 
 
 class ServiceCheck(ResponseModel):
@@ -53,25 +56,23 @@ class ServiceCheck(ResponseModel):
 
 
 class PersonQuery(RequestModel):
-    """One of a person's records."""
+    """One person."""
 
-    person_id: PersonId
+    person_id: Person
 
 
 class PersonRecords(ResponseModel):
     """All of one person's records in a trust.
 
-    ``file_numbers`` has the newest file of each, by person ID. ``numbers`` are their employee, applicant and assignment
-    numbers, by which their dead letters are found. ``ended_on`` is the day from which a retention period counts,
-    and ``learnt_on`` the day on which the bridge learnt of it. ``identities`` has check digits by person ID.
+    ``file_numbers`` has the newest file of each, by person ID. ``ended_on`` is the day from which a retention period
+    counts, and ``learnt_on`` the day on which the bridge learnt of it.
     """
 
     file_numbers: dict[str, int]
-    numbers: list[str]
+    numbers: PersonNumbers
     status: Literal["active", "leaver", "withdrawn applicant", "other"]
     ended_on: date | None
     learnt_on: date | None = None
-    identities: dict[str, str] = Field(default_factory=dict)
 
 
 class ExpiredQuery(RequestModel):
@@ -271,9 +272,9 @@ COMMANDS: Final = (
         Whoever the records describe gets the erased person's LMS account and training. Afterwards, replay the failed
         record or request a full file.
         """,
-        (Argument("person_id", "Person ID.", name="PERSON"),),
+        (Argument("person_id", "Their person ID, which is all that is kept.", name="PERSON"),),
         text=(
-            "Records under person ID {request.person_id} are accepted again.[ Not finished in: {unfinished}.]",
+            "Records under the person ID are accepted again.[ Not finished in: {unfinished}.]",
             "next: esrbridge dead list {target}  # to replay the failed record",
             "  or: esrbridge files request {target} --why REASON",
         ),

@@ -24,6 +24,7 @@ from shared.contracts.command import Argument, Command, Details, Each, Option, T
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import PERSON_HELP
 from shared.errors import ConfigurationError
 
 MAX_SEARCH_LENGTH: Final = 200
@@ -39,9 +40,9 @@ class LimitQuery(RequestModel):
 
 
 class PersonSearch(RequestModel):
-    """A search by person ID or employee number."""
+    """A search by whole name or any number."""
 
-    q: str = Field(min_length=1, max_length=60)
+    q: str = Field(min_length=1, max_length=MAX_SEARCH_LENGTH, pattern=STORABLE)
 
 
 class ScopeQuery(RequestModel):
@@ -369,7 +370,6 @@ FIND_PEOPLE: Final = Operation(
     right=Right.TRAINING,
     is_routine=True,
 )
-LIST_PERSON_IDS: Final = Operation("people", "GET", f"{TRUST}/person-ids", NoParameters, list[str])
 GET_PROFILE: Final = Operation(
     "people",
     "GET",
@@ -444,8 +444,8 @@ def _join_words(words: list[str]) -> str:
 
 
 _RECORDS: Final = (
-    Argument("one", "Person ID."),
-    Argument("other", "Person ID."),
+    Argument("one", PERSON_HELP),
+    Argument("other", "The other record, likewise. With --other-trust, its person ID."),
     Option("other_trust", "VPD of the trust that has OTHER, if it shares the LMS site with yours."),
 )
 _PAIR_TEXT: Final = "Records {person_id} and {other_person_id}[ of trust {other_trust}]"

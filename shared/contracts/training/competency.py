@@ -10,6 +10,7 @@ from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import PERSON_HELP
 
 
 class SampleQuery(RequestModel):
@@ -119,7 +120,7 @@ COMMANDS: Final = (
         "mappings explain",
         LIST_DECISIONS,
         "Explain the decisions and dates for all of a person's training.",
-        (Argument("person_id", "ESR person ID."),),
+        (Argument("person_id", PERSON_HELP, name="PERSON"),),
         text=Each(
             "[{competence_name!c}, ][certification {certification}, ]from {source}",
             _describe_verdict,
@@ -129,7 +130,7 @@ COMMANDS: Final = (
             "[  ESR sent: {esr_said}]",
             "[  Warnings: {warnings}]",
             "  {file} line {line}[, a copy that the bridge wrote{is_copy!x}]",
-            empty="No training is recorded for person {request.person_id}.",
+            empty="No training is recorded for this person.",
         ),
     ),
     Command(

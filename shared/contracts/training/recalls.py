@@ -110,7 +110,9 @@ class RecallRequest(StrictReason, Selection):
 class UndoRequest(StrictReason):
     """Undoes a recall, or ``only`` part of it."""
 
-    only: list[Name] = Field(default_factory=list, max_length=MAX_ROWS, description="Person IDs or keys of records.")
+    only: list[Name] = Field(
+        default_factory=list, max_length=MAX_ROWS, description="People's names or numbers, or keys."
+    )
 
 
 class RecallQuery(RevealQuery):

@@ -20,6 +20,8 @@ from shared.platform.subject_access import DataSubject
 if TYPE_CHECKING:
     from fastapi import APIRouter
 
+    from shared.platform.service.person_lookup import PersonLookup
+
 
 def build_service(context: Context) -> Component:
     """Build the service that a context is for."""
@@ -32,6 +34,7 @@ def build_service(context: Context) -> Component:
         task_causes=service.task_causes,
         backlogs=service.backlogs,
         build_router=partial(_build_router, service, context),
+        build_lookup=partial(context.share, _build_lookup),
         sender_routes=service.sender_routes,
     )
     for feature in service.features:
@@ -61,6 +64,18 @@ def build_screen(context: Context) -> MessageScreen:
 
 def _load_own_service(context: Context) -> Service:
     return load_service(context.work.service)
+
+
+def _build_lookup(context: Context) -> PersonLookup:
+    from shared.platform.service.peers import create_peer_client  # noqa: PLC0415 - a folder's run looks nobody up
+    from shared.platform.service.person_lookup import PersonLookup, ask_people, find_own  # noqa: PLC0415
+
+    service = context.share(_load_own_service)
+    for feature in service.features:
+        if feature.build_lookup:
+            return feature.build_lookup(context)
+    ask = partial(ask_people, context.share(create_peer_client))
+    return PersonLookup(ask, partial(find_own, context.reader, service.personal_data))
 
 
 def _build_eraser(context: Context) -> erasing.Eraser:

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
     from shared.platform.erasure.api import Inspect
     from shared.platform.erasure.eraser import EraseAction
+    from shared.platform.service.person_lookup import PersonLookup
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +119,8 @@ class Feature:
     personal_data: tuple[PersonalDataTable, ...] = ()
     """The tables that a subject access export reads, and from which an erasure deletes."""
     build_erasure: Callable[[Context], Erasure] | None = None
+    build_lookup: Callable[[Context], PersonLookup] | None = None
+    """Replaces the service's usual way to look a person up, which is to ask ``people`` and then its own tables."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from shared.messaging.consumer import Consumer
     from shared.platform.republish.republisher import StatePublisher, StateRepublisher
     from shared.platform.scheduler.runner import Scheduler
+    from shared.platform.service.person_lookup import PersonLookup
     from shared.platform.task_causes import CauseReader
     from shared.settings.service_faults import ServiceFault
 
@@ -208,6 +209,8 @@ class Component(Parts):
     backlogs: tuple[Backlog, ...] = ()
     """Where its work waits, besides the outbox."""
     build_router: Callable[[], APIRouter] = _build_empty_router
+    build_lookup: Callable[[], PersonLookup] | None = None
+    """Returns what says whom the names and numbers in its requests mean."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that authorises access to the router, replacing the shared token check."""
     record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None

@@ -16,8 +16,10 @@ from shared.contracts.operation import AnyOperation, Operation
 from shared.contracts.personal import withhold_people
 from shared.errors import DecisionError
 from shared.platform.service.auditing import audit_call
+from shared.platform.service.person_fields import resolve_arguments
 
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
+VPD_PATTERN: Final = r"^[0-9]{3,4}$"
+Vpd = Annotated[str, Path(pattern=VPD_PATTERN)]
 
 TrustLookup = Callable[[str], TrustConfig]
 
@@ -62,14 +64,17 @@ def handle(
 
     The handler receives the path parameters and the operation's request model, and must return its response
     model. A DecisionError becomes a 409 response, whose detail starts with the error code unless
-    ``refusal_code`` is false. Calls are audited as declared by the operation.
+    ``refusal_code`` is false. Calls are audited as declared by the operation. Where a request takes a person,
+    the handler gets their person ID, whatever name or number was sent.
     """
 
     def bind(handler: Handler[Any]) -> Handler[Result]:
         @wraps(handler)
         async def endpoint(**arguments: object) -> object:
             arguments = {name: _apply_supplied_fields(operation, value) for name, value in arguments.items()}
+            people = await resolve_arguments(operation, arguments)
             async with audit_call(operation.audit, arguments):
+                people.conclude()
                 try:
                     result = await handler(**arguments)
                 except DecisionError as error:

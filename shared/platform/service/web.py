@@ -23,7 +23,9 @@ from shared.platform.service.auditing import create_audit_dependency
 from shared.platform.service.authentication import Guard, create_token_guard
 from shared.platform.service.component import Component, Context
 from shared.platform.service.database_check import make_database_router
+from shared.platform.service.known_trusts import create_trust_check
 from shared.platform.service.loops import ServiceLoops
+from shared.platform.service.person_fields import create_lookup_dependency
 from shared.platform.service.routing import Vpd, handle, join_routers
 from shared.platform.service.scheduler_api import make_scheduler_router
 from shared.settings.config_source import ConfigSource
@@ -77,7 +79,10 @@ def add_api_routes(
     if component.retelling is not None:
         routers.append(_make_resync_router(component.retelling, reader))
     dependencies = [Depends(guard)] if guard else []
+    dependencies.append(Depends(create_trust_check(trusts, reader)))
     dependencies.append(Depends(create_audit_dependency(component)))
+    if component.build_lookup is not None:
+        dependencies.append(Depends(create_lookup_dependency(component.name, component.build_lookup)))
     app.include_router(join_routers(*routers), dependencies=dependencies, responses=ERROR_RESPONSES if guard else None)
 
 

@@ -33,3 +33,8 @@ async def test_a_search_sees_new_and_renamed_people(module_database: str, passwo
         assert await find("testwood") == ["3"]
         await rig.process(person("3", last_name="Dummerby", **ahead))
         assert (await find("testwood"), await find("dummerby")) == ([], ["3"])
+
+        await rig.process(
+            person("4", employee_number="00123", applicant_number="AP77"), assignment("4", assignment_number="123-2")
+        )
+        assert [await find(text) for text in ("123", " 00123 ", "123-2", "4", "ap77", "124")] == [["4"]] * 5 + [[]]

@@ -12,11 +12,10 @@ from esrbridge.embedded import as_role
 from services.competency.schema import METADATA as COMPETENCY
 from services.confirmations.schema import METADATA as CONFIRMATIONS
 from services.console.schema import METADATA as CONSOLE
-from services.console.subject_access import flatten, list_staff_numbers
+from services.console.subject_access import flatten
 from services.ingest.schema import METADATA as INGEST
 from services.outbound.store.schema import METADATA as OUTBOUND
 from services.people.schema import METADATA as PEOPLE
-from shared.contracts.administration.common import PersonalDataSection
 from shared.db.engine import TrustReader, make_engine
 from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import PersonalDataTable
@@ -171,17 +170,6 @@ async def test_duplicate_pair_is_in_the_export_of_both_people(database: str, pas
     for person, number in (("1", 2), ("2", 2), ("12", 0), ("1 2", 0)):
         export = await fetch_export(database, passwords["people"], "people", "991", person)
         assert (person, len(export["sections"])) == (person, number)
-
-
-def test_staff_numbers_come_from_facts() -> None:
-    facts = {
-        "name": "facts",
-        "rows": [{"data": {"employee_number": "E1", "last_name": "Q"}}, {"data": {"assignment_number": " "}}],
-    }
-    other = {"name": "people", "rows": [{"data": {"employee_number": "E2"}}]}
-    assert list_staff_numbers([PersonalDataSection(**section, about="", kept="") for section in (facts, other)]) == {
-        "E1"
-    }
 
 
 def test_flatten_lists_each_value_and_skips_empty_ones() -> None:

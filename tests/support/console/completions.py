@@ -74,7 +74,7 @@ LEDGER: dict[str, Any] = {
     f"confirmations/completions/ledger?person_id={PERSON}": {"completions": [HISTORY, WAITING], "next": ""},
     "confirmations/completions/text": {"file": CMC, "line": 3, "text": "***"},
     "outbound/completion-cases": [CASE, UNSENT],
-    "people/people?q=20001234": [{"person_id": PERSON, "state": "employee"}],
+    "lookup 20001234": [PERSON],
     "POST outbound/completion-decisions": {"decision": "resend", "completions": 1},
     "POST outbound/completion-files": {"completions": 4},
 }

@@ -49,7 +49,7 @@ def to_table(report: Report) -> Table:
     return _tabulate_list(report)
 
 
-def as_csv(report: Report) -> str:
+def as_csv(report: Report) -> bytes:
     """Return a report as CSV (RFC 4180) with a header row."""
     table = _to_sheet(report)
     return write_csv([table.headings, *table.rows])
@@ -63,7 +63,7 @@ def as_xlsx(report: Report) -> bytes:
 
 def export_report(report: Report, file_format: Format) -> bytes:
     """Return a report as the bytes of a CSV (UTF-8) or XLSX file."""
-    return as_xlsx(report) if file_format == "xlsx" else as_csv(report).encode()
+    return as_xlsx(report) if file_format == "xlsx" else as_csv(report)
 
 
 def _to_sheet(report: Report) -> Sheet:

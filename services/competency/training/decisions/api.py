@@ -10,6 +10,7 @@ from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts.base import Counts
 from shared.contracts.training import competency, mappings
 from shared.db.engine import TrustReader
+from shared.platform.service.person_fields import get_person
 from shared.platform.service.routing import Vpd, handle
 
 
@@ -24,9 +25,9 @@ def add_decision_routes(router: APIRouter, reader: TrustReader) -> None:
 
     @handle(router, competency.LIST_DECISIONS)
     async def list_decisions(vpd: Vpd, person_id: str) -> list[competency.TrainingDecision]:
-        """List the decisions on a person's training, with their reasons."""
+        """List the decisions on the training of all of a person's records, with their reasons."""
         async with reader.trust(vpd) as connection:
-            return await views.list_decisions(connection, vpd, person_id)
+            return await views.list_decisions(connection, vpd, get_person(person_id).person_ids)
 
     @handle(router, competency.GET_COMPARISON)
     async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> competency.Comparison:

@@ -1,5 +1,6 @@
 """Read-only views for administrators: definitions to map, a person's decisions, and date warnings."""
 
+from collections.abc import Sequence
 from operator import attrgetter
 from typing import Any
 
@@ -36,10 +37,11 @@ def _describe_definition(definition: Definition) -> CompetenceDefinition:
     return CompetenceDefinition.model_validate(fields)
 
 
-async def list_decisions(connection: Connection, vpd: str, person_id: str) -> list[TrainingDecision]:
-    """Return the decisions on a person's training with their reasons, newest first."""
+async def list_decisions(connection: Connection, vpd: str, person_ids: Sequence[str]) -> list[TrainingDecision]:
+    """Return the decisions on the training of a person's records with their reasons, each record's newest first."""
     decisions = []
-    for row in await load_with_answers(connection, vpd, person_id):
+    rows = [row for person_id in person_ids for row in await load_with_answers(connection, vpd, person_id)]
+    for row in rows:
         fields = _summarise(row.decision)
         if row.answer:
             fields["esr_said"] = row.answer

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncIterator
-from typing import Annotated
+from typing import Annotated, Literal
 
 from fastapi import APIRouter, Depends, HTTPException, Path
 
@@ -15,6 +15,7 @@ from shared.contracts.training import recalls as contract
 from shared.errors import DecisionError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.component import Context
+from shared.platform.service.person_fields import resolve_among_keys
 from shared.platform.service.routing import Vpd, handle
 
 Number = Annotated[int, Path(ge=0, le=MAX_BIGINT)]
@@ -45,7 +46,7 @@ def make_recall_router(context: Context, client: ServiceClient, recount: Recount
     @handle(router, contract.UNDO_RECALL, refusal_code=False)
     async def undo_recall(vpd: Vpd, number: Number, body: contract.UndoRequest) -> contract.Recall:
         """Let recalled training count again, and write its copies back."""
-        return await commands.undo(vpd, number, body.only)
+        return await commands.undo(vpd, number, await _resolve_only(commands, vpd, number, body.only))
 
     @handle(router, contract.LIST_HOLDS)
     async def list_recall_holds(vpd: Vpd) -> Holds:
@@ -60,14 +61,25 @@ def make_recall_router(context: Context, client: ServiceClient, recount: Recount
     @handle(router, contract.APPROVE_HOLD, refusal_code=False)
     async def approve_recall(vpd: Vpd, hold: Identifier, body: HoldDecision) -> DecidedHold:
         """Recall the records that were shown with the checksum. Returns 409 if the list has changed."""
-        return await commands.decide(vpd, _parse_hold_id(hold), "approve", body)
+        return await _decide(commands, vpd, _parse_hold_id(hold), "approve", body)
 
     @handle(router, contract.REJECT_HOLD, refusal_code=False)
     async def reject_recall(vpd: Vpd, hold: Identifier, body: HoldDecision) -> DecidedHold:
         """Keep the records that were shown with the checksum. Returns 409 if the list has changed."""
-        return await commands.decide(vpd, _parse_hold_id(hold), "reject", body)
+        return await _decide(commands, vpd, _parse_hold_id(hold), "reject", body)
 
     return router
+
+
+async def _decide(
+    commands: RecallCommands, vpd: str, number: int, verdict: Literal["approve", "reject"], body: HoldDecision
+) -> DecidedHold:
+    only = await _resolve_only(commands, vpd, number, body.only)
+    return await commands.decide(vpd, number, verdict, body.model_copy(update={"only": only}))
+
+
+async def _resolve_only(commands: RecallCommands, vpd: str, number: int, only: list[str]) -> list[str]:
+    return await resolve_among_keys(only, await commands.list_keys(vpd, number)) if only else []
 
 
 def _parse_hold_id(hold_id: str) -> int:

@@ -86,6 +86,12 @@ class RecallCommands:
             await self._queue_effects(connection, vpd, chosen)
             return await store.require_recall(connection, vpd, number)
 
+    async def list_keys(self, vpd: str, number: int) -> set[str]:
+        """Return the keys of a recall's records."""
+        async with self._work.reading() as connection:
+            await store.require_recall(connection, vpd, number)
+            return {entry.key for entry in await store.load_entries(connection, vpd, number)}
+
     async def _queue_effects(self, connection: Connection, vpd: str, entries: Sequence[RecallEntry]) -> None:
         await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in entries})
         days = [date.fromisoformat(entry.record.day) for entry in entries if entry.record.day]

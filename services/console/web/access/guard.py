@@ -36,6 +36,7 @@ from shared.platform.service.authentication import (
     is_same_token,
     is_shared_token,
 )
+from shared.platform.service.person_fields import allow_names
 from shared.platform.service.routing import supply_fields
 from shared.settings.service_faults import ServiceFault
 
@@ -136,11 +137,13 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
         credential = SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who
         token_rights = partial(grants_right, client.grants) if client else None
         is_counts_only = caller is not None and not any(caller.sees_people(vpd, right) for right in rights)
+        sees_names = caller is None or caller.organisations_for(vpd, Right.TRAINING) is None or "within" in supplied
         with (
             use_credential(credential),
             use_rights(token_rights),
             supply_fields(operation, supplied),
             use_counts_only(is_counts_only),
+            allow_names(is_allowed=sees_names),
         ):
             yield
 

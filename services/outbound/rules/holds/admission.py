@@ -126,6 +126,12 @@ def _choose_named(covered: Collection[HeldChange], names: set[str]) -> list[Held
     return chosen
 
 
+def list_keys(hold: Hold) -> set[str]:
+    """Return all that a decision can name in a hold besides its people."""
+    names = {name for change in hold.changes for name in (change.key, *_list_group_names(change))}
+    return names - {change.person_id for change in hold.changes}
+
+
 def _list_group_names(change: HeldChange) -> set[str]:
     """A batch is named by its day."""
     return {str(name) for name in (change.group, change.held_on) if name}

@@ -54,6 +54,12 @@ async def list_overwritten(connection: AsyncConnection, vpd: str, query: Overwri
     return [msgspec.convert(value, EarlierValue) for value in await connection.scalars(_OVERWRITTEN, params)]
 
 
+async def list_repair_keys(connection: AsyncConnection, vpd: str) -> set[str]:
+    """Return all that ``list_overwritten`` can select by besides a person ID."""
+    rows = (await connection.execute(select(_C.person_id, _C.key).where(_C.vpd == vpd, _C.cause == "repair"))).all()
+    return {name for row in rows for name in (row.key, row.key.partition(":")[0])} - {row.person_id for row in rows}
+
+
 async def list_people(connection: AsyncConnection, vpd: str, cause: ReplacedBy, limit: int) -> list[str]:
     """Return the first people who have records, in order of ID."""
     query = select(_C.person_id).distinct().where(_C.vpd == vpd, _C.cause == cause)

@@ -112,7 +112,7 @@ LIST = CompliancePeople.model_validate({
 
 
 def test_no_csv_cell_starts_like_a_formula() -> None:
-    (row,) = csv.DictReader(io.StringIO(as_csv(LIST), newline=""))
+    (row,) = csv.DictReader(io.StringIO(as_csv(LIST).decode("utf-8-sig"), newline=""))
     assert [value[0] for value in row.values() if value and value[0] in "=+-@\t\r\n"] == []
     assert (row["name"], row["staff_group"], row["position"]) == ("'-2+3", "a=b", "'quoted")
 

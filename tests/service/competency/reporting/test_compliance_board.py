@@ -93,7 +93,7 @@ async def test_ward_matrix_has_a_cell_for_each_required_subject(rig: ComplianceR
         "ash": [(1, 2), (1, 2)], "elm": [(0, 1), (1, 2)], "medicine": [(0, 1), None], "oak": [(0, 1), (0, 1)],
         "stray": [(0, 1), None], "": [(1, 6), (2, 5)],
     }  # fmt: skip
-    ash, _, medicine, *_ = csv.DictReader(io.StringIO(as_csv(report)))
+    ash, _, medicine, *_ = csv.DictReader(io.StringIO(as_csv(report).decode("utf-8-sig")))
     assert (ash["absent_people"], ash["Fire safety, %"], medicine["Safeguarding adults, %"]) == ("1", "50.0", "")
     assert "Medicine (itself) 1 0 0.0 0.0 -" in as_text(matrix)
 
@@ -105,7 +105,7 @@ async def test_people_matrix_shows_the_worst_level_and_contacts_only_with_names(
         "1": ["compliant", "due_30"], "2": ["never", "never"], "3": ["never", "never"], "4": ["never", "never"],
         "5": ["expired", None], "6": ["never", None],
     }  # fmt: skip
-    first, second, *_ = csv.DictReader(io.StringIO(as_csv(report)))
+    first, second, *_ = csv.DictReader(io.StringIO(as_csv(report).decode("utf-8-sig")))
     assert (first["manager"], first["Fire safety, expires_on"], second["absent"]) == (
         "Fern Mockford5",
         "2027-01-01",
@@ -113,7 +113,12 @@ async def test_people_matrix_shows_the_worst_level_and_contacts_only_with_names(
     )
     assert "2 Fern Mockford2 Ash yes NONE NONE" in as_text(matrix)
     listed = await rig.build(reports.list_people, "due", reveal=True)
-    assert as_csv(listed).rstrip().endswith("2026-03-20,no,one@trust.example,Fern Mockford5,five@trust.example")
+    assert (
+        as_csv(listed)
+        .decode("utf-8-sig")
+        .rstrip()
+        .endswith("2026-03-20,no,one@trust.example,Fern Mockford5,five@trust.example")
+    )
     page = await rig.build(reports.compute_people_matrix, offset=2, limit=2)
     assert (page.total, [row.person_id for row in page.rows]) == (6, ["3", "5"])
     for masked in (page, await rig.build(reports.list_people, "all")):

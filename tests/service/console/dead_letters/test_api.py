@@ -90,7 +90,7 @@ async def test_letters_are_searched_paged_and_grouped(serve: Serve, rows: OpenTr
         second = await get(first.links["next"]["url"])
         assert [entry["id"] for entry in second.json()] == ids[3:]
         assert "next" not in second.links
-        staff = await get(LETTERS, params={"staff": "search-4"})
+        staff = await get(LETTERS, params={"staff": "id:search-4"})
         assert [entry["id"] for entry in staff.json()] == ["search-0004"]
         for params, number in (
             ({"line": 3}, 1), ({"code": "R103"}, 5), ({"code": "R1"}, 0), ({"type": "person.upsert"}, 5),

@@ -13,10 +13,12 @@ from services.console import audit, store
 from services.console.audit import DeadLetterAction
 from services.console.dead_letters.grouping import list_groups_by_cause
 from services.console.dead_letters.intake import store_letters
-from services.console.dead_letters.search import Search, Selection, list_page
+from services.console.dead_letters.search import Search, Selection, hash_for_search, list_page
 from services.console.dead_letters.views import list_actions, to_edit_history, to_summary
 from services.console.domain import DeadLetterError
 from shared.accounting import Fate, LineFate
+from shared.contracts.staff.lookup import PersonNumbers
+from shared.db.engine import TrustReader
 from shared.esr.faults import RecordCode
 from shared.messaging.message import Message, derived_id
 from tests.service.console.dead_letters.rig import (
@@ -100,14 +102,20 @@ async def test_event_dead_lettered_by_two_services_is_tracked_per_service(rig: D
     assert await rig.states() == {"e1": "replayed", second: "open"}
 
 
-async def test_letter_is_found_by_staff_number_with_or_without_the_vpd(rig: DeadLetterRig) -> None:
+async def test_letter_is_found_only_by_a_number_of_the_same_kind(rig: DeadLetterRig) -> None:
     letters = await rig.create_letters("A!", "B!", "C!")
-    async with rig.engine.connect() as connection:
-        for number in ("9000003", " 9000003 ", "991-9000003", "E3", "e3"):
-            matches = await list_page(connection, VPD, Search(staff=number), NOON)
-            assert [entry.id for entry in matches] == [letters[1]]
-        assert await list_page(connection, VPD, Search(staff="900000"), NOON) == []
-        assert await list_page(connection, "992", Search(staff="9000003"), NOON) == []
+
+    async def find(person_id: str, *employee_numbers: str, vpd: str = VPD) -> list[str]:
+        person = PersonNumbers(person_ids=[person_id], employee_numbers=employee_numbers)
+        staff_hash = await hash_for_search(TrustReader(rig.engine, "console"), vpd, person)
+        async with rig.engine.connect() as connection:
+            return [entry.id for entry in await list_page(connection, vpd, Search(staff_hash=staff_hash), NOON)]
+
+    for numbers in (["9000003"], [" 9000003 "], ["991-9000003"], ["1", "E3"], ["1", "e3"]):
+        assert await find(*numbers) == [letters[1]]
+    for numbers in (["900000"], ["E3"], ["1", "9000003"]):
+        assert await find(*numbers) == []
+    assert await find("9000003", vpd="992") == []
 
 
 async def test_the_same_number_has_another_hash_in_another_trust(rig: DeadLetterRig) -> None:

@@ -202,7 +202,10 @@ async def test_migration_backfills_the_predictions_of_existing_plans(database: s
         async with admin.begin() as connection:
             await connection.run_sync(run)
 
-    await run_alembic("downgrade", "console_0004")
+    async with admin.begin() as connection:
+        await connection.exec_driver_sql("DROP SCHEMA console CASCADE")
+        await connection.exec_driver_sql("CREATE SCHEMA console")
+    await run_alembic("upgrade", "console_0004")
     item = (
         "INSERT INTO console.operation_letters (vpd, operation, place, letter, replay, edits, line, expected, because, "
         "state) SELECT '991', :operation, n, CAST(n AS text), 0, 0, n, "

@@ -1,5 +1,6 @@
 """A test rig: the console's pages on a real database, without a socket, with the other services stubbed."""
 
+import json
 import re
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
@@ -17,6 +18,7 @@ from esrbridge.embedded import as_role
 from services.console.dead_letters.intake import store_letters
 from services.console.peers import SERVICES
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, LETTERS, SESSIONS, SIGN_INS
+from services.console.search_hashes import hash_staff_number
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller
@@ -66,7 +68,6 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "outbound/completion-worklist": [],
     "competency/recalls": [],
     "outbound/decisions": [],
-    "people/people": [],
     "people/duplicates": [],
     **{f"competency/compliance{path}": {"rules": {}} for path in ("", "/people", "/matrix", "/people-matrix")},
     "competency/compliance/pack": {"rules": {}, "notes": ["Based on today's staff and training."]},
@@ -99,7 +100,8 @@ def create_services(
     """Create stub services that return the given responses, and 404 for anything else.
 
     An integer is an HTTP status, and a string is the detail of a 409. The key ``service/path?name=value`` matches
-    requests with that query, and ``POST service/path`` matches actions.
+    requests with that query, and ``POST service/path`` matches actions. Keys and recorded requests have plain person
+    IDs. The lookup takes a text for a person ID, unless the key ``lookup TEXT`` has the IDs that it means, or a status.
     """
     recorded_posts: PostedRequests = [] if posted is None else posted
     recorded_uploads: Uploads = [] if uploads is None else uploads
@@ -113,12 +115,21 @@ def create_services(
 
         @app.get("/v1/trusts/{vpd}/{path:path}")
         def answer(vpd: str, path: str, request: Request) -> Any:
-            query = set(request.query_params.items())
+            path = _remove_kind(path)
+            query = set(_remove_kind(dict(request.query_params)).items())
             prefix = f"{name}/{path}?"
             matching_keys = [
                 key for key in responses if key.startswith(prefix) and set(parse_qsl(key[len(prefix) :])) <= query
             ]
             return _respond(name, request, responses.get(matching_keys[0] if matching_keys else f"{name}/{path}"))
+
+        @app.post("/v1/trusts/{vpd}/people/lookup")
+        async def look_up(vpd: str, request: Request) -> Any:
+            return _look_up(vpd, await request.json(), responses)
+
+        @app.post("/v1/trusts/{vpd}/people/held")
+        async def list_held(vpd: str) -> Any:
+            return []
 
         @app.post("/v1/trusts/{vpd}/files")
         async def take(vpd: str, name: str, origin: str, request: Request) -> Any:
@@ -133,7 +144,8 @@ def create_services(
 
         @app.post("/v1/trusts/{vpd}/{path:path}")
         async def do(vpd: str, path: str, request: Request) -> Any:
-            recorded_posts.append((f"{name}/{path}", await request.json()))
+            path = _remove_kind(path)
+            recorded_posts.append((f"{name}/{path}", _remove_kind(await request.json())))
             return _respond(name, request, responses.get(f"POST {name}/{path}"))
 
         return app
@@ -143,6 +155,27 @@ def create_services(
         name: httpx2.AsyncClient(transport=httpx2.ASGITransport(service(name)), base_url=f"http://{name}")
         for name in names
     }
+
+
+def _remove_kind(value: Any) -> Any:
+    return json.loads(re.sub(r'(?<=["/])id:', "", json.dumps(value)))
+
+
+def _look_up(vpd: str, query: dict[str, Any], responses: Mapping[str, Any]) -> dict[str, Any]:
+    text = _remove_kind(query["text"])
+    meant = responses.get(f"lookup {query['text']}", [text])
+    if query["hash_key"]:
+        profiled = [key.split("/")[2] for key in responses if key.endswith("/profile")]
+        meant = [key for key in profiled if hash_staff_number(bytes.fromhex(query["hash_key"]), vpd, key) == text]
+    if isinstance(meant, int):
+        raise HTTPException(meant)
+    found: dict[str, Any] = {"answer": "nobody"}
+    if len(meant) == 1:
+        found = {"answer": "one", "person_id": meant[0], "person_ids": meant}
+    elif meant:
+        candidates = [{"person_id": person_id, "kind": "id"} for person_id in meant]
+        found = {"answer": "choice", "candidates": candidates, "total": len(meant)}
+    return {"found": found, "unmatched": []}
 
 
 def _respond(service: str, request: Request, stubbed: Any) -> Any:

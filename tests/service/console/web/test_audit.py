@@ -131,7 +131,7 @@ async def test_download_has_all_matches_escapes_formulas_and_is_audited(
     for number in range(5):
         await record_action(site, "takes-much", "note", number, why="=1+1")
     response = await site.browser.get(f"{AUDIT}/download?who=takes-much")
-    rows = list(csv.reader(io.StringIO(response.text)))
+    rows = list(csv.reader(io.StringIO(response.content.decode("utf-8-sig"))))
     assert rows[0][:9] == ["at", "who", "deed", "about", "plan", "columns", "why", "before", "after"]
     assert [row[0] for row in rows[1:]] == [f"2026-03-04T09:0{number}:00+00:00" for number in (4, 3, 2, 1, 0)]
     assert {row[6] for row in rows[1:]} == {"'=1+1"}
@@ -140,7 +140,7 @@ async def test_download_has_all_matches_escapes_formulas_and_is_audited(
 
 
 def test_csv_escapes_only_formula_like_text() -> None:
-    assert write_csv([["a", 1, "-1", "b,c"]]) == 'a,1,\'-1,"b,c"\r\n'
+    assert write_csv([["a", 1, "-1", "b,c"]]) == b'\xef\xbb\xbfa,1,\'-1,"b,c"\r\n'
 
 
 async def test_service_can_neither_change_nor_delete_audit_rows(site: ConsoleRig) -> None:

@@ -176,7 +176,7 @@ async def test_staff_number_search_keeps_the_number_out_of_urls_and_the_audit(si
     async with site.site.work.engine.connect() as connection:
         subjects = list(await connection.scalars(select(AUDIT_EVENTS.c.subject)))
     assert not any("20001234" in subject or PERSON in subject for subject in subjects)
-    assert "Enter a staff number" in (await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff=" ")).text
+    assert "Enter a name or a number" in (await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff=" ")).text
 
 
 async def test_lists_are_paged_and_an_invalid_cursor_gives_404(site: ConsoleRig) -> None:
@@ -336,8 +336,8 @@ async def test_pages_work_against_the_real_services(serve: Serve, site: ConsoleR
         for page in (f"/files/{FILE}", f"/references/{REFERENCE}", "/items?after=x", "/files?after=x"):
             await get_page(site, f"{COMPLETIONS_PAGE}{page}", 404)
         search_result = await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff=PERSON)
-        assert (search_result.status_code, "No completions were found for this number." in search_result.text) == (
-            200,
+        assert (search_result.status_code, "No one at this trust has this name" in search_result.text) == (
+            422,
             True,
         )
         wrong = await site.form(

@@ -95,7 +95,7 @@ async def test_slips_in_the_form_erase_nobody(leaver: Leaver) -> None:
 @pytest.mark.parametrize("has_name", [False, True])
 async def test_person_without_a_name_or_with_a_namesake_needs_their_number(leaver: Leaver, has_name: bool) -> None:
     if has_name:
-        leaver.site.responses["POST people/people/search"]["people"].append(leaver.match | {"person_id": "9"})
+        leaver.site.responses[f"lookup {leaver.match['name']}"] = [leaver.id, "9"]
     else:
         del leaver.site.responses[f"people/people/{leaver.id}/profile"]
     form = await leaver.read_form()

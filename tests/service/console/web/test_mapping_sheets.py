@@ -138,7 +138,7 @@ mapping_rows = st.builds(
 )
 def test_mappings_round_trip_through_csv(rows: list[MappingRow]) -> None:
     existing = mappings_from_json({"for_esr": ["3100900"]}).model_copy(update={"mappings": tuple(rows)})
-    written = write_csv([HEADINGS, *to_rows(existing, NAMES)])
+    written = write_csv([HEADINGS, *to_rows(existing, NAMES)]).decode("utf-8-sig")
     assert read(written.encode(), existing, NAMES) == existing
 
 

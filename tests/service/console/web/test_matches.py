@@ -159,7 +159,7 @@ async def test_searching_decisions_by_person_is_audited(site: ConsoleRig) -> Non
     old = LINKED | {"number": 7, "subject": "9000007"}
     site.responses |= {
         "outbound/decisions": [], "outbound/decisions?subject=9000007": [old],
-        "people/people?q=20001234": [{"person_id": "9000007", "state": "employee"}],
+        "lookup 20001234": ["9000007"],
     }  # fmt: skip
     response = await site.form(PAGE, PAGE, staff="20001234")
     assert (response.status_code, "/undo?n=7" in response.text) == (200, True)
@@ -168,11 +168,9 @@ async def test_searching_decisions_by_person_is_audited(site: ConsoleRig) -> Non
     assert not any("9000007" in url or "20001234" in url for url in links)
     assert "No decisions found." in (await site.form(PAGE, PAGE, staff="9000008")).text
     empty = await site.form(PAGE, PAGE, staff=" ")
-    assert (empty.status_code, "Enter a staff number" in empty.text) == (422, True)
-    site.responses["people/people?q=9000007"] = 503
-    assert (
-        "only shows decisions where this number is the person ID" in (await site.form(PAGE, PAGE, staff="9000007")).text
-    )
+    assert (empty.status_code, "Enter a name or a number" in empty.text) == (422, True)
+    site.responses["lookup 9000007"] = 503
+    assert "The people service did not respond" in (await site.form(PAGE, PAGE, staff="9000007")).text
 
 
 async def test_pages_work_against_the_real_outbound_service(serve: Serve, site: ConsoleRig) -> None:
@@ -183,11 +181,11 @@ async def test_pages_work_against_the_real_outbound_service(serve: Serve, site: 
         assert "No decisions found." in await get_page(site, f"{PAGE}?after=9")
         await get_page(site, page, 404)
         response = await outbound.relayed.post(
-            f"/v1/trusts/991/matches/{PERSON}/decision", json={"who": "person-1", "decision": "new", "why": "a test"}
+            f"/v1/trusts/991/matches/id:{PERSON}/decision", json={"who": "person-1", "decision": "new", "why": "a test"}
         )
         assert (response.status_code, response.json()["detail"]) == (
             409,
-            "this person is not known. Use the ESR person ID",
+            "this person is not known. Check their name or number",
         )
 
 

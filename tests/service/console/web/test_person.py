@@ -29,7 +29,7 @@ FACTS = {
 
 def stub_sections(site: ConsoleRig, person_id: str = ID, **sections: list[dict[str, Any]]) -> None:
     """Stub the given services' sections for a person; the other services return none."""
-    site.responses["people/erasure/records"] = {"file_numbers": {}}
+    site.responses["people/erasure/records"] = {"file_numbers": {}, "numbers": {"person_ids": [person_id]}}
     for service in SERVICES:
         payload = {"service": service, "sections": sections.get(service, [])}
         site.responses[f"{service}/people/{person_id}/file"] = payload
@@ -39,7 +39,7 @@ def stub_sections(site: ConsoleRig, person_id: str = ID, **sections: list[dict[s
 async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[ConsoleRig]:
     async with open_console_rig(module_database, passwords["console"]) as console:
         await console.sign_in("learning manager", who="reveals")
-        console.responses["people/people"] = [{"person_id": ID, "state": "employee"}]
+        console.responses["lookup E77"] = [ID]
         stub_sections(console, people=[FACTS])
         yield console
 
@@ -103,7 +103,7 @@ async def test_export_downloads_as_json_csv_and_html(site: ConsoleRig) -> None:
     assert (payload["person_id"], [entry["service"] for entry in payload["services"]]) == (ID, ["people"])
     assert payload["services"][0]["sections"][0]["rows"][0]["data"]["last_name"] == NAME
     rows = list(csv.reader(io.StringIO(await download("csv"))))
-    assert rows[0] == ["service", "part", "row", "name", "value"]
+    assert rows[0] == ["\ufeffservice", "part", "row", "name", "value"]
     assert ["people", "facts", "1", "data.last_name", NAME] in rows
     assert ["people", "facts", "1", "data.notes", "'=1+1"] in rows
     readable = await download("html")
@@ -123,14 +123,14 @@ async def test_codes_are_explained_in_html_but_not_in_csv(
     assert ["outbound", "completions", "1", "code", "B204"] in list(csv.reader(io.StringIO(table.text)))
 
 
-async def test_export_includes_dead_letters_and_edits_by_any_identifier(site: ConsoleRig) -> None:
+async def test_export_includes_dead_letters_and_edits_of_any_of_her_records(site: ConsoleRig) -> None:
     await site.add_dead_letter()
     await DeadLetterCommands(site.site.work, "person-1").edit(
         "991", "letter-1", {"last_name": "Mended"}, "typing error"
     )
-    stub_sections(site, "E-ONLY", people=[FACTS | {"rows": [{"data": {"employee_number": ID}}]}])
-    site.responses["people/people"] = []
-    response = await site.form(PAGE, f"{PAGE}/file", person="E-ONLY", why="request 12", **{"as": "json"})
+    stub_sections(site, "MERGED", people=[FACTS])
+    site.responses["people/erasure/records"]["numbers"]["person_ids"].append(ID)
+    response = await site.form(PAGE, f"{PAGE}/file", person="MERGED", why="request 12", **{"as": "json"})
     console = response.json()["services"][-1]
     assert console["service"] == "console"
     assert [section["name"] for section in console["sections"]] == ["dead_letters", "edits", "actions"]
@@ -152,20 +152,19 @@ async def test_export_fails_if_any_service_is_unavailable(site: ConsoleRig) -> N
 
 
 async def test_ambiguous_number_asks_the_user_to_choose(site: ConsoleRig) -> None:
-    site.responses["people/people"] = [{"person_id": ID, "state": "employee"}, {"person_id": "E77", "state": "leaver"}]
+    site.responses["lookup E77"] = [ID, "E77"]
     response = await site.form(PAGE, PAGE, number="E77")
-    assert "This number matches 2 person records." in response.text
-    chosen = await site.form(PAGE, PAGE, number=ID, exactly="yes")
+    assert f'name="number" value="id:{ID}"' in response.text
+    chosen = await site.form(PAGE, PAGE, number=f"id:{ID}")
     assert "What ESR said" in chosen.text
 
 
 async def test_unknown_person_returns_no_data_and_is_not_audited(site: ConsoleRig) -> None:
     before = await person_audit_events(site)
-    site.responses["people/people"] = []
     stub_sections(site, "none")
     for path, payload in ((PAGE, {"number": "none"}), (f"{PAGE}/file", {"person": "none", "why": "x"})):
         response = await site.form(PAGE, path, **payload)
-        assert (response.status_code, "No data was found for this number" in response.text) == (422, True)
+        assert (response.status_code, "No data is stored about this person" in response.text) == (422, True)
     for path in (PAGE, f"{PAGE}/file"):
         assert (await site.form(PAGE, path, number=" ", person="")).status_code == 422
     assert await person_audit_events(site) == before
@@ -191,7 +190,7 @@ async def test_pages_need_the_reveal_permission(site: ConsoleRig) -> None:
 
 async def test_api_export_needs_a_reason_and_is_never_partial(site: ConsoleRig) -> None:
     app = FastAPI()
-    app.include_router(make_person_router(site.site.reader, site.site.work, site.site.client))
+    app.include_router(make_person_router(site.site.config, site.site.reader, site.site.work, site.site.client))
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://x") as machine:
         payload = {"who": "robot", "why": "request 13", "person_id": ID}
         response = await machine.post("/v1/trusts/991/people/file", json=payload)

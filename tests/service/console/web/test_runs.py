@@ -103,9 +103,9 @@ async def test_a_plan_for_all_that_match_takes_the_lists_filters_and_nothing_els
 async def test_a_search_by_staff_number_becomes_a_plan_without_the_number_on_any_page(site: ConsoleRig) -> None:
     await add_dead_letters(site, 2)
     results = await site.form(LIST, LIST, staff=FIELDS["person_id"])
-    (hashed,) = re.findall(r'name="staff_hash" value="([0-9a-f]{32})"', results.text)
+    (hashed,) = re.findall(r'name="staff_hash" value="([0-9a-f ]{32,})"', results.text)
     plan_form = await site.form(LIST, f"{RUNS}/new", which="all", staff_hash=hashed)
-    assert ("the number you searched for" in plan_form.text, FIELDS["person_id"] in plan_form.text) == (True, False)
+    assert ("the person you searched for" in plan_form.text, FIELDS["person_id"] in plan_form.text) == (True, False)
     assert "replay 2 records" in (await site.browser.get(await create_plan(site, staff_hash=hashed))).text
     no_match = await site.form(LIST, RUNS, kind="replay", why="of a test", staff_hash="0" * 32)
     assert (no_match.status_code, "no dead letters match in trust 991" in no_match.text) == (409, True)

@@ -93,7 +93,7 @@ def test_every_binding_is_on_the_page():
     [
         ("GET /health/live", "anyone"),
         ("POST /v1/trusts/{vpd}/completions", "shared token, sender token"),
-        ("GET /v1/trusts/{vpd}/person-ids", "shared token"),
+        ("POST /v1/trusts/{vpd}/people/lookup", "shared token"),
         ("POST /v1/trusts/{vpd}/plan/live", "`operator`"),
         ("GET /v1/trusts/{vpd}/audit", "shared token, `auditor`"),
         ("POST /v1/trusts/{vpd}/dead-letter-runs/{number}/approve", "`approver`"),

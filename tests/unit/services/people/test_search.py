@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.people.search.matching import SearchIndex, build_entry
+from services.people.search.matching import SearchIndex, build_entry, is_whole_name
 from shared.events import Job, Person
 
 PEOPLE = (
@@ -25,7 +25,7 @@ INDEX = SearchIndex(map(build_entry, PEOPLE))
 
 
 def find(text: str, organisations: set[str] | None = None) -> str:
-    return " ".join(person_id for person_id, _ in INDEX.search(text, organisations))
+    return " ".join(person_id for person_id, _ in INDEX.rank(INDEX.score_records(text), organisations))
 
 
 @pytest.mark.parametrize(
@@ -36,10 +36,9 @@ def find(text: str, organisations: set[str] | None = None) -> str:
             ["obrien", "O\u2019BRIEN", "o brien", "obrein", "Sian OBrien", "O'Brien, Siân", "s obrien", "Dr O'Brien"],
         ),
         ("1", ["sian.obrien@trust.example", "sian.obrein@trust.example", "sian.obrien@old.example", "sian.obrien"]),
-        ("1", ["123", " 00123 ", "123-2", "1", "888", "oldname", "sian"]),
+        ("1", ["oldname", "sian"]),
         ("2", ["jones", "testley jones", "testleyjones", "maidenly", "buffy jones", "liz jones", "testl"]),
-        ("3", ["lukasz", "desample", "de sample", "ap77"]),
-        ("9", ["AP99"]),
+        ("3", ["lukasz", "desample", "de sample"]),
         ("", ["124", "sian jones", "unsuccessful", "%", "'", " ", "\0", "@", "x" * 200]),
     ],
 )
@@ -53,3 +52,9 @@ def test_surnames_and_current_staff_come_first_and_other_spellings_last() -> Non
 
 def test_any_current_assignment_puts_a_person_in_an_organisation() -> None:
     assert [find("oldname", keys) for keys in ({"A"}, {"B"}, {"D"}, {"C"}, set())] == ["1", "1", "1", "", ""]
+
+
+def test_a_whole_name_has_all_of_a_first_and_a_last_name() -> None:
+    whole = ["Elizabeth Testley-Jones", "testley jones, BUFFY", "Maidenly Elizabeth", "Mrs Elizabeth Testleyjones"]
+    partial = ["Elizabeth Jones", "Testley Jones", "Liz Testley-Jones", "E Maidenly", "Elizabeth Ann Maidenly", ""]
+    assert [text for text in whole + partial if is_whole_name(text, PEOPLE[1])] == whole

@@ -14,7 +14,7 @@ FORMULAS = ["=1+1", "+1", "-1", "@SUM(A1)", "\t=1"]
 
 
 def test_csv_escapes_text_that_starts_like_a_formula_but_not_numbers() -> None:
-    (row,) = csv.reader(io.StringIO(write_csv([[*FORMULAS, -1, "a=b"]])))
+    (row,) = csv.reader(io.StringIO(write_csv([[*FORMULAS, -1, "a=b"]]).decode("utf-8-sig")))
     assert row == [*(f"'{text}" for text in FORMULAS), "-1", "a=b"]
 
 

@@ -17,6 +17,8 @@ from services.console.web.page_helpers import (
     read_confirmation,
 )
 from services.console.web.pages.accounts.questions import PREVIOUS_ACCOUNT_CHOICES, read_previous_account
+from services.console.web.person_choice import PERSON_REQUIRED_MESSAGE, choose_person
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
@@ -71,19 +73,24 @@ async def list_unmatched(context: PageRequest) -> Response:
 
 async def link_any(context: PageRequest) -> Response:
     """Link any person to any account."""
-    person_id = form_field(context, "person")
+    entered = form_field(context, "person")
     lms_id = form_field(context, "account")
     why = form_reason(context)
     for value, problem in (
-        (person_id, ("person", "Enter the person ID")),
+        (entered, ("person", PERSON_REQUIRED_MESSAGE)),
         (lms_id, ("account", "Enter the account's LMS ID")),
         (why, ("why", REASON_REQUIRED_MESSAGE)),
     ):
         if not value:
             return await _render_unmatched(context, 422, problem)
+    person = await choose_person(
+        context, "person", lambda message: _render_unmatched(context, 422, ("person", message)), service="outbound"
+    )
+    if isinstance(person, Response):
+        return person
     try:
-        operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
-        answers = read_confirmation(context, f"{person_id}:{lms_id}") | read_previous_account(context)
+        operation = accounts.DECIDE_MATCH.at(context.vpd, refer_to(person.person_id))
+        answers = read_confirmation(context, f"{entered}:{lms_id}") | read_previous_account(context)
         await call_action(
             context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id, **answers
         )

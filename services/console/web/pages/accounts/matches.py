@@ -26,10 +26,11 @@ from services.console.web.pages.accounts.questions import (
     read_previous_account,
     submit_answers,
 )
+from services.console.web.person_choice import choose_person
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import OpenMatch, StoredDecision
 from shared.contracts.rights import Right
-from shared.contracts.staff.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
 MASK: Final = "***"
@@ -42,8 +43,6 @@ SUCCESS_MESSAGES: Final = {
     ),
 }
 PAGE_SIZE: Final = 50
-MAX_PEOPLE: Final = 5
-"""The limit on people per staff number; more than one is rare."""
 MAX_DECISION_NUMBER: Final = 2**63 - 2
 
 
@@ -82,14 +81,17 @@ async def list_matches(context: PageRequest) -> Response:
 
 
 async def find(context: PageRequest) -> Response:
-    """Show the decisions about one person. The staff number is posted, so that it appears in no URL."""
-    number = form_field(context, "staff", 60)
-    if not number:
+    """Show the decisions about one person. Their name or number is posted, so that it appears in no URL."""
+
+    async def refuse(message: str) -> Response:
         decided = await _fetch_decisions(context, limit=PAGE_SIZE)
-        return await _render_list(context, 422, decided=decided, problem=("staff", "Enter a staff number"))
-    people = await fetch_optional(context, SEARCH_PEOPLE.at(context.vpd), q=number)
-    ids = sorted({number, *(person.person_id for person in people or ())})[:MAX_PEOPLE]
-    results = [await _fetch_decisions(context, subject=person_id, limit=PAGE_SIZE) for person_id in ids]
+        return await _render_list(context, 422, decided=decided, problem=("staff", message))
+
+    person = await choose_person(context, "staff", refuse, service="outbound")
+    if isinstance(person, Response):
+        return person
+    ids = person.person_ids
+    results = [await _fetch_decisions(context, subject=refer_to(person_id), limit=PAGE_SIZE) for person_id in ids]
     hash_person = await load_person_hasher(context)
     for person_id in ids:
         await context.site.sessions.record_audit(
@@ -98,7 +100,7 @@ async def find(context: PageRequest) -> Response:
     decided = None
     if None not in results:
         decided = list(chain.from_iterable(filter(None, results)))
-    return await _render_list(context, decided=decided, staff=number, people_unavailable=people is None)
+    return await _render_list(context, decided=decided, staff=person.person_id)
 
 
 async def decide_several(context: PageRequest) -> Response:
@@ -112,7 +114,7 @@ async def decide_several(context: PageRequest) -> Response:
 
 
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables = {"older": "", "paged": False, "staff": "", "problem": None, "people_unavailable": False} | extra
+    variables = {"older": "", "paged": False, "staff": "", "problem": None} | extra
     questions = await fetch_questions(context)
     if questions is None:
         raise PageError(503, "The outbound service did not respond. Try again in a moment.")
@@ -192,7 +194,7 @@ async def _submit_decision(
     if verdict == "link":
         fields |= read_previous_account(context)
     try:
-        operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
+        operation = accounts.DECIDE_MATCH.at(context.vpd, refer_to(person_id))
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:
         if match is None:

@@ -7,6 +7,7 @@ from starlette.responses import Response
 
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import Render, fetch_optional, fetch_visible, load_person_hasher, submit_action
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MATCH_REASONS, OpenMatch, PersonDecision
 
@@ -85,5 +86,5 @@ def _read_decisions(context: PageRequest) -> list[PersonDecision]:
         verdict = _VERDICTS.get(choice)
         if verdict and name.startswith(_DECISION_FIELD):
             person_id = name.removeprefix(_DECISION_FIELD)
-            decisions.append(PersonDecision(person_id=person_id[:255], decision=verdict, lms_id=lms_id[:255]))
+            decisions.append(PersonDecision(person_id=refer_to(person_id[:200]), decision=verdict, lms_id=lms_id[:255]))
     return decisions

@@ -6,6 +6,7 @@ from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
 )
+from shared.common.person_numbers import refer_to
 from shared.contracts.completions.confirmations import CompletionHistory
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import StoredDecision
@@ -29,7 +30,7 @@ async def fetch_decisions(context: PageRequest, completion: CompletionHistory) -
     """
     references = list(dict.fromkeys(item.sent.reference for item in completion.items))[-MAX_REFERENCES:]
     decisions: list[StoredDecision] = []
-    for subject in (*references, completion.person_id):
+    for subject in (*references, refer_to(completion.person_id)):
         fetched = await fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject=subject)
         if fetched is None:
             return None

@@ -20,16 +20,15 @@ from services.console.web.page_helpers import (
 )
 from services.console.web.pages.completions import lists, texts
 from services.console.web.pages.completions.decisions import available_decisions, describe_next_step, fetch_decisions
+from services.console.web.person_choice import choose_person
+from shared.common.person_numbers import refer_to
 from shared.contracts.completions import confirmations, outbound
 from shared.contracts.lms import approvals
 from shared.contracts.rights import Right
-from shared.contracts.staff.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
 HISTORY_PERIOD: Final = timedelta(days=30)
 MAX_COMPLETIONS: Final = 50
-MAX_PEOPLE: Final = 5
-"""The limit on people per staff number; more than one is rare."""
 MAX_COUNTED: Final = 1000
 ESR_HOLD_KINDS: Final = ("esr-completions", "esr-withdrawals")
 
@@ -87,40 +86,27 @@ def _count_held_for_esr(listed: approvals.Holds) -> int:
 
 
 async def find_person(context: PageRequest) -> Response:
-    """Show a person's completions. The staff number is posted, so that it appears in no URL or log."""
-    number = form_field(context, "staff", 60)
-    if not number:
-        return await _render_overview(context, 422, problem=("staff", "Enter a staff number"))
-    return await _render_person(context, number)
+    """Show a person's completions. Their name or number is posted, so that it appears in no URL or log."""
+    return await _render_person(context, "staff")
 
 
-async def _render_person(context: PageRequest, number: str, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    people = await fetch_optional(context, SEARCH_PEOPLE.at(context.vpd), q=number)
-    ids = sorted({number, *(person.person_id for person in people or ())})[:MAX_PEOPLE]
-    completions: list[confirmations.CompletionHistory] = []
-    more = False
-    for person_id in ids:
-        page = await fetch(
-            context, confirmations.GET_LEDGER.at(context.vpd), person_id=person_id, limit=MAX_COMPLETIONS
-        )
-        completions += page.completions
-        more = more or bool(page.next)
-    hash_person, seen = (
-        await load_person_hasher(context),
-        {completion.person_id for completion in completions} or {number},
+async def _render_person(context: PageRequest, field: str, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    person = await choose_person(
+        context,
+        field,
+        lambda message: _render_overview(context, 422, problem=("staff", message)),
+        service="confirmations",
     )
-    for person_id in sorted(seen):
+    if isinstance(person, Response):
+        return person
+    operation = confirmations.GET_LEDGER.at(context.vpd)
+    page = await fetch(context, operation, person_id=refer_to(person.person_id), limit=MAX_COMPLETIONS)
+    hash_person = await load_person_hasher(context)
+    for person_id in person.person_ids:
         who, action = context.caller.who, "looked up completions"
         await context.site.sessions.record_audit(context.vpd, who, action, subject=hash_person(person_id))
     return await _render_completions(
-        context,
-        completions,
-        status,
-        by_person=True,
-        staff=number,
-        more=more,
-        people_unavailable=people is None,
-        **extra,
+        context, page.completions, status, by_person=True, staff=person.person_id, more=bool(page.next), **extra
     )
 
 
@@ -149,7 +135,6 @@ async def _render_completions(
         "staff": "",
         "reference": "",
         "more": False,
-        "people_unavailable": False,
     }
     return context.page(
         "completions/completion.html",
@@ -204,7 +189,7 @@ async def decide(context: PageRequest) -> Response:
     except RefusedError as error:
         return await _render_error(context, target, 409, (f"{form_id}-why", error.sentence))
     if "person_id" in target:
-        return await _render_person(context, target["person_id"], done=SUCCESS_MESSAGES[decision])
+        return await _render_person(context, "person_id", done=SUCCESS_MESSAGES[decision])
     return RedirectResponse(_return_url(context, target, decision), 303)
 
 
@@ -224,7 +209,7 @@ async def _render_error(context: PageRequest, target: dict[str, str], status: in
         return await lists.show_file(context, target["file"], status, problem=problem)
     if "code" in target:
         return await lists.show_items(context, {"code": target["code"], "state": "rejected"}, status, problem)
-    return await _render_person(context, target.get("person_id", ""), status, problem=problem)
+    return await _render_person(context, "person_id", status, problem=problem)
 
 
 async def write_file(context: PageRequest) -> Response:

@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 from typing import Any, Final
 
 from sqlalchemy import select
@@ -26,8 +27,10 @@ from services.console.web.page_helpers import (
     record_action,
     run_own_action,
 )
+from services.console.web.person_choice import choose_person
 from shared.codes import LmsCode
 from shared.common.clock import LONDON
+from shared.common.person_numbers import refer_to
 from shared.contracts.administration import dead_letters as contract
 from shared.contracts.choices import DeadLetterState
 from shared.contracts.operation import AnyOperation, Audit
@@ -96,15 +99,16 @@ async def list_dead_letters(context: PageRequest) -> Response:
 
 
 async def find_staff(context: PageRequest) -> Response:
-    """List dead letters for a staff number. It is posted, so that it appears in no URL or log."""
-    number = context.form.get("staff", "").strip()[:60]
-    if not number:
-        return await _render_list(context, Search(), "", "", "Enter a staff number")
-    return await _render_list(context, Search(state=None, staff=number), "", "")
+    """List a person's dead letters. Their name or number is posted, so that it appears in no URL or log."""
+    person = await choose_person(context, "staff", partial(_render_list, context, Search(), "", ""))
+    if isinstance(person, Response):
+        return person
+    staff_hash = await search.hash_for_search(context.site.reader, context.vpd, person)
+    return await _render_list(context, Search(state=None, staff_hash=staff_hash), "", "")
 
 
 def search_from_form(form: Mapping[str, str]) -> Search:
-    """Build a search for open records from the list's form. A staff number arrives as its keyed hash."""
+    """Build a search for open records from the list's form. A person arrives as their keyed hashes."""
     values = {name: form.get(name, "").strip()[:300] for name in SEARCH_FIELDS}
     line = values["line"]
     return Search(
@@ -113,7 +117,7 @@ def search_from_form(form: Mapping[str, str]) -> Search:
         file=values["file"],
         line=parse_digits(line, _MAX_LINE_DIGITS) or 0,
         assignee=values["assignee"],
-        staff_hash=values["staff_hash"],
+        staff_hash=form.get("staff_hash", "").strip(),
     )
 
 
@@ -133,7 +137,6 @@ async def _render_list(
         except DeadLetterError:
             raise PageError(404, "This page of the list does not exist.") from None
         groups = await grouping.list_groups_by_cause(connection, context.vpd, criteria.state or "open")
-        staff_hash = (await search.hash_search(connection, context.vpd, criteria)).staff_hash
     filters = {"code": criteria.code, "cause": criteria.cause, "file": criteria.file, "assignee": criteria.assignee}
     return context.page(
         "dead_letters/letters.html",
@@ -147,8 +150,8 @@ async def _render_list(
         line=str(criteria.line or ""),
         filters=filters,
         filtered=any(filters.values()) or bool(criteria.line),
-        by_staff=bool(staff_hash),
-        staff_hash=staff_hash,
+        by_staff=bool(criteria.staff_hash),
+        staff_hash=criteria.staff_hash,
         groups=groups,
         problem=problem,
         staff_problem=staff_problem,
@@ -312,7 +315,7 @@ async def _find_owner(context: PageRequest, explanation: Explanation, code: str)
     # With these codes, the ID is known to be someone else's.
     if not explanation.person_id or code in (LmsCode.L201, LmsCode.L202):
         return unknown
-    operation = _VIEW_OWNER.at(context.vpd, explanation.person_id)
+    operation = _VIEW_OWNER.at(context.vpd, refer_to(explanation.person_id))
     try:
         person = await context.site.client.call(operation, within=",".join(organisations or ()))
     except RefusedError:  # not found, or the ID is malformed

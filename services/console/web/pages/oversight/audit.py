@@ -72,10 +72,10 @@ async def download(context: PageRequest) -> Response:
         return await list_entries(context)
     await context.site.sessions.record_audit(context.vpd, context.caller.who, "downloaded", subject="audit")
 
-    async def stream_csv() -> AsyncIterator[str]:
+    async def stream_csv() -> AsyncIterator[bytes]:
         yield write_csv([COLUMNS])
         async for rows in audit_trail.iter_pages(context.site.reader, context.vpd, query):
-            yield write_csv([_csv_row(row) for row in rows])
+            yield write_csv([_csv_row(row) for row in rows], continues=True)
 
     name = f"audit-{context.vpd}-{context.site.clock.today()}.csv"
     return StreamingResponse(stream_csv(), media_type="text/csv", headers=attachment_headers(name))

@@ -18,6 +18,7 @@ from services.console.web.page_helpers import (
     load_person_hasher,
     read_confirmation,
 )
+from shared.common.person_numbers import refer_to
 from shared.contracts.rights import Right
 from shared.contracts.staff import people
 from shared.network.service_client import RefusedError
@@ -106,7 +107,7 @@ async def decide(context: PageRequest) -> Response:
         return _render_pair(context, pair, 422, problem=("decision", "Select a decision"))
     if not why:
         return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
-    operation = people.DECIDE_DUPLICATE.at(context.vpd, pair.person_id, pair.other_person_id)
+    operation = people.DECIDE_DUPLICATE.at(context.vpd, refer_to(pair.person_id), refer_to(pair.other_person_id))
     fields: dict[str, Any] = {"decision": decision} | _read_other_trust(context) | read_confirmation(context, "same")
     try:
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
@@ -122,7 +123,9 @@ async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> people.D
     ids = form_field(context, "one", 60), form_field(context, "other", 60)
     if not all(ids):
         raise PageError(422, "The form does not identify the 2 records.")
-    return await fetch(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal, **_read_other_trust(context))
+    return await fetch(
+        context, people.GET_DUPLICATE.at(context.vpd, *map(refer_to, ids)), reveal=reveal, **_read_other_trust(context)
+    )
 
 
 def _read_other_trust(context: PageRequest) -> dict[str, Any]:

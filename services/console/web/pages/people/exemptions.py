@@ -17,6 +17,7 @@ from services.console.web.page_helpers import (
     record_action,
 )
 from services.console.web.pages.people.training import fetch_profile
+from shared.common.person_numbers import refer_to
 from shared.contracts.base import MAX_BIGINT
 from shared.contracts.reporting import exemptions as contract
 from shared.contracts.rights import Right
@@ -59,7 +60,7 @@ async def add(context: PageRequest) -> Response:
             context,
             contract.ADD_EXEMPTION.at(context.vpd),
             who=context.caller.who,
-            person_id=person.person_id,
+            person_id=refer_to(person.person_id),
             subject=subject,
             reason=reason,
             starts_on=starts_on,
@@ -83,7 +84,9 @@ async def end(context: PageRequest) -> Response:
 async def _render(context: PageRequest, person_id: str | None, status: int, **variables: object) -> Response:
     operation = contract.LIST_EXEMPTIONS.at(context.vpd)
     try:
-        exemptions = await fetch(context, operation, person_id=person_id, ended=bool(person_id), reveal=True)
+        exemptions = await fetch(
+            context, operation, person_id=refer_to(person_id) if person_id else None, ended=bool(person_id), reveal=True
+        )
     except RefusedError as error:
         raise PageError(409, _describe_refusal(error)) from None
     await record_action(context, operation, {"person_id": person_id}, "done")

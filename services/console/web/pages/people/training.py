@@ -1,7 +1,7 @@
 """The person page and the printable training record."""
 
 import asyncio
-import re
+from http import HTTPStatus
 from typing import Final
 
 from starlette.responses import Response
@@ -13,14 +13,16 @@ from services.console.web.pages.people.failed_records import load_failed_records
 from services.console.web.pages.people.login import Login, explain_login
 from services.console.web.pages.people.notes import Note
 from services.console.web.pages.people.reasons import Evidence, build_lines
+from services.console.web.person_choice import find_linked_person
+from shared.audit.scope import note_people
+from shared.common.person_numbers import refer_to
 from shared.contracts.reporting import training_record
 from shared.contracts.rights import Right
 from shared.contracts.staff import people
+from shared.contracts.staff.lookup import OnePerson
 from shared.contracts.staff.people import PersonProfile
 
-MAX_ID_LENGTH: Final = 255
-
-_HASH: Final = re.compile(r"[0-9a-f]{32}")
+_NOT_FOUND: Final = "This person was not found, or is not in one of your organisations."
 _LOGIN_UNKNOWN: Final = Login(None, Note("unavailable", "The outbound service did not respond. Try again in a moment."))
 
 
@@ -35,20 +37,23 @@ async def show_printable(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, template: str) -> Response:
-    person = await fetch_profile(context)
+    found = await _require_person(context)
+    person = await _fetch_found(context, found)
     vpd, person_id = context.vpd, person.person_id
     record, deliveries = await asyncio.gather(
         fetch(
             context,
-            training_record.GET_TRAINING_RECORD.at(vpd, person_id),
+            training_record.GET_TRAINING_RECORD.at(vpd, refer_to(person_id)),
             possible_duplicates=",".join(person.possible_duplicates),
         ),
         fetch_optional(
-            context, training_record.GET_DELIVERIES.at(vpd, person_id), other_records=",".join(person.person_ids[1:])
+            context,
+            training_record.GET_DELIVERIES.at(vpd, refer_to(person_id)),
+            other_records=",".join(person.person_ids[1:]),
         ),
     )
     async with context.site.reader.trust(vpd) as connection:
-        failed = await load_failed_records(connection, vpd, person)
+        failed = await load_failed_records(connection, vpd, found)
     hash_person = await load_person_hasher(context)
     account = deliveries.account if deliveries else None
     holder = account.person_id if account else person_id
@@ -72,35 +77,27 @@ async def _render(context: PageRequest, template: str) -> Response:
 
 async def fetch_profile(context: PageRequest) -> PersonProfile:
     """Return the person in the URL, and audit it. Someone outside the user's organisations looks like nobody."""
-    not_found = PageError(404, "This person was not found, or is not in one of your organisations.")
-    person_id = await _resolve_person_id(context)
-    if not person_id:
-        raise not_found
-    operation = people.GET_PROFILE.at(context.vpd, person_id)
+    return await _fetch_found(context, await _require_person(context))
+
+
+async def _require_person(context: PageRequest) -> OnePerson:
+    found = await find_linked_person(context)
+    if found is None:
+        raise PageError(404, _NOT_FOUND)
+    return found
+
+
+async def _fetch_found(context: PageRequest, found: OnePerson) -> PersonProfile:
+    operation = people.GET_PROFILE.at(context.vpd)
     try:
-        person = await fetch(context, operation, within=search.format_scope(context))
+        person = await fetch(context, operation.at(refer_to(found.person_id)), within=search.format_scope(context))
     except PageError as error:
-        if error.status == not_found.status:  # they may have been erased
-            context.site.person_ids.get(context.vpd, {}).pop(str(context.request.path_params["person"]), None)
-        if error.status == not_found.status:
-            raise not_found from None
+        if error.status == HTTPStatus.NOT_FOUND:
+            raise PageError(404, _NOT_FOUND) from None
         raise
-    await record_action(context, operation, {}, "done")
+    note_people(found.person_ids)
+    await record_action(context, operation.at(found.person_id), {}, "done")
     return person
-
-
-async def _resolve_person_id(context: PageRequest) -> str:
-    """Return the person ID in the URL; empty if there is none. The console's own links carry its keyed hash instead."""
-    key = str(context.request.path_params["person"])
-    if not _HASH.fullmatch(key):
-        return key if key.isprintable() and len(key) <= MAX_ID_LENGTH else ""
-    known = context.site.person_ids.setdefault(context.vpd, {})
-    if key not in known:
-        hash_person = await load_person_hasher(context)
-        hashed = set(known.values())
-        person_ids = await fetch(context, people.LIST_PERSON_IDS.at(context.vpd))
-        known.update((hash_person(person_id), person_id) for person_id in person_ids if person_id not in hashed)
-    return known.get(key, "")
 
 
 _PEOPLE: Final = "/trusts/{vpd}/people"

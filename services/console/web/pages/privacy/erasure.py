@@ -19,15 +19,18 @@ from services.console.web.page_helpers import (
     run_own_action,
 )
 from services.console.web.pages.people import search
+from services.console.web.person_choice import choose_person, look_up
+from shared.audit.scope import note_people
+from shared.common.person_numbers import PersonId, refer_to
 from shared.contracts.staff import erasure as contract
 from shared.contracts.staff import people
 from shared.contracts.staff.erasure import ErasureReport
+from shared.contracts.staff.lookup import Answer, Choice, OnePerson
 from shared.contracts.staff.people import PersonProfile
 from shared.errors import DecisionError
 from shared.formats.names import split_name
 from shared.network.service_client import NotFoundError, ServiceError
 
-MAX_ID_LENGTH: Final = 60
 MAX_WHO_LENGTH: Final = 100
 STORES: Final = {
     "people": "Personal and employment details",
@@ -62,27 +65,36 @@ async def show_form(context: PageRequest) -> Response:
 
 
 async def find(context: PageRequest) -> Response:
-    """List the people who match, and an erased person with that ID."""
+    """List the people who match, and those whose details are erased or have never been loaded."""
     text = form_field(context, "text", people.MAX_SEARCH_LENGTH)
     if not text:
         return _render_search(context, 422, problem=("text", search.TEXT_REQUIRED_MESSAGE))
     matches = await search.find_people(context, text)
-    person_id = text.removeprefix(f"{context.vpd}-")[:MAX_ID_LENGTH]
-    progress = await _open_requests(context).get_progress(context.vpd, person_id)
+    listed = {match.person_id for match in matches.people}
+    unlisted = [
+        (person_id, await _open_requests(context).get_progress(context.vpd, person_id))
+        for person_id in _list_unlisted(await look_up(context, text))
+        if person_id not in listed
+    ]
+    note_people(person_id for person_id, _ in unlisted)
+    hash_person = await load_person_hasher(context)
     return _render_search(
-        context,
-        text=text,
-        found=matches.people,
-        total=matches.total,
-        person_id=person_id,
-        erased_on=progress.erased_on,
-        erasure_url=await _build_progress_url(context, person_id),
+        context, text=text, found=matches.people, total=matches.total, unlisted=unlisted, hash_person=hash_person
     )
+
+
+def _list_unlisted(answer: Answer) -> list[PersonId]:
+    """Return those whom a number means, and whom a search of the trust's people may therefore lack."""
+    if isinstance(answer, Choice):
+        return [candidate.person_id for candidate in answer.candidates if candidate.kind and not candidate.name]
+    return answer.person_ids[:1] if isinstance(answer, OnePerson) else []
 
 
 async def show_preview(context: PageRequest) -> Response:
     """Show who would be erased, what would go and what would remain."""
     preview = await _load_preview(context)
+    if isinstance(preview, Response):
+        return preview
     report = preview.report
     if report.erased_on:
         return RedirectResponse(await _build_progress_url(context, report.person_ids[0]), 303)
@@ -93,6 +105,8 @@ async def erase(context: PageRequest) -> Response:
     """Erase the person who was previewed, if the user has typed their name."""
     context.require(contract.ERASE_PERSON.right)
     preview = await _load_preview(context)
+    if isinstance(preview, Response):
+        return preview
     report = preview.report
     progress_url = await _build_progress_url(context, report.person_ids[0])
     if report.erased_on:  # the form was sent twice
@@ -103,7 +117,7 @@ async def erase(context: PageRequest) -> Response:
     request = contract.EraseRequest(
         who=context.caller.who[:MAX_WHO_LENGTH],
         why=form_reason(context),
-        person_id=report.person_ids[0],
+        person_id=PersonId(report.person_ids[0]),
         force=bool(form_field(context, "force")),
         checksum=form_field(context, "checksum") or "missing",
     )
@@ -176,14 +190,20 @@ def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | Non
     return None
 
 
-async def _load_preview(context: PageRequest) -> Preview:
-    """Return the preview for the form's person, and audit it."""
+async def _load_preview(context: PageRequest) -> Preview | Response:
+    """Return the preview for the form's person, and audit it. If it is not clear who that is, return a choice."""
     operation = contract.PREVIEW_ERASURE.at(context.vpd)
-    person_id = form_field(context, "person", MAX_ID_LENGTH + 1)
     context.require(operation.right)
-    not_found = PageError(404, "No data is stored under this person ID. Go back and search by name.")
-    if not 0 < len(person_id) <= MAX_ID_LENGTH:
+    not_found = PageError(404, "No data is stored about this person. Go back and search by name.")
+
+    async def refuse(_: str) -> Response:
+        await record_action(context, operation, {}, "refused")
         raise not_found
+
+    chosen = await choose_person(context, "person", refuse)
+    if isinstance(chosen, Response):
+        return chosen
+    person_id = chosen.person_id
     try:
         _, report = await _open_requests(context).preview(context.vpd, person_id)
         person = await _fetch_profile(context, report.person_ids[0])
@@ -199,7 +219,7 @@ async def _load_preview(context: PageRequest) -> Preview:
 
 async def _fetch_profile(context: PageRequest, person_id: str) -> PersonProfile | None:
     try:
-        return await context.site.client.call(people.GET_PROFILE.at(context.vpd, person_id))
+        return await context.site.client.call(people.GET_PROFILE.at(context.vpd, refer_to(person_id)))
     except NotFoundError:
         return None
 
@@ -208,9 +228,7 @@ async def _has_namesake(context: PageRequest, person: PersonProfile) -> bool:
     name = split_name(person.name)
     if not name:
         return False
-    text = person.name[: people.MAX_SEARCH_LENGTH]
-    matches = await context.site.client.call(people.FIND_PEOPLE.at(context.vpd), text=text)
-    return any(split_name(match.name) == name and match.person_id not in person.person_ids for match in matches.people)
+    return isinstance(await look_up(context, person.name, service="people"), Choice)
 
 
 def _open_requests(context: PageRequest) -> ErasureRequests:
@@ -226,7 +244,7 @@ def _unavailable_error(error: ServiceError) -> PageError:
 
 
 def _render_search(context: PageRequest, status: int = 200, **variables: object) -> Response:
-    defaults = {"text": "", "found": [], "total": 0, "erased_on": None, "problem": None}
+    defaults = {"text": "", "found": [], "total": 0, "unlisted": [], "problem": None}
     return context.page("privacy/erasure_search.html", status, trust=context.trust, **defaults | variables)
 
 

@@ -18,6 +18,7 @@ from services.console.web.page_helpers import (
     parse_number,
     submit_action,
 )
+from shared.common.person_numbers import split_people
 from shared.contracts.rights import Right
 from shared.contracts.training import mappings
 from shared.contracts.training import recalls as contract
@@ -93,7 +94,7 @@ async def decide(context: PageRequest) -> Response:
     """Approve, reject or undo a recall, for everyone or for the people named."""
     number = _read_number(context)
     decision = form_field(context, "decision")
-    only = context.form.get("only", "").replace(",", " ").split()
+    only = split_people(context.form.get("only", ""))
     done_url = context.path("recalls", str(number), done=decision)
     if decision == "undo":
         return await submit_action(context, contract.UNDO_RECALL.at(number), "why", show_recall, done_url, only=only)

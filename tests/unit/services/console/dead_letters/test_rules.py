@@ -28,6 +28,7 @@ from services.console.domain import (
 )
 from services.console.search_hashes import compute_search_hashes, generate_key, hash_staff_number
 from shared import events, records
+from shared.common.person_numbers import Number, NumberKind, hash_number
 from shared.messaging.message import Message
 from tests.support.trust_settings import build_bridge_config
 
@@ -140,7 +141,11 @@ def test_staff_numbers_are_found_in_records_and_within_events() -> None:
     hashes = compute_search_hashes(
         key, message({**VALID_PERSON, "employee_number": "E1"}), ("person_id", "effective_start")
     )
-    assert set(hashes.staff) == {hash_staff_number(key, "991", "1"), hash_staff_number(key, "991", "E1")}
+    assert set(hashes.staff) == {
+        hash_staff_number(key, "991", "1"),
+        hash_number(key, "991", Number(NumberKind.EMPLOYEE, "E1")),
+    }
+    assert hash_staff_number(key, "991", "E1") not in hashes.staff
     nested = msgspec.structs.replace(message({}), body=msgspec.json.encode({"person": {"person_id": "7"}, "more": [1]}))
     assert compute_search_hashes(key, nested).staff == (hash_staff_number(key, "991", "7"),)
     assert compute_search_hashes(key, msgspec.structs.replace(nested, body=b"\xff")).staff == ()
