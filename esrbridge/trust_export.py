@@ -111,7 +111,7 @@ async def write_export(
             }
             writer.finish(manifest)
         async with engine.begin() as connection:
-            await audit(connection, vpd, "exported the trust's data", why, now)
+            await audit(connection, vpd, "exported the trust's data", why)
     return manifest
 
 

@@ -24,7 +24,7 @@ from shared.db.migrate import migrate
 from shared.db.releases import SERVICES
 
 TABLES = (
-    "console.dead_letters, console.letter_staff, console.operations, console.operation_letters, console.actions, "
+    "console.dead_letters, console.letter_staff, console.operations, console.operation_letters, settings.audit, "
     "ingest.files, ingest.line_fates, ingest.line_codes, ingest.answers, ingest.roster"
 )
 

@@ -16,8 +16,8 @@ from services.console import audit_trail, store
 from services.console.audit_trail import AuditFilter as Wanted
 from services.console.dead_letters.age import find_oldest
 from services.console.dead_letters.grouping import count_open_by_code, list_groups_by_cause
+from services.console.dead_letters.history import list_actions
 from services.console.dead_letters.search import Search, list_page
-from services.console.dead_letters.views import list_actions
 from services.console.runs.views import get_operation, list_items, list_operations
 from shared.db.engine import TrustReader
 
@@ -138,7 +138,7 @@ def _other_queries(
     yield "audit of one person", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="person-3"))
     yield "audit of one who did little", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="person-rare"))
     yield "audit of one who did nothing", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="nobody"))
-    yield "audit of a rare deed", lambda c: audit_trail.list_entries(c, VPD, Wanted(deed="link"))
+    yield "audit of a rare action", lambda c: audit_trail.list_entries(c, VPD, Wanted(action="link"))
     yield "audit of a plan", lambda c: list_actions(c, VPD, operation=1)
     yield "audit of a day", lambda c: audit_trail.list_entries(c, VPD, _filter_audit_day())
 

@@ -13,7 +13,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from services.console import store
+from shared.audit.hashes import get_or_create_staff_key
 from shared.messaging.message import Message
 
 VPD: Final = "991"
@@ -74,11 +74,13 @@ FROM console.operations o CROSS JOIN LATERAL generate_series(1, o.total) AS n WH
 """
 
 _ACTIONS: Final = """
-INSERT INTO console.actions (vpd, letter, at, who, action, why, operation)
-SELECT CAST(:vpd AS text), md5(CAST(:vpd AS text) || n), CAST(:start AS timestamptz) + n * interval '4 s',
-    CASE WHEN n % 100000 = 5 THEN 'person-rare' ELSE 'person-' || n % 5 END,
-    CASE WHEN n % 100000 = 9 THEN 'link' WHEN n % 4 = 0 THEN 'discard' ELSE 'replay' END, 'profile mended', 1
-FROM generate_series(1, CAST(:letters AS int)) AS n
+INSERT INTO settings.audit (vpd, subject, at, decided_at, who, action, verb, why, history, key)
+SELECT CAST(:vpd AS text), md5(CAST(:vpd AS text) || n), at, at,
+    CASE WHEN n % 100000 = 5 THEN 'person-rare' ELSE 'person-' || n % 5 END, action, action, 'profile mended',
+    'letters', '1'
+FROM generate_series(1, CAST(:letters AS int)) AS n,
+    LATERAL (SELECT CAST(:start AS timestamptz) + n * interval '4 s' AS at,
+        CASE WHEN n % 100000 = 9 THEN 'link' WHEN n % 4 = 0 THEN 'discard' ELSE 'replay' END AS action) entry
 """
 
 
@@ -87,7 +89,7 @@ async def seed_dead_letters(admin: AsyncEngine, letters: int) -> None:
     async with admin.begin() as connection:
         indexes = await _drop_indexes(connection)
         for vpd, number in ((VPD, letters), *((other, letters // 20) for other in OTHER_VPDS)):
-            await store.get_or_create_staff_key(connection, vpd)
+            await get_or_create_staff_key(connection, vpd)
             await _seed_trust(connection, vpd, number)
         for index in indexes:
             await connection.execute(text(index))

@@ -7,8 +7,7 @@ import msgspec
 from shared import events
 from shared.common.release import RELEASE
 from shared.contracts.feeds.outcomes import Outcomes
-from shared.messaging.audit import AuditEntry
-from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
+from shared.messaging.topology import BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
 from shared.platform.bundles.bundle import Bundle
 
 _MEANINGS: Final = {
@@ -17,7 +16,6 @@ _MEANINGS: Final = {
     EVENTS: "Domain events; routing key <service>.<Event>.",
     OUTCOMES: "Line outcomes, published by the service that owns the lines.",
     BUNDLES: "Batched records from a full file after the first; routing key <service>.bundles.",
-    AUDIT: "Entries for the audit trail; routing key <service>.audit.",
     DEAD: "Dead-lettered messages, each with a code and reason; routing key <queue>.dead.",
 }
 
@@ -28,7 +26,7 @@ def asyncapi() -> dict[str, Any]:
     A test checks that ``docs/asyncapi.json`` matches the result.
     """
     topology = Topology()
-    kinds: list[type[msgspec.Struct]] = [*events.TYPES.values(), Outcomes, Bundle, AuditEntry]
+    kinds: list[type[msgspec.Struct]] = [*events.TYPES.values(), Outcomes, Bundle]
     _, components = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
     schemas = msgspec.json.decode(msgspec.json.encode(components))  # round-trip to turn tuples into lists
     messages = {name: _event(name, kind) for name, kind in sorted(events.TYPES.items())}
@@ -52,12 +50,6 @@ def asyncapi() -> dict[str, Any]:
         "contentType": "application/json",
         "headers": _headers(),
         "payload": {"$ref": "#/components/schemas/Bundle"},
-    }
-    messages["audit"] = {
-        "title": "An audit entry",
-        "contentType": "application/json",
-        "headers": _headers(),
-        "payload": {"$ref": "#/components/schemas/AuditEntry"},
     }
     return {
         "asyncapi": "3.0.0",
@@ -94,7 +86,7 @@ def _exchange(topology: Topology, name: str, messages: dict[str, Any]) -> dict[s
     if name == EVENTS:
         carried = [key for key in messages if key in events.TYPES]
     else:
-        carried = [{OUTCOMES: "outcomes", BUNDLES: "bundle", AUDIT: "audit"}.get(name, "record")]
+        carried = [{OUTCOMES: "outcomes", BUNDLES: "bundle"}.get(name, "record")]
     return {
         "address": name,
         "description": _MEANINGS[name],

@@ -13,7 +13,6 @@ _CONTENTS: Final = {
     topology.OUTCOMES: ("`<service>.outcomes`", "The outcomes of a file's lines."),
     topology.DEAD: ("`<queue>.dead`", "Dead letters."),
     topology.BUNDLES: ("`<service>.bundles`", "Batches of records from a full file that follows an earlier one."),
-    topology.AUDIT: ("`<service>.audit`", "Entries for the audit trail."),
 }
 
 

@@ -16,10 +16,10 @@ from esrbridge.lms import IN_PROCESS
 from sandbox.lms.site import SandboxLms
 from services.confirmations import store as confirmations
 from services.console import store
-from services.console.dead_letters.views import list_actions
-from services.ingest.schema import ACTIONS as FILE_ACTIONS
-from services.outbound.store.reports import view_store
+from services.console.dead_letters.history import list_actions
+from services.outbound.store import decision_store
 from services.outbound.store.to_esr import case_store
+from shared.audit.schema import AUDIT
 from shared.config.bridge import FORMAT
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
@@ -212,11 +212,11 @@ async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict
     async with bridge.readers["console"].trust(vpd) as connection:
         letters = (await connection.execute(select(store.LETTERS).where(store.LETTERS.c.vpd == vpd))).all()
         audit_events = [action.to_json() for action in await list_actions(connection, vpd, limit=1_000)]
-    async with bridge.readers["ingest"].trust(vpd) as connection:
-        result = await connection.execute(select(FILE_ACTIONS).where(FILE_ACTIONS.c.vpd == vpd))
-        audit_events += [dict(row) for row in result.mappings()]
+        is_about_file = AUDIT.c.action.startswith("files: ") & (AUDIT.c.outcome == "done")
+        rows = await connection.execute(select(AUDIT.c.action, AUDIT.c.why).where(is_about_file))
+        audit_events += [{"action": row.action.removeprefix("files: "), "why": row.why} for row in rows]
     async with bridge.readers["outbound"].trust(vpd) as connection:
-        decided = [decision.to_json() for decision in await view_store.list_decisions(connection, vpd)]
+        decided = [decision.to_json() for decision in await decision_store.list_decisions(connection, vpd)]
         cases = [case.to_json() for case in await case_store.list_open_cases(connection, vpd)]
     async with bridge.readers["confirmations"].trust(vpd) as connection:
         items = [item.to_json() for item in await confirmations.list_items(connection, vpd, {})]

@@ -4,24 +4,22 @@ import getpass
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
-from datetime import datetime
 from pathlib import Path
 from typing import Self
-from uuid import uuid4
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.folder import CONFIG, archive_of, select_trusts
 from esrbridge.folder_database import get_url, open_database
 from esrbridge.folder_lock import lock_folder
-from services.console.audit_store import insert_entry
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.common.clock import Clock
 from shared.config import load_config
 from shared.db import locks
 from shared.db.engine import make_engine
 from shared.db.releases import require_this_release
 from shared.errors import ConfigurationError
-from shared.messaging.audit import AuditEntry
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,19 +72,6 @@ async def open_home(request: Request) -> AsyncIterator[AsyncEngine]:
         yield engine
 
 
-async def audit(connection: AsyncConnection, vpd: str, action: str, why: str, now: datetime) -> None:
+async def audit(connection: AsyncConnection, vpd: str, action: str, why: str) -> None:
     """Add an administrator's action to a trust's audit trail."""
-    entry = AuditEntry(
-        id=uuid4().hex,
-        vpd=vpd,
-        at=now,
-        service="console",
-        request_id="",
-        who=getpass.getuser(),
-        credential="",
-        action=action,
-        outcome="done",
-        why=why,
-        subject="",
-    )
-    await insert_entry(connection, entry, service="")
+    await record(connection, Entry(vpd=vpd, who=getpass.getuser(), action=action, why=why))

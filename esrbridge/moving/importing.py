@@ -177,6 +177,6 @@ class _Importer:
                 await connection.execute(delete(TASKS).where(TASKS.c.vpd == vpd, TASKS.c.service == STORAGE))
             await mark_left_out(connection, self._export, self._disks.archive / vpd, started)
             superseded = await list_superseded(connection, vpd, self._disks.files / vpd)
-            await audit(connection, vpd, "imported the trust's data", request.why, started)
+            await audit(connection, vpd, "imported the trust's data", request.why)
             await pauses.save(connection, vpd, replace(pause, is_importing=True, since=started, replaced_at=started))
         return superseded

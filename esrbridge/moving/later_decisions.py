@@ -1,6 +1,6 @@
 """Finds the decisions that an export lacks, by comparing its audit trail with the stored one.
 
-Times alone cannot tell: an entry may reach the trail after an export that was taken later than its decision.
+Times alone cannot tell: the export may come from another bridge, which never had an earlier decision made here.
 """
 
 import re
@@ -13,12 +13,11 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.moving.export_file import ExportFile
-from services.console.audit_trail import label_action
+from shared.audit.entry import describe_action
 from shared.catalogue import list_operations
 from shared.contracts.staff.erasure import ERASE_ACTION, FORCED_ERASE_ACTION
 from shared.db.export_trust import JSON_LINES, get_driver
-from shared.db.import_trust import AUDIT_TABLES
-from shared.messaging.audit import parse_outcome
+from shared.db.import_trust import AUDIT_TABLE
 
 _KEPT_ACTIONS: Final = (ERASE_ACTION, FORCED_ERASE_ACTION, "completions: withdraw", "recall: open")
 _AUTOMATIC_ACTORS: Final = ("ESR Bridge", "console", "rule")
@@ -42,22 +41,24 @@ async def list_later_decisions(connection: AsyncConnection, export: ExportFile) 
     """Return the decisions that are stored here and not in the export, oldest first."""
     await connection.execute(text("CREATE TEMPORARY TABLE exported_trail (line jsonb NOT NULL) ON COMMIT DROP"))
     driver = await get_driver(connection)
-    for table in export.manifest.rows.keys() & AUDIT_TABLES:
-        lines = export.read_table(table)
+    has_trail = AUDIT_TABLE in export.manifest.rows  # one that is still to be converted can only be judged by its time
+    if has_trail:
+        lines = export.read_table(AUDIT_TABLE)
         await driver.copy_to_table("exported_trail", schema_name="pg_temp", source=lines, **JSON_LINES)
     await connection.execute(text("ANALYZE pg_temp.exported_trail"))
     decisions = []
-    for row in await connection.execute(_LATER_ENTRIES, {"vpd": export.manifest.vpd}):
+    since = None if has_trail else export.manifest.exported_at
+    for row in await connection.execute(_LATER_ENTRIES, {"vpd": export.manifest.vpd, "since": since}):
         if is_decision(row.action) and row.who not in _AUTOMATIC_ACTORS:
             is_kept = _is_kept(row.action, row.subject)
-            decisions.append(LaterDecision(row.at, row.who, label_action(row.action), row.subject, row.why, is_kept))
+            decisions.append(
+                LaterDecision(row.at, row.who, describe_action(row.action, row.outcome), row.subject, row.why, is_kept)
+            )
     return tuple(decisions)
 
 
 def is_decision(action: str) -> bool:
-    """Whether an audited action is a decision that was, or may have been, carried out."""
-    if parse_outcome(action) in ("refused", "failed"):
-        return False
+    """Whether an audited action is a decision."""
     # A template such as "completions: {decision}" also fits "completions: reveal".
     is_routine = _compile_actions(are_decisions=False).match(action)
     return bool(_compile_actions(are_decisions=True).match(action)) and not is_routine
@@ -84,19 +85,14 @@ def _compile_actions(*, are_decisions: bool) -> re.Pattern[str]:
 
 
 _LATER_ENTRIES: Final = text("""
-SELECT * FROM (
-    SELECT id, at, who, deed AS action, subject, why FROM console.deeds d
-    WHERE vpd = :vpd AND NOT EXISTS (SELECT FROM console.deeds own
-        WHERE (own.vpd, own.request_id, own.service) = (d.vpd, d.request_id, '')
-            AND own.request_id <> '' AND d.service <> '')
-    UNION ALL
-    SELECT id, at, who, action,
-        CASE WHEN letter = '' THEN 'failed records, plan ' || operation ELSE 'failed record ' || letter END, why
-    FROM console.actions WHERE vpd = :vpd AND (operation = 0 OR letter = '')
-) stored
-WHERE NOT EXISTS (SELECT FROM pg_temp.exported_trail e
-    WHERE CAST(e.line ->> 'at' AS timestamptz) = stored.at AND e.line ->> 'who' = stored.who
-        AND COALESCE(e.line ->> 'deed', e.line ->> 'action') = stored.action)
+SELECT at, who, action, outcome, why,
+    CASE WHEN history <> 'letters' THEN COALESCE(NULLIF(subject, ''), array_to_string(people[1:2], ' '))
+        WHEN subject = '' THEN 'failed records, plan ' || key ELSE 'failed record ' || subject END AS subject
+FROM settings.audit stored
+WHERE vpd = :vpd AND outcome IN ('done', 'no answer') AND (at > :since) IS NOT FALSE
+    AND (history <> 'letters' OR key = '0' OR subject = '')
+    AND NOT EXISTS (SELECT FROM pg_temp.exported_trail e WHERE CAST(e.line ->> 'at' AS timestamptz) = stored.at
+        AND e.line ->> 'who' = stored.who AND e.line ->> 'action' = stored.action)
 ORDER BY at, id
 """)
-"""A call through the console has a second entry from its service, and a plan one for each record. Neither is listed."""
+"""Those that were, or may have been, carried out. A plan's entry for each of its records is not listed."""

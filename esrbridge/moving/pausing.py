@@ -43,7 +43,7 @@ async def resume_trust(request: Request, *, may_be_empty: bool) -> None:
         if pause.is_importing:
             await request_resync(connection, request)
         await pauses.save(connection, request.vpd, Pause(replaced_at=pause.replaced_at))
-        await audit(connection, request.vpd, "resumed the trust", request.why, request.clock.now())
+        await audit(connection, request.vpd, "resumed the trust", request.why)
 
 
 async def hand_over(request: Request, disks: Disks, file: Path) -> Manifest:
@@ -70,7 +70,7 @@ async def hand_over(request: Request, disks: Disks, file: Path) -> Manifest:
         except BaseException:
             async with engine.begin() as connection:
                 await pauses.save(connection, vpd, before)
-                await audit(connection, vpd, "cancelled the handover", "the export failed", request.clock.now())
+                await audit(connection, vpd, "cancelled the handover", "the export failed")
             raise
     return manifest | {"uncollected": uncollected}
 
@@ -98,7 +98,7 @@ async def _start_pause(engine: AsyncEngine, request: Request, reason: str, actio
     async with engine.begin() as connection:
         before = await pauses.load(connection, request.vpd)
         await pauses.save(connection, request.vpd, replace(before, reason=reason, since=now))
-        await audit(connection, request.vpd, action, request.why, now)
+        await audit(connection, request.vpd, action, request.why)
     return before
 
 

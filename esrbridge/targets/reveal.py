@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console import store
 from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.views import to_detail, to_edit_history
+from shared.audit.scope import note_hashes
 from shared.config import BridgeConfig
 from shared.contracts.administration.dead_letters import GET_LETTER, LIST_EDITS, LetterDetail, LetterEdit
 from shared.contracts.operation import Audit
@@ -47,4 +48,5 @@ async def _get_row(connection: AsyncConnection, vpd: str, letter: str) -> store.
     row = await store.find_letter(connection, vpd, letter)
     if row is None:
         raise HTTPException(404, "dead letter not found in this trust")
+    note_hashes(row.staff)
     return row

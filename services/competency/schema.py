@@ -114,25 +114,8 @@ def _define_versions(kind: str) -> Table:
     )
 
 
-def _define_actions(kind: str) -> Table:
-    return Table(
-        f"{kind}_actions",
-        METADATA,
-        Column("vpd", Text, primary_key=True),
-        Column("id", BigInteger, Identity(always=True), primary_key=True),
-        Column("at", DateTime(timezone=True), nullable=False),
-        Column("who", Text, nullable=False),
-        tables.credential_column(),
-        Column("action", Text, nullable=False, comment="draft, discard, apply, begin or undo"),
-        Column("version", BigInteger, nullable=False),
-        Column("why", Text, nullable=False),
-    )
-
-
 MAPPING_VERSIONS: Final = _define_versions("mapping")
-MAPPING_ACTIONS: Final = _define_actions("mapping")
 REQUIREMENT_VERSIONS: Final = _define_versions("requirement")
-REQUIREMENT_ACTIONS: Final = _define_actions("requirement")
 
 REQUIREMENT_STATE: Final = Table(
     "requirement_state",

@@ -7,7 +7,7 @@ from typing import TypeVar
 from fastapi import APIRouter, Depends, HTTPException, Response
 
 from services.console.peers import SERVICES
-from services.console.subject_access import IncompleteExportError, export_and_audit
+from services.console.subject_access import IncompleteExportError, build_export
 from services.console.web.pages.privacy.export_files import create_download
 from services.console.web.templates import create_environment
 from shared.common.clock import Clock
@@ -18,6 +18,7 @@ from shared.contracts.administration import console as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import NoSuchPersonError
 from shared.network.service_client import NotFoundError, RefusedError, ServiceClient, ServiceError
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters, require_trust
@@ -108,9 +109,11 @@ def make_person_router(
         """
         trust = config.last_said_of(vpd) or require_trust(config, vpd)
         try:
-            export = await export_and_audit(work, reader, client, vpd, body.person_id, body.who, body.why)
+            export = await build_export(client, reader, work.clock, vpd, body.person_id)
         except IncompleteExportError as error:
             raise HTTPException(503, str(error)) from None
+        if not export.services:
+            raise HTTPException(404, str(NoSuchPersonError("no data is stored about this person")))
         return create_download(export.to_json(), body.format, trust, create_environment())
 
     return router

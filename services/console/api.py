@@ -7,7 +7,7 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, HTTPException, Request, Response
 
 from services.console import store
-from services.console.dead_letters import views
+from services.console.dead_letters import history, views
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.grouping import list_groups_by_cause
@@ -74,7 +74,7 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
     async def list_actions(vpd: Vpd, query: contract.ActionQuery) -> list[contract.LetterAction]:
         """List actions on a trust's dead letters, oldest first, optionally filtered by dead letter or run."""
         async with reader.trust(vpd) as connection:
-            return await views.list_actions(connection, vpd, **dict(query))
+            return await history.list_actions(connection, vpd, **dict(query))
 
 
 def _add_bulk_actions(

@@ -1,27 +1,25 @@
-"""A trust's audit trail as one list: actions on dead letters and plans, and all other actions and views.
-
-Both tables are append-only, which the database enforces. Neither contains record values.
-"""
+"""Lists a trust's audit trail, for its page, its download and its route."""
 
 import re
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Collection
 from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from typing import Any, Final, Literal
 
 from fastapi import APIRouter, Depends, HTTPException
-from sqlalchemy import Select, Text, cast, exists, func, literal, or_, select, tuple_, union_all
-from sqlalchemy.dialects.postgresql import JSONB
+from sqlalchemy import ColumnElement, Row, func, or_, select, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console import store
-from services.console.schema import ACTIONS, AUDIT_EVENTS
-from services.console.search_hashes import hash_staff_number
+from services.console.search_hashes import hash_person
+from shared.audit.entry import describe_action
+from shared.audit.hashes import get_staff_key
+from shared.audit.schema import AUDIT
+from shared.audit.scope import get_scope
 from shared.common.clock import LONDON
 from shared.common.credentials import describe_credential
 from shared.contracts.administration import console as contract
 from shared.db.engine import TrustReader
-from shared.messaging.audit import parse_outcome
+from shared.platform.service.person_fields import get_person
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 Source = Literal["letters", "pages"]
@@ -29,16 +27,15 @@ Source = Literal["letters", "pages"]
 DOWNLOAD_PAGE_ROWS: Final = 1_000
 """The number of rows fetched per batch for a download."""
 
-_ACTION_LABELS: Final = {
-    "tell again": "resync",
-    "files: hand in": "files: upload",
-    "guards: release": "approvals: approve",
-    "guards: refuse": "approvals: reject",
-    "guards: discard": "approvals: discard",
-    "revealed names of compliance": "revealed names in a compliance list",
-    "downloaded names of compliance": "downloaded names in a compliance list",
-}
-"""How pages name the actions whose stored name, which is also in the CSV, differs from their button."""
+MAX_LISTED_PEOPLE: Final = 2
+"""An entry about more people than a pair gives only their number."""
+
+_PERSON_HASH: Final = re.compile("[0-9a-f]{32}")
+_SHOWN_COLUMNS: Final = (
+    *(column for column in AUDIT.c if column.name not in ("people", "details")),
+    AUDIT.c.people[1:MAX_LISTED_PEOPLE].label("first_people"),
+    func.cardinality(AUDIT.c.people).label("people"),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,12 +43,15 @@ class AuditFilter:
     """Filters for the audit trail. Empty ones match everything, and ``until`` is exclusive."""
 
     who: str = ""
-    deed: str = ""
-    """Part of an action's stored name or label, in any case."""
+    action: str = ""
+    """Part of an action's name or outcome, in any case."""
     about: str = ""
     source: Source | None = None
     since: datetime | None = None
     until: datetime | None = None
+    hashes: Collection[str] = ()
+    """Those that stand for one person."""
+    except_action: str = ""
 
     def within_days(self, first: date | None, last: date | None) -> "AuditFilter":
         """Return the filter for these UK days, both included."""
@@ -62,180 +62,104 @@ class AuditFilter:
             until = datetime.combine(last + timedelta(days=1), time(), LONDON)
         return replace(self, since=since, until=until)
 
+    def list_conditions(self) -> list[ColumnElement[bool]]:
+        """Return the filters that are set, as SQL."""
+        conditions = []
+        if self.who:
+            conditions.append(or_(AUDIT.c.who == self.who, AUDIT.c.display_name == self.who))
+        if self.action:
+            name = AUDIT.c.action + " (" + func.nullif(AUDIT.c.outcome, "done") + ")"
+            conditions.append(func.coalesce(name, AUDIT.c.action).icontains(self.action, autoescape=True))
+        if self.except_action:
+            conditions.append(AUDIT.c.action != self.except_action)
+        if self.about:
+            is_subject = AUDIT.c.subject == self.about
+            is_hash = _PERSON_HASH.fullmatch(self.about)
+            conditions.append(is_subject | AUDIT.c.people.contains([self.about]) if is_hash else is_subject)
+        if self.hashes:
+            conditions.append(AUDIT.c.people.overlap(list(self.hashes)))
+        if self.source:
+            is_letter = AUDIT.c.history == "letters"
+            conditions.append(is_letter if self.source == "letters" else ~is_letter)
+        if self.since:
+            conditions.append(AUDIT.c.at >= self.since)
+        if self.until:
+            conditions.append(AUDIT.c.at < self.until)
+        return conditions
+
 
 @dataclass(frozen=True, slots=True)
 class AuditCursor:
     """The position at which a page of the trail ends."""
 
     at: datetime
-    source: Source
     number: int
 
     def __str__(self) -> str:
         """Format the cursor for a URL."""
-        return f"{self.at.isoformat()}~{self.source}~{self.number}"
+        return f"{self.at.isoformat()}~{self.number}"
 
     @classmethod
     def parse(cls, text: str) -> "AuditCursor | None":
         """Parse a cursor from a URL; return None if it is invalid."""
-        parts = text.split("~")
+        at, _, number = text.partition("~")
         try:
-            at = datetime.fromisoformat(parts[0])
-            source = parts[1]
-            number = int(parts[2])
-        except (IndexError, ValueError):
+            cursor = cls(datetime.fromisoformat(at), int(number))
+        except ValueError:
             return None
-        if at.tzinfo is None or source not in ("letters", "pages") or not 0 <= number < 2**63:
-            return None
-        return cls(at, "letters" if source == "letters" else "pages", number)
+        return cursor if cursor.at.tzinfo and 0 <= cursor.number < 2**63 else None
 
 
 async def list_entries(
     connection: AsyncConnection, vpd: str, filters: AuditFilter, *, before: AuditCursor | None = None, limit: int = 50
-) -> list[dict[str, Any]]:
-    """Return audit entries, newest first, starting from the cursor ``before``.
-
-    Each entry has the keys ``at``, ``source``, ``number``, ``who``, ``deed``, ``about`` (the dead letter or other
-    subject of the action), ``plan`` (0 if there is none), ``columns`` (names only, never values), ``why``, ``before``,
-    ``after``, ``credential``, ``self_declared``, ``display_name`` and ``outcome``.
-    """
-    queries = [
-        _build_source_query(source, vpd, filters, before, limit)
-        for source in _SOURCES
-        if filters.source in (None, source)
-    ]
-    combined = union_all(*(query.subquery().select() for query in queries)).subquery()
-    order = (combined.c.at.desc(), combined.c.source.desc(), combined.c.number.desc())
-    rows = await connection.execute(select(combined).order_by(*order).limit(limit))
-    return [
-        dict(row) | describe_credential(row["credential"]) | {"outcome": parse_outcome(row["deed"])}
-        for row in rows.mappings()
-    ]
+) -> contract.AuditPage:
+    """Return a page of audit entries, newest first, starting from the cursor ``before``."""
+    query = select(*_SHOWN_COLUMNS).where(AUDIT.c.vpd == vpd, *filters.list_conditions())
+    if before:
+        query = query.where(AUDIT.c.at <= before.at, tuple_(AUDIT.c.at, AUDIT.c.id) < tuple_(before.at, before.number))
+    rows = (await connection.execute(query.order_by(AUDIT.c.at.desc(), AUDIT.c.id.desc()).limit(limit + 1))).all()
+    cursor = str(AuditCursor(rows[limit - 1].at, rows[limit - 1].id)) if len(rows) > limit else ""
+    return contract.AuditPage(entries=[_describe_entry(row) for row in rows[:limit]], next=cursor)
 
 
-async def iter_pages(reader: TrustReader, vpd: str, filters: AuditFilter) -> AsyncIterator[Sequence[dict[str, Any]]]:
+async def iter_pages(reader: TrustReader, vpd: str, filters: AuditFilter) -> AsyncIterator[contract.AuditPage]:
     """Yield the whole trail in pages, each in its own transaction, so that a slow download blocks nothing."""
     before: AuditCursor | None = None
     while True:
         async with reader.trust(vpd) as connection:
-            rows = await list_entries(connection, vpd, filters, before=before, limit=DOWNLOAD_PAGE_ROWS)
-        yield rows
-        if len(rows) < DOWNLOAD_PAGE_ROWS:
+            page = await list_entries(connection, vpd, filters, before=before, limit=DOWNLOAD_PAGE_ROWS)
+        yield page
+        if not page.next:
             return
-        before = make_cursor(rows[-1])
+        before = AuditCursor.parse(page.next)
 
 
-def describe_entry(row: dict[str, Any]) -> contract.AuditTrailEntry:
-    """Prepare an entry for display, with its action's label, its UK time and only the values that changed."""
-    entry = dict(row)
-    before, after = entry.pop("before"), entry.pop("after")
+def _describe_entry(row: Row[*tuple[Any, ...]]) -> contract.AuditTrailEntry:
     changed = [
-        contract.AuditedChange(name=name, before=before.get(name), after=after.get(name))
-        for name in sorted(before.keys() | after.keys())
-        if before.get(name) != after.get(name)
+        contract.AuditedChange(name=name, before=row.before.get(name), after=row.after.get(name))
+        for name in sorted(row.before.keys() | row.after.keys())
+        if row.before.get(name) != row.after.get(name)
     ]
-    entry |= {
-        "at": row["at"].astimezone(LONDON),
-        "action": label_action(row["deed"]),
-        "columns": [column for column in row["columns"] if column],
-    }
-    return contract.AuditTrailEntry(**entry, changed=changed)
-
-
-def make_cursor(row: dict[str, Any]) -> AuditCursor:
-    """Return the cursor of a row."""
-    return AuditCursor(row["at"], row["source"], row["number"])
-
-
-_PERSON_HASH: Final = re.compile("[0-9a-f]{32}")
-
-_EMPTY_JSON: Final = cast(literal("{}"), JSONB)
-
-_OWN: Final = AUDIT_EVENTS.alias("own")
-_HAS_CONSOLE_ENTRY: Final = exists().where(
-    _OWN.c.vpd == AUDIT_EVENTS.c.vpd,
-    _OWN.c.request_id == AUDIT_EVENTS.c.request_id,
-    _OWN.c.request_id != "",
-    _OWN.c.service == "",
-)
-"""Matches service entries that the console also recorded.
-
-Only the console's entry is shown, because the console verified the user's name.
-"""
-
-_SOURCES: Final[dict[Source, tuple[Any, Any]]] = {
-    "letters": (
-        ACTIONS,
-        (
-            ACTIONS.c.at,
-            cast(literal("letters"), Text).label("source"),
-            ACTIONS.c.id.label("number"),
-            ACTIONS.c.who,
-            ACTIONS.c.display_name,
-            ACTIONS.c.credential,
-            ACTIONS.c.action.label("deed"),
-            ACTIONS.c.letter.label("about"),
-            ACTIONS.c.operation.label("plan"),
-            ACTIONS.c.columns,
-            ACTIONS.c.why,
-            ACTIONS.c.before,
-            ACTIONS.c.after,
-        ),
-    ),
-    "pages": (
-        AUDIT_EVENTS,
-        (
-            AUDIT_EVENTS.c.at,
-            cast(literal("pages"), Text).label("source"),
-            AUDIT_EVENTS.c.id.label("number"),
-            AUDIT_EVENTS.c.who,
-            AUDIT_EVENTS.c.display_name,
-            AUDIT_EVENTS.c.credential,
-            AUDIT_EVENTS.c.deed,
-            AUDIT_EVENTS.c.subject.label("about"),
-            literal(0).label("plan"),
-            func.jsonb_build_array(AUDIT_EVENTS.c.column).label("columns"),
-            AUDIT_EVENTS.c.why,
-            _EMPTY_JSON.label("before"),
-            _EMPTY_JSON.label("after"),
-        ),
-    ),
-}
-
-
-def label_action(action: str) -> str:
-    """Return an action's name for pages, keeping any suffix such as its outcome."""
-    stored = next((name for name in _ACTION_LABELS if action.startswith(name)), "")
-    return _ACTION_LABELS.get(stored, "") + action.removeprefix(stored)
-
-
-def _build_source_query(
-    source: Source, vpd: str, filters: AuditFilter, before: AuditCursor | None, limit: int
-) -> Select[Any]:
-    table, columns = _SOURCES[source]
-    action, about = (table.c.action, table.c.letter) if source == "letters" else (table.c.deed, table.c.subject)
-    query = select(*columns).where(table.c.vpd == vpd)
-    if source == "pages":
-        query = query.where(or_(AUDIT_EVENTS.c.service == "", ~_HAS_CONSOLE_ENTRY))
-    if filters.who:
-        query = query.where(or_(table.c.who == filters.who, table.c.display_name == filters.who))
-    if filters.deed:
-        renamed = [stored for stored, label in _ACTION_LABELS.items() if filters.deed.lower() in label]
-        query = query.where(or_(action.icontains(filters.deed, autoescape=True), *map(action.startswith, renamed)))
-    if filters.about:
-        matches = [about == filters.about]
-        if source == "pages" and _PERSON_HASH.fullmatch(filters.about):
-            # An entry about a pair of records has both hashes.
-            matches += [about.startswith(f"{filters.about} "), about.endswith(f" {filters.about}")]
-        query = query.where(or_(*matches))
-    if filters.since:
-        query = query.where(table.c.at >= filters.since)
-    if filters.until:
-        query = query.where(table.c.at < filters.until)
-    if before:
-        sort_key = tuple_(table.c.at, cast(literal(source), Text), table.c.id)
-        query = query.where(table.c.at <= before.at, sort_key < tuple_(before.at, before.source, before.number))
-    return query.order_by(table.c.at.desc(), table.c.id.desc()).limit(limit)
+    is_letter = row.history == "letters"
+    listed_people = " ".join(row.first_people) if row.people <= MAX_LISTED_PEOPLE else ""
+    action = describe_action(row.action, row.outcome)
+    return contract.AuditTrailEntry(
+        at=row.at.astimezone(LONDON),
+        source="letters" if is_letter else "pages",
+        number=row.id,
+        who=row.who,
+        display_name=row.display_name,
+        **describe_credential(row.credential),
+        action=action,
+        deed=action,
+        outcome=row.outcome,
+        about=row.subject or listed_people,
+        people=1 if is_letter and row.people else row.people,  # a failed record has a hash for each of its numbers
+        plan=int(row.key) if is_letter else 0,
+        columns=row.columns,
+        changed=changed,
+        why=row.why,
+    )
 
 
 def make_audit_router(reader: TrustReader) -> APIRouter:
@@ -248,18 +172,12 @@ def make_audit_router(reader: TrustReader) -> APIRouter:
         cursor = AuditCursor.parse(query.after)
         if query.after and cursor is None:
             raise HTTPException(422, "'after' is not a valid page cursor")
-        if query.person and query.about:
-            raise HTTPException(422, "give either 'person' or 'about', not both")
         filters = AuditFilter(query.who, query.action, query.about, query.source).within_days(query.since, query.until)
         async with reader.trust(vpd) as connection:
             if query.person:
-                key = await store.get_staff_key(connection, vpd)
-                filters = replace(filters, about=hash_staff_number(key, vpd, query.person))
-            rows = await list_entries(connection, vpd, filters, before=cursor, limit=query.limit + 1)
-        page = rows[: query.limit]
-        return contract.AuditPage(
-            entries=[describe_entry(row) for row in page],
-            next=str(make_cursor(page[-1])) if len(rows) > query.limit else "",
-        )
+                key = await get_staff_key(connection, vpd)
+                filters = replace(filters, hashes=hash_person(key, vpd, get_person(query.person)))
+                get_scope().person_ids.clear()  # the trail holds none of their data
+            return await list_entries(connection, vpd, filters, before=cursor, limit=query.limit)
 
     return router

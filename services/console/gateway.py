@@ -41,7 +41,8 @@ def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callabl
         values = fields.model_dump(mode="json", exclude_unset=True, by_alias=True) if fields else {}
         content = await _read_upload(request) if operation.has_raw_body else None
         try:
-            response = await client.send(operation.at(*refer_to_path(request.path_params)), values, content)
+            forwarded = operation.at(*refer_to_path(request.path_params))
+            response = await client.send(forwarded, values, content, is_parsed=is_counts_only())
         except RefusedError as error:
             raise HTTPException(error.status, error.detail) from None
         except ServiceError as error:

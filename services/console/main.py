@@ -4,7 +4,6 @@ from dataclasses import replace
 from functools import partial
 
 from services.console.attention import build_issue_check
-from services.console.audit_store import AuditStore
 from shared.platform.features.assembly import build_service
 from shared.platform.service.component import Component, Context
 
@@ -12,10 +11,8 @@ NAME = "console"
 
 
 def build(context: Context) -> Component:
-    """Build the service from its features, with its own audit store and access control."""
-    console = replace(
-        build_service(context), attention=build_issue_check(context), record_audit=AuditStore(context.work).record
-    )
+    """Build the service from its features, with its own issues and access control."""
+    console = replace(build_service(context), attention=build_issue_check(context))
     if context.embedded:  # a folder's console builds its own pages, and has no API
         return console
     return _add_web_access(console, context)

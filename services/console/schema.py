@@ -1,4 +1,4 @@
-"""The tables of ``console``: dead letters, their edits, the audit trail and bulk operations."""
+"""The tables of ``console``: dead letters, their edits and bulk operations."""
 
 from typing import Final
 
@@ -124,29 +124,6 @@ EDITS: Final = Table(
     Column("body", LargeBinary, nullable=False, comment="the record after this edit; kept for ever"),
 )
 
-ACTIONS: Final = Table(
-    "actions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("id", BigInteger, Identity(always=True), primary_key=True),
-    Column("letter", Text, nullable=False, comment="empty where the action is about an operation as a whole"),
-    Column("at", DateTime(timezone=True), nullable=False),
-    Column("who", Text, nullable=False),
-    tables.credential_column(),
-    Column("action", Text, nullable=False),
-    Column("why", Text, nullable=False),
-    Column("columns", JSONB, nullable=False, server_default="[]", comment="names of edited columns, never values"),
-    Column("operation", BigInteger, nullable=False, server_default="0", comment="0 for an action on its own"),
-    Column("before", JSONB, nullable=False, server_default="{}"),
-    Column("after", JSONB, nullable=False, server_default="{}"),
-    Column("display_name", Text, nullable=False, server_default=""),
-    Index("actions_by_letter", "vpd", "letter", "id"),
-    Index("actions_by_time", "vpd", "at", "id"),
-    Index("actions_by_who", "vpd", "who", "at", "id"),
-    Index("actions_by_deed", "vpd", "action", "at", "id"),
-    Index("actions_by_operation", "vpd", "operation", "id", postgresql_where=text("operation <> 0")),
-)
-
 OPERATIONS: Final = Table(
     "operations",
     METADATA,
@@ -200,13 +177,6 @@ ITEMS: Final = Table(
     Index("operation_letters_gone", "vpd", "letter", postgresql_where=text("state IN ('sent', 'quiet', 'parked')")),
 )
 
-KEYS: Final = Table(
-    "staff_keys",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("key", LargeBinary, nullable=False, comment="of the hashes of this trust's staff numbers"),
-)
-
 COMPARISONS: Final = Table(
     "comparisons",
     METADATA,
@@ -231,4 +201,3 @@ FAILING_RECIPIENTS: Final = notices.failing_recipients(METADATA)
 SESSIONS: Final = web.sessions(METADATA)
 SIGN_INS: Final = web.sign_ins(METADATA)
 ATTEMPTS: Final = web.attempts(METADATA)
-AUDIT_EVENTS: Final = web.audit_events(METADATA)

@@ -1,11 +1,6 @@
-"""Keyed hashes of staff numbers and record keys, by which a dead letter is found without reading it.
-
-Each trust has its own random key, so equal hashes reveal nothing across trusts, and an exported list cannot be searched
-by trying numbers. Someone who can read the whole database needs no hash, because the record is stored beside it.
-"""
+"""Keyed hashes of staff numbers and record keys, by which a dead letter is found without reading it."""
 
 import hashlib
-import secrets
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -24,7 +19,6 @@ _NUMBER_FIELDS: Final = {
     "assignment_number": NumberKind.ASSIGNMENT,
 }
 
-KEY_BYTES: Final = 32
 _MAX_DEPTH: Final = 6
 
 _LMS_KEY_COLUMNS: Final = {
@@ -41,16 +35,6 @@ class SearchHashes:
 
     staff: tuple[str, ...]
     subject: str
-
-
-def generate_key() -> bytes:
-    """Return a new key for one trust."""
-    return secrets.token_bytes(KEY_BYTES)
-
-
-def hash_staff_number(key: bytes, vpd: str, person_id: str) -> str:
-    """Hash a person ID, ignoring a ``<trust>-`` prefix, surrounding spaces and case."""
-    return hash_number(key, vpd, read_owner(person_id))
 
 
 def hash_person(key: bytes, vpd: str, person: PersonNumbers) -> list[str]:

@@ -7,18 +7,17 @@ from typing import Any, Final
 
 import msgspec
 from sqlalchemy import ARRAY, Column, Row, Text, TextClause, cast, func, insert, select, text, true, update
-from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
-from services.console.search_hashes import SearchHashes, generate_key
+from services.console.schema import EDITS, ITEMS, LETTERS, METADATA, SCHEMA, STAFF
+from services.console.search_hashes import SearchHashes
 from shared.accounting import LineFate
 from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import has_rows
 from shared.db.ledger import FileKey
 from shared.messaging.message import Message
 
-__all__ = ["ACTIONS", "LETTERS", "METADATA", "SCHEMA"]
+__all__ = ["LETTERS", "METADATA", "SCHEMA"]
 
 AnyRow = Row[*tuple[Any, ...]]
 
@@ -28,20 +27,6 @@ _UNPACK: Final = msgspec.msgpack.Decoder(Message)
 def make_cause(code: str, queue: str, type_: str) -> str:
     """Return the key by which dead letters are grouped."""
     return f"{code}:{queue}:{type_}"
-
-
-async def get_or_create_staff_key(connection: AsyncConnection, vpd: str) -> bytes:
-    """Return a trust's key for hashing staff numbers, creating it on first use."""
-    key = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
-    if key is None:
-        await connection.execute(upsert(KEYS).values(vpd=vpd, key=generate_key()).on_conflict_do_nothing())
-        key = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
-    return bytes(key or b"")
-
-
-async def get_staff_key(connection: AsyncConnection, vpd: str) -> bytes:
-    """Return a trust's key on a read-only connection. A trust without one has no dead letters."""
-    return bytes(await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd)) or b"\0")
 
 
 async def find_letter(connection: AsyncConnection, vpd: str, letter: str, *, lock: bool = False) -> AnyRow | None:

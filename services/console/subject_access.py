@@ -6,18 +6,17 @@ The export is never partial: an unavailable service is an error.
 import asyncio
 import json
 from collections.abc import Iterator, Mapping, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any, Final
 
-from fastapi import HTTPException
-from sqlalchemy import insert, select
+from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import views
 from services.console.dead_letters.owners import find_letters
-from services.console.schema import ACTIONS, AUDIT_EVENTS
-from services.console.search_hashes import hash_staff_number
+from shared.audit.hashes import get_staff_key, hash_person_id
+from shared.audit.schema import AUDIT
 from shared.common.clock import Clock
 from shared.common.person_numbers import refer_to
 from shared.contracts.administration.common import GET_PERSONAL_DATA, PersonalData, PersonalDataSection
@@ -25,8 +24,6 @@ from shared.contracts.administration.console import SubjectAccessExport
 from shared.contracts.staff.erasure import GET_RECORDS
 from shared.contracts.staff.lookup import PersonNumbers
 from shared.db.engine import TrustReader
-from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import NoSuchPersonError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import KEPT_INDEFINITELY, DataSubject
@@ -97,21 +94,6 @@ async def _fetch_sections(
     return list(sections.values())
 
 
-async def export_and_audit(
-    work: UnitOfWorkFactory, reader: TrustReader, client: ServiceClient, vpd: str, person_id: str, who: str, why: str
-) -> SubjectAccessExport:
-    """Return the export, and record who requested it and why. Raises IncompleteExportError."""
-    async with work.engine.begin() as connection:
-        subject = hash_staff_number(await store.get_or_create_staff_key(connection, vpd), vpd, person_id)
-    file = await build_export(client, reader, work.clock, vpd, person_id)
-    if not file.services:
-        raise HTTPException(404, str(NoSuchPersonError("no data is stored about this person")))
-    async with work.engine.begin() as connection:
-        entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "subject": subject, "column": "", "why": why}
-        await connection.execute(insert(AUDIT_EVENTS).values(entry | {"deed": "downloaded a person's file (json)"}))
-    return file
-
-
 async def export_dead_letters(
     connection: AsyncConnection, vpd: str, person: PersonNumbers
 ) -> list[PersonalDataSection]:
@@ -129,15 +111,22 @@ async def export_dead_letters(
                 "record": _decode_body(edit.body),
             }
             edits.append(entry | {"columns": edit.columns})
-    history = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.letter.in_(about)).order_by(ACTIONS.c.id)
+    key = await get_staff_key(connection, vpd)
+    hashes = [hash_person_id(key, vpd, person_id) for person_id in person.person_ids]
+    is_about = (AUDIT.c.people.overlap(hashes) & (AUDIT.c.history != "letters")) | AUDIT.c.subject.in_(about)
+    history = select(AUDIT).where(AUDIT.c.vpd == vpd, AUDIT.c.history != "", is_about).order_by(AUDIT.c.id)
     actions = [
-        {"letter": row.letter, "at": row.at.isoformat(), "action": row.action, "why": row.why}
+        {"at": row.decided_at.isoformat(), "action": row.action, "about": row.subject, "why": row.why}
         for row in await connection.execute(history)
     ]
     sections = (
         ("dead_letters", "failed records about the person, as received", letters),
         ("edits", "operators' edits to those records", edits),
-        ("actions", "what operators did with those records, with their notes and reasons", actions),
+        (
+            "actions",
+            "what operators and rules decided about the person's records and account, with the reasons",
+            actions,
+        ),
     )
     return [
         PersonalDataSection(name=name, about=about, kept=KEPT_INDEFINITELY, rows=rows)

@@ -4,14 +4,16 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, Literal
 
-from sqlalchemy import insert, select, update
+from sqlalchemy import select, update
 
 from services.ingest.checking import roster
 from services.ingest.domain import CORRECTION_STREAM, RELEASABLE_CODES
-from services.ingest.schema import ACTIONS, FILES
+from services.ingest.schema import FILES
 from services.ingest.store import AnyRow, is_arrival, lock_trust
 from services.ingest.to_esr.full_file_requests import FileActionError
 from shared import events
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.contracts.feeds.ingest import FileActionResult
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
@@ -63,17 +65,15 @@ class FileCommands:
                 advice = ". Run 'esrbridge files reread' to see what differs now" if is_replaced else ""
                 raise FileActionError(f"cannot {action} file {name} because it is {row.status}{advice}")
             status = await self._apply(uow, action, row)
-            await uow.connection.execute(
-                insert(ACTIONS).values(
-                    vpd=vpd,
-                    file=row.name,
-                    sha256=row.sha256,
-                    at=self._work.clock.now(),
-                    who=self._who,
-                    action=action,
-                    why=why,
-                )
+            entry = Entry(
+                vpd=vpd,
+                who=self._who,
+                action=f"files: {action}",
+                subject=row.name,
+                why=why,
+                after={"sha256": row.sha256},
             )
+            await record(uow.connection, entry)
         return FileActionResult(vpd=vpd, file=row.name, sha256=row.sha256, status=status)
 
     async def _find(self, uow: UnitOfWork, vpd: str, name: str, sha256: str) -> AnyRow:

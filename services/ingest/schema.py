@@ -9,7 +9,6 @@ from sqlalchemy import (
     Column,
     Date,
     DateTime,
-    Identity,
     Index,
     Integer,
     LargeBinary,
@@ -193,20 +192,6 @@ REQUESTS: Final = Table(
     tables.credential_column(),
     Column("why", Text, nullable=False),
     Column("delivered_at", DateTime(timezone=True)),
-)
-
-ACTIONS: Final = Table(
-    "actions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("id", BigInteger, Identity(always=True), primary_key=True),
-    Column("file", Text, nullable=False),
-    Column("sha256", Text, nullable=False),
-    Column("at", DateTime(timezone=True), nullable=False),
-    Column("who", Text, nullable=False),
-    tables.credential_column(),
-    Column("action", Text, nullable=False),
-    Column("why", Text, nullable=False),
 )
 
 FEEDS: Final = Table(

@@ -2,7 +2,7 @@
 
 from typing import Any, Final, Literal
 
-from services.people import restriction_store, store
+from services.people import history, restriction_store, store
 from services.people.deriver import PersonDeriver
 from services.people.duplicates import pairs
 from services.people.duplicates.rules import find_contradictions
@@ -13,13 +13,11 @@ from services.people.links.model import CrossPair, make_shared_site_key
 from services.people.links.store import save_pairs
 from services.people.schema import SCHEMA
 from services.people.store import PersonKey
-from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings
 from shared.contracts.staff.people import (
     ActiveRestriction,
     PairState,
     Restriction,
-    RestrictionChange,
     RestrictionEffect,
     RestrictionResult,
     RestrictionSettings,
@@ -77,9 +75,7 @@ class PeopleCommands:
             details: dict[str, Any] = {"before": state or "", "decision": decision}
             if decision == "same" and state != "same":
                 details |= _check_contradictions(locked, *both, is_confirmed=is_confirmed)
-            await restriction_store.record_action(
-                uow.connection, vpd, decision, f"{key[1]} {key[2]}", who, why, at, details
-            )
+            await history.record_pair_decision(uow.connection, vpd, decision, key[1:], who, why, at, details)
             group_members = {(vpd, member): NO_CAUSE for group in before.values() for member in group}
             await self._deriver.update_people(uow, rules, both | group_members)
         return PairState(person_id=key[1], other_person_id=key[2], state=_STATES[decision])
@@ -110,7 +106,7 @@ class PeopleCommands:
             details: dict[str, Any] = {"decision": decision, "other_trust": other[0], "other_person_id": other[1]}
             if decision == "same":  # only now, or the refusal would describe any record of the other trust
                 details |= _check_contradictions(locked, own, other, is_confirmed=is_confirmed)
-            await restriction_store.record_action(uow.connection, own[0], decision, own[1], who, why, at, details)
+            await history.record_pair_decision(uow.connection, own[0], decision, own[1:], who, why, at, details)
             await self._deriver.update_people(uow, rules, dict.fromkeys(locked.stored, NO_CAUSE))
         return PairState(person_id=own[1], other_person_id=other[1], other_trust=other[0], state=state)
 
@@ -122,7 +118,7 @@ class PeopleCommands:
         async with self._work.unit() as uow:
             await self._deriver.lock_rules(uow, [vpd])
             row = await restriction_store.get_applied(uow.connection, vpd)
-            history = await restriction_store.list_history(uow.connection, vpd, ["restrict"])
+            changes = await history.list_restrictions(uow.connection, vpd)
         if row is None:
             raise DecisionError("no restriction is applied to this trust")
         configured = self._deriver.configured_settings(vpd)
@@ -133,17 +129,7 @@ class PeopleCommands:
             if is_pending
             else None,
             effect=await self._preview_effect(vpd, configured, limit) if is_pending else {},
-            history=[
-                RestrictionChange(
-                    at=change.at,
-                    action=change.action,
-                    subject=change.subject,
-                    who=change.who,
-                    why=change.why,
-                    **describe_credential(change.credential),
-                )
-                for change in history
-            ],
+            history=changes,
         )
 
     async def apply_restriction(self, vpd: str, who: str, why: str) -> RestrictionResult:
@@ -157,7 +143,7 @@ class PeopleCommands:
                 raise DecisionError("bridge.yaml has no restriction change to apply")
             await restriction_store.replace_applied(uow.connection, vpd, configured, who, why, at)
             content = configured.model_dump(mode="json", exclude_defaults=True)
-            await restriction_store.record_action(uow.connection, vpd, "restrict", "", who, why, at, content)
+            await history.record_restriction(uow.connection, vpd, who, why, at, content)
             people = await store.enqueue_trust(uow.connection, vpd)
         return RestrictionResult(applied=RestrictionSettings(**content), people=people)
 

@@ -1,15 +1,15 @@
 """Queries for applied restrictions and the audit of operator actions."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
 import msgspec
-from sqlalchemy import Row, insert, select, text, update
+from sqlalchemy import Row, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.partners import NO_PARTNERS, Partners
-from services.people.schema import ACTIONS, RESTRICTIONS
+from services.people.schema import RESTRICTIONS
 from shared.config.people import PeopleSettings
 
 
@@ -87,27 +87,6 @@ async def replace_applied(
     """Replace the applied restriction. The caller must have locked it."""
     params = {"vpd": vpd, "content": serialise_settings(settings), "who": who, "why": why, "at": at}
     await connection.execute(_REPLACE, params)
-
-
-async def record_action(
-    connection: AsyncConnection,
-    vpd: str,
-    action: str,
-    subject: str,
-    who: str,
-    why: str,
-    at: datetime,
-    content: dict[str, Any],
-) -> None:
-    """Record an operator's action in the audit history."""
-    row = {"vpd": vpd, "at": at, "who": who, "action": action, "subject": subject, "why": why, "content": content}
-    await connection.execute(insert(ACTIONS).values(row))
-
-
-async def list_history(connection: AsyncConnection, vpd: str, actions: Iterable[str]) -> Sequence[Row[Any]]:
-    """Return a trust's audit history, oldest first."""
-    query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.action.in_(list(actions))).order_by(ACTIONS.c.id)
-    return (await connection.execute(query)).all()
 
 
 def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from sqlalchemy import BigInteger, Boolean, Column, Date, DateTime, Identity, Index, MetaData, Table, Text, false, text
+from sqlalchemy import BigInteger, Boolean, Column, Date, DateTime, Index, MetaData, Table, Text, false, text
 from sqlalchemy.dialects.postgresql import JSONB
 
 from shared.db import tables
@@ -113,20 +113,6 @@ UNLINKED_PLACEMENTS: Final = Table(
     Column("person_id", Text, primary_key=True),
     Column("employer_vpd", Text, nullable=False),
     Column("reason", Text, nullable=False),
-)
-
-ACTIONS: Final = Table(
-    "actions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("id", BigInteger, Identity(always=True), primary_key=True),
-    Column("at", DateTime(timezone=True), nullable=False),
-    Column("who", Text, nullable=False),
-    tables.credential_column(),
-    Column("action", Text, nullable=False, comment="restrict, same, different or undo"),
-    Column("subject", Text, nullable=False, comment="person IDs, empty for the trust"),
-    Column("why", Text, nullable=False),
-    Column("content", JSONB, nullable=False),
 )
 
 # These indexes find the people in an org unit and possible duplicates. They are on facts, which are committed before

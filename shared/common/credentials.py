@@ -1,55 +1,88 @@
-"""Tracks the credential used for the current action, which audit entries record with the actor's name.
+"""Tracks who is making the current request, and how they were identified.
 
-The credential is set during authentication and read when an audit row is written, so intermediate code cannot forget to
-pass it on. Background tasks have no credential.
+It is set during authentication and read when an audit entry is written, so intermediate code cannot forget to pass it
+on. Background tasks have nobody.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
+from dataclasses import dataclass
 from typing import Final, TypedDict
-from urllib.parse import quote
-
-from shared.common.request_context import REQUEST_HEADER, get_request
+from urllib.parse import quote, unquote
 
 SIGN_IN: Final = "sign-in"
 SHARED_TOKEN: Final = "shared-token"  # noqa: S105 - a label
-VIA_CONSOLE: Final = "shared-token-via-console"
-"""The shared token, used by a caller claiming to be the console. The console's audit holds the verified entry."""
 CONSOLE_TOKEN: Final = "token:"  # noqa: S105 - a label
 """Followed by the token's name, which is also the actor's."""
 FOLDER: Final = "folder"
 """Direct access to a one-shot folder. The actor is the process's login name, which ``LOGNAME`` overrides."""
 
-RELAY_HEADER: Final = "Esrbridge-Via"
-RELAY_KEY_HEADER: Final = "Esrbridge-Relay-Key"
-"""Proves that the console verified the caller. The key is in the database, out of reach of the shared token."""
 WHO_HEADER: Final = "Esrbridge-Who"
 """Carries the caller's percent-encoded name when the request body has no ``who``."""
+RELAY_KEY_HEADER: Final = "Esrbridge-Relay-Key"
+"""Proves that a service sent the headers below. The key is in the database, out of reach of the shared token."""
+CREDENTIAL_HEADER: Final = "Esrbridge-Credential"
+NAME_HEADER: Final = "Esrbridge-Name"
+AUDITED_HEADER: Final = "Esrbridge-Audited"
+"""Says that the calling service writes the audit entry, because the call is only part of what its user asked for."""
 
-_SELF_DECLARED: Final = frozenset({SHARED_TOKEN, VIA_CONSOLE, FOLDER})
-_CURRENT: Final[ContextVar[str]] = ContextVar("credential", default="")
+_SELF_DECLARED: Final = frozenset({SHARED_TOKEN, FOLDER})
+
+
+@dataclass(frozen=True, slots=True)
+class Actor:
+    """The maker of a request. Only signed-in users have a display name."""
+
+    credential: str = ""
+    who: str = ""
+    display_name: str = ""
+
+    @property
+    def is_verified(self) -> bool:
+        """Whether the credential proves the name."""
+        return bool(self.credential) and self.credential not in _SELF_DECLARED
+
+
+_NOBODY: Final = Actor()
+_CURRENT: Final = ContextVar("actor", default=_NOBODY)
 
 
 @contextmanager
-def use_credential(credential: str) -> Iterator[None]:
-    """Set the current credential for the duration of the block."""
-    reset = _CURRENT.set(credential)
+def use_actor(actor: Actor) -> Iterator[None]:
+    """Set the current actor for the duration of the block."""
+    reset = _CURRENT.set(actor)
     try:
         yield
     finally:
         _CURRENT.reset(reset)
 
 
+def use_credential(credential: str) -> AbstractContextManager[None]:
+    """Act as the holder of a credential for the duration of the block."""
+    name = credential.removeprefix(CONSOLE_TOKEN) if credential.startswith(CONSOLE_TOKEN) else ""
+    return use_actor(Actor(credential, name))
+
+
+def get_actor() -> Actor:
+    """Return the current actor, whose fields are empty in a background task."""
+    return _CURRENT.get()
+
+
 def get_credential() -> str:
     """Return the current credential's label, or an empty string in a background task."""
-    return _CURRENT.get()
+    return get_actor().credential
 
 
 def get_token_name() -> str:
     """Return the name of the console token in use, or an empty string for any other credential."""
-    credential = get_credential()
-    return credential.removeprefix(CONSOLE_TOKEN) if credential.startswith(CONSOLE_TOKEN) else ""
+    return get_actor().who if get_credential().startswith(CONSOLE_TOKEN) else ""
+
+
+def get_display_name(who: str) -> str:
+    """Return the display name of ``who`` if they made the current request, otherwise an empty string."""
+    actor = get_actor()
+    return actor.display_name if actor.who == who else ""
 
 
 def list_shared_tokens(value: str) -> list[str]:
@@ -58,16 +91,15 @@ def list_shared_tokens(value: str) -> list[str]:
 
 
 def get_relay_headers(relay_key: str) -> dict[str, str]:
-    """Return the headers that propagate the current request's context to another service."""
-    credential, request = get_credential(), get_request()
-    is_verified = credential and credential not in _SELF_DECLARED
-    headers = {
-        RELAY_HEADER: "console" if is_verified else "",
-        RELAY_KEY_HEADER: relay_key if is_verified else "",
-        REQUEST_HEADER: request.id,
-        WHO_HEADER: quote(request.who),
-    }
-    return {name: value for name, value in headers.items() if value}
+    """Return the headers that pass the current actor on to another service."""
+    actor = get_actor()
+    values = {CREDENTIAL_HEADER: actor.credential, WHO_HEADER: actor.who, NAME_HEADER: actor.display_name}
+    return {RELAY_KEY_HEADER: relay_key} | {name: quote(value, errors="replace") for name, value in values.items()}
+
+
+def read_relay_headers(headers: Mapping[str, str]) -> Actor:
+    """Return the actor that another service has passed on."""
+    return Actor(*(unquote(headers.get(name, "")) for name in (CREDENTIAL_HEADER, WHO_HEADER, NAME_HEADER)))
 
 
 class CredentialFields(TypedDict):

@@ -26,19 +26,16 @@ _PATH_PARAMETER: Final = re.compile(r"\{(\w+)(?::path)?\}")
 class Audit:
     """Describes how an operation is recorded in the audit trail.
 
-    Templates can refer to path parameters and request fields. The subject contains only IDs. If it renders as empty,
-    the keyed hashes of ``people`` are used instead, with ``default`` as the final fallback.
+    Templates can refer to path parameters and request fields, but never to those that name a person: an entry's people
+    come from the lookup and the response. A read without an ``Audit`` is recorded too, whenever it returns people.
     """
 
     action: str
     subject: str = ""
-    people: tuple[str, ...] = ()
-    """The parameters that hold person IDs."""
-    default: str = ""
     only_if: str = ""
     """The name of a flag that exposes personal data. If given, only requests with that flag set are audited."""
-    stored_by_handler: bool = False
-    """Whether the handler writes the entry in the action's transaction, leaving only failures to be recorded."""
+    is_view: bool = False
+    """Whether a POST only reads."""
 
     def applies_to(self, values: Mapping[str, Any]) -> bool:
         """Whether a request with these parameters is audited."""
@@ -79,6 +76,11 @@ class Operation(Generic[Fields, Result_co]):
         """Whether someone has to answer for it, so that it is refused to the shared token."""
         is_offered = self.right is not Right.INTERNAL
         return self.method == "POST" and (is_offered or self.is_relayed_decision) and not self.is_routine
+
+    @property
+    def is_view(self) -> bool:
+        """Whether it is audited as a view, by whoever shows its response, and not as an action."""
+        return self.method == "GET" or self.audit is None or self.audit.is_view
 
     @property
     def timeout_seconds(self) -> float:

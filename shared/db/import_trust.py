@@ -8,6 +8,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from shared.audit.entry import STATE_HISTORIES
 from shared.common.transient_errors import get_sqlstate
 from shared.db.export_trust import JSON_LINES, JSON_NULLS, TrustTable, get_driver, list_trust_tables
 from shared.db.releases import SERVICES, SETTINGS
@@ -16,10 +17,10 @@ from shared.errors import ConfigurationError
 ReadTable = Callable[[str], AsyncIterator[bytes]]
 """Yields the named table's lines of JSON, in pieces of any size."""
 
-AUDIT_TABLES: Final = ("console.deeds", "console.actions")
-"""Append-only. An import adds the entries that they lack, so it cannot hide what was done since the export."""
+AUDIT_TABLE: Final = "settings.audit"
+"""Append-only. An import adds the entries that it lacks, so it cannot hide what was done since the export."""
 
-_HASH_KEYS: Final = "console.staff_keys"
+_HASH_KEYS: Final = "settings.staff_keys"
 """A key that was created since the export stays, because audit entries name people by it."""
 
 _BAD_DATA_SQLSTATES: Final = ("22", "23")
@@ -35,12 +36,14 @@ class StoredTrust:
 
 
 async def describe_stored(connection: AsyncConnection, vpd: str) -> StoredTrust:
-    """Count a trust's rows. The console's alone count as none, because merely pausing a trust leaves some."""
+    """Count a trust's rows. The console's and the trail's count as none, because merely pausing a trust leaves some."""
     counts = {}
     for table in await _list_imported_tables(connection):
         query = text(f"SELECT count(*) FROM {table.name} WHERE vpd = :vpd")
         counts[table.label] = await connection.scalar(query, {"vpd": vpd})
-    has_data = any(count for name, count in counts.items() if not name.startswith("console."))
+    has_data = any(
+        count for name, count in counts.items() if not name.startswith(("console.", AUDIT_TABLE, _HASH_KEYS))
+    )
     last_file_at = await connection.scalar(_LAST_FILE, {"vpd": vpd})
     return StoredTrust(sum(counts.values()) if has_data else 0, counts["people.people"], last_file_at)
 
@@ -75,9 +78,11 @@ async def replace_rows(connection: AsyncConnection, vpd: str, counts: Mapping[st
         await connection.execute(text(f"DELETE FROM {service}.outbox WHERE vpd = :vpd"), {"vpd": vpd})
     for table in await _list_imported_tables(connection):
         count = counts[table.label]
-        is_kept = table.name in AUDIT_TABLES or (table.name == _HASH_KEYS and not count)
+        is_kept = table.name == AUDIT_TABLE or (table.name == _HASH_KEYS and not count)
         if not is_kept:
             await connection.execute(text(f"DELETE FROM {table.name} WHERE vpd = :vpd"), {"vpd": vpd})
+        if table.name == AUDIT_TABLE:
+            await connection.execute(_UNFILE_ENTRIES, {"vpd": vpd, "histories": list(STATE_HISTORIES)})
         if not count:
             continue
         try:
@@ -108,18 +113,18 @@ async def _load_table(connection: AsyncConnection, table: TrustTable, vpd: str, 
         raise _build_misfit_error(table.label)
     for column in table.identity_columns:
         await connection.execute(_ADVANCE_SEQUENCE, {"table": table.name, "column": column})
-    if table.name in AUDIT_TABLES:
-        await _merge_audit_entries(connection, table, vpd)
+    if table.name == AUDIT_TABLE:
+        await _merge_audit_entries(connection, vpd)
     values = ", ".join(_build_value(table, column) for column in table.columns)
     statement = _INSERT.format(table=table.name, values=values)
     await connection.execute(text(statement), {"apart": [*table.binary_columns, *table.json_columns]})
 
 
-async def _merge_audit_entries(connection: AsyncConnection, table: TrustTable, vpd: str) -> None:
+async def _merge_audit_entries(connection: AsyncConnection, vpd: str) -> None:
     """Leave only new entries to insert. Two homes may have given the same number to different ones."""
     await connection.execute(text("ANALYZE pg_temp.imported"))
-    for statement in (_KEEP_ERASED_REASONS, _SKIP_KNOWN_ENTRIES, _RENUMBER_ENTRIES):
-        await connection.execute(text(statement.format(table=table.name)), {"vpd": vpd})
+    for statement in (_KEEP_ERASED_TEXTS, _FILE_KNOWN_ENTRIES, _SKIP_KNOWN_ENTRIES, _RENUMBER_ENTRIES):
+        await connection.execute(text(statement), {"vpd": vpd})
 
 
 def _build_value(table: TrustTable, column: str) -> str:
@@ -160,14 +165,31 @@ INSERT INTO {table} OVERRIDING SYSTEM VALUE SELECT {values}
 FROM pg_temp.imported i, jsonb_populate_record(CAST(NULL AS {table}), i.line - CAST(:apart AS text[])) r
 """
 
-_IS_SAME_ENTRY: Final = "t.vpd = :vpd AND to_jsonb(t.*) - 'id' - 'why' = i.line - 'id' - 'why'"
-_KEEP_ERASED_REASONS: Final = f"""
-UPDATE {{table}} t SET why = '[erased]' FROM pg_temp.imported i WHERE {_IS_SAME_ENTRY} AND i.line ->> 'why' = '[erased]'
+_UNFILE_ENTRIES: Final = text("""
+UPDATE settings.audit SET history = '', key = '', verb = '', details = '{}'
+WHERE vpd = :vpd AND history = ANY(CAST(:histories AS text[]))
+""")
+"""The services' rules read these histories, so they must fit the imported state. The entries themselves stay."""
+
+_EXPORTED: Final = "pg_temp.imported i, jsonb_populate_record(CAST(NULL AS settings.audit), i.line) e"
+_IS_SAME_ENTRY: Final = """t.vpd = :vpd AND (t.at, t.who, t.action, t.outcome, t.subject, t.people)
+    = (e.at, e.who, e.action, e.outcome, e.subject, e.people)"""
+_KEEP_ERASED_TEXTS: Final = f"""
+UPDATE settings.audit t SET why = e.why FROM {_EXPORTED}
+WHERE {_IS_SAME_ENTRY} AND strpos(e.why, '[erased]') > 0 AND strpos(t.why, '[erased]') = 0
 """
-_SKIP_KNOWN_ENTRIES: Final = f"DELETE FROM pg_temp.imported i USING {{table}} t WHERE {_IS_SAME_ENTRY}"
+_FILE_KNOWN_ENTRIES: Final = f"""
+UPDATE settings.audit t SET history = e.history, key = e.key, verb = e.verb, details = e.details FROM {_EXPORTED}
+WHERE {_IS_SAME_ENTRY} AND t.history <> e.history
+"""
+_SKIP_KNOWN_ENTRIES: Final = f"""
+DELETE FROM pg_temp.imported WHERE line -> 'id' IN (
+    SELECT i.line -> 'id' FROM {_EXPORTED}, settings.audit t WHERE {_IS_SAME_ENTRY})
+"""
 _RENUMBER_ENTRIES: Final = """
 UPDATE pg_temp.imported i SET line = i.line || jsonb_build_object('id', n.new_id) FROM (
-    SELECT CAST(line ->> 'id' AS bigint) AS id, nextval(pg_get_serial_sequence('{table}', 'id')) AS new_id
-    FROM pg_temp.imported WHERE EXISTS (SELECT FROM {table} WHERE vpd = :vpd) ORDER BY 1) n
+    SELECT id, nextval(pg_get_serial_sequence('settings.audit', 'id')) AS new_id
+    FROM (SELECT CAST(line ->> 'id' AS bigint) AS id FROM pg_temp.imported ORDER BY 1) sorted
+    WHERE EXISTS (SELECT FROM settings.audit WHERE vpd = :vpd)) n
 WHERE CAST(i.line ->> 'id' AS bigint) = n.id
 """

@@ -14,9 +14,8 @@ EVENTS: Final = "bridge.events"
 OUTCOMES: Final = "bridge.outcomes"
 DEAD: Final = "bridge.dead"
 BUNDLES: Final = "esr.bundles"
-AUDIT: Final = "bridge.audit"
 
-EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES, AUDIT)
+EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES)
 
 INSTALLATION: Final = "bridge.installation"
 """An unused exchange that records which installation the virtual host belongs to."""
@@ -175,7 +174,6 @@ QUEUES: Final = (
     ),
     Queue("ingest.outcomes", _bind(OUTCOMES, "#")),
     Queue("console.outcomes", _bind(OUTCOMES, "#")),
-    Queue("console.audit", _bind(AUDIT, "#")),
 )
 
 

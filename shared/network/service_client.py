@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import cache
 from typing import Any, Final, ParamSpec, Self, TypeVar
 from urllib.parse import quote
@@ -10,7 +11,8 @@ import httpx2
 from pydantic import ValidationError
 from pydantic_core import to_jsonable_python
 
-from shared.common.credentials import WHO_HEADER, get_relay_headers, list_shared_tokens
+from shared.audit.scope import describe_call, get_scope
+from shared.common.credentials import AUDITED_HEADER, WHO_HEADER, get_relay_headers, list_shared_tokens
 from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
 from shared.contracts.personal import withhold_people
 from shared.errors import BridgeError
@@ -24,6 +26,7 @@ Connect = Callable[[str], httpx2.AsyncClient]
 """Returns the HTTP client for the service with that name."""
 
 _REFUSAL_STATUSES: Final = frozenset({400, 409, 413, 422})
+_PROXY_STATUSES: Final = frozenset({502, 504})
 _ERROR_CODE: Final = re.compile(r"^[A-Z_]+: ")
 _NO_REASON: Final = "The service did not give a reason."
 
@@ -64,8 +67,10 @@ class ServiceClient:
     Requests are checked by mypy and validated by the service, so a user's invalid input raises RefusedError.
     """
 
-    def __init__(self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0, relay_key: str = "") -> None:
-        """Create a client. ``who`` is the name audited for requests that have no body, such as a reveal."""
+    def __init__(
+        self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0, relay_key: str | None = None
+    ) -> None:
+        """Create a client. A command gives ``who`` for requests that have no body, and a service its ``relay_key``."""
         self._connect = cache(connect)
         self._who = who
         self._relay_key = relay_key
@@ -78,7 +83,7 @@ class ServiceClient:
         token: str,
         who: str = "",
         min_timeout_seconds: float = 0.0,
-        relay_key: str = "",
+        relay_key: str | None = None,
     ) -> Self:
         """Create an HTTP client from either a single URL for all operations or one URL per service."""
 
@@ -91,7 +96,9 @@ class ServiceClient:
 
     async def call(self, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs) -> Result:
         """Call an operation with the fields of its request model. Raises ServiceError."""
-        return _parse(operation, await self.send(operation, fields))
+        result = _parse(operation, await self.send(operation, fields, is_parsed=True))
+        get_scope().add_response(operation, fields, result)
+        return result
 
     async def upload(
         self, operation: Operation[Fields, Result], content: bytes, /, *_: Fields.args, **fields: Fields.kwargs
@@ -104,7 +111,12 @@ class ServiceClient:
         return (await self.send(operation, fields)).content
 
     async def send(
-        self, operation: AnyOperation, fields: Mapping[str, object], content: bytes | None = None
+        self,
+        operation: AnyOperation,
+        fields: Mapping[str, object],
+        content: bytes | None = None,
+        *,
+        is_parsed: bool = False,
     ) -> httpx2.Response:
         """Send a request and return its successful response. Raises ServiceError."""
         values, service = to_jsonable_python(fields), operation.service
@@ -116,14 +128,33 @@ class ServiceClient:
                 params=None if has_json_body else {name: value for name, value in values.items() if value is not None},
                 json=values if has_json_body else None,
                 content=content,
-                headers=get_relay_headers(self._relay_key) | ({WHO_HEADER: quote(self._who)} if self._who else {}),
+                headers=self._build_headers(operation, is_parsed=is_parsed),
                 timeout=max(operation.timeout_seconds, self._min_timeout_seconds),
             )
         except (httpx2.HTTPError, OSError) as error:
+            _note_no_answer(operation, values)
             raise ServiceUnavailableError(f"{service} did not respond ({describe_failure(error)})", service) from error
+        if response.status_code in _PROXY_STATUSES:
+            _note_no_answer(operation, values)
         if not response.is_success:
             raise _create_error(service, response)
         return response
+
+    def _build_headers(self, operation: AnyOperation, *, is_parsed: bool) -> dict[str, str]:
+        if self._relay_key is None:
+            return {WHO_HEADER: quote(self._who)} if self._who else {}
+        # Data leaves where it is shown, and an action that spans several services is one entry.
+        is_audited_here = is_parsed if operation.is_view else get_scope().is_action
+        return get_relay_headers(self._relay_key) | ({AUDITED_HEADER: "yes"} if is_audited_here else {})
+
+
+def _note_no_answer(operation: AnyOperation, values: Mapping[str, object]) -> None:
+    scope = get_scope()
+    if operation.is_view or scope.is_action:
+        return
+    values = {"service": operation.service, **values, **operation.path_parameters}
+    if entry := describe_call(operation, values, scope.vpd, scope.who):
+        scope.unanswered.append(replace(entry, outcome="no answer", person_ids=tuple(scope.person_ids)))
 
 
 def _parse(operation: Operation[..., Result], response: httpx2.Response) -> Result:

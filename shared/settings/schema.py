@@ -1,4 +1,4 @@
-"""The tables that all services share: the configuration, the register of erased people, and the marks."""
+"""The tables that all services share: the configuration, the erased people, the marks and the audit trail."""
 
 from typing import Final
 
@@ -19,6 +19,8 @@ from sqlalchemy import (
     text,
 )
 from sqlalchemy.dialects.postgresql import JSONB
+
+from shared.audit import schema as audit
 
 SCHEMA: Final = "settings"
 METADATA: Final = MetaData(schema=SCHEMA)
@@ -137,3 +139,6 @@ MARKS: Final = Table(
     Column("expires_at", DateTime(timezone=True), comment="on the database's clock; none in a folder"),
 )
 """How far each service's work is complete; see ``shared.platform.progress``."""
+
+for _table in audit.METADATA.tables.values():
+    _table.to_metadata(METADATA)

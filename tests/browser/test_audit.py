@@ -9,6 +9,7 @@ from services.console.dead_letters.search import Search, Selection
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.console.web.rig import ConsoleRig
+from tests.support.audit import add_entry
 from tests.support.keyboard import press, tab_to, type_in
 
 AUDIT = "/trusts/991/audit"
@@ -21,8 +22,14 @@ async def seed_audit_events(site: ConsoleRig) -> None:
     operator = DeadLetterCommands(site.site.work, "busy-operator")
     await operator.assign("991", Selection(search=Search()), "person-2", "his ward")
     await operator.edit("991", "letter-1", {"last_name": "Mended"}, "typing error")
-    await site.site.sessions.record_audit(
-        "991", "looks-at-things", "revealed", subject="letter-1", column="last_name", why="a caller asks"
+    await add_entry(
+        site.site.work.engine,
+        "991",
+        "looks-at-things",
+        "revealed",
+        subject="letter-1",
+        columns=["last_name"],
+        why="a caller asks",
     )
 
 

@@ -54,7 +54,7 @@ def test_leaver_is_erased_from_every_service_and_readmitted(
         expect(page.get_by_role("heading", level=1)).to_contain_text("The person has been erased")
         assert trust.run(search_tables(database, ERASED)) == {}
         assert "people.facts" in trust.run(search_tables(database, KEPT))
-        assert trust.run(search_tables(database, ["request 17"])).keys() == {"console.deeds"}
+        assert trust.run(search_tables(database, ["request 17"])).keys() == {"settings.audit"}
 
         page.get_by_role("link", name="Find another person").click()
         page.get_by_label("Name, email address or number").fill("10")

@@ -137,7 +137,7 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
         )
     await client.call(dead_letters.ADD_NOTE.at(VPD), ids=[letter], who="a test", why="rang Zebedee")
     assert (await client.call(people.FIND_PEOPLE.at(VPD), text="Quillfeather")).people
-    assert {"console.dead_letters", "console.edits", "console.actions"} <= (
+    assert {"console.dead_letters", "console.edits", "settings.audit"} <= (
         await search_tables(trust.url, VALUES)
     ).keys()
     earlier = [message for message in trust.messages if message.exchange in (EVENTS, RECORDS)]
@@ -179,7 +179,7 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
         assert sum(counts.values()) == records
         assert not [fate for fate, count in counts.items() if count and int(fate) >> 4 == 4]  # none is parked
     assert await trust.query("SELECT count(*) FROM outbound.waiting") == [0]
-    assert await trust.query("SELECT why FROM console.deeds WHERE deed = 'people: erase'") == ["a test"] * 2
+    assert await trust.query("SELECT why FROM settings.audit WHERE action = 'people: erase'") == ["a test"] * 2
 
     # A rehire overtakes an erasure that has begun, and cancels one that has not.
     await trust.erase(RECENT)
@@ -232,7 +232,7 @@ async def test_retention_removes_what_its_preview_counts(trust):
     await client.call(dead_letters.DISCARD_LETTER.at(VPD, other), **REASON)
     await trust.deliver([("ASD", {"assignment_id": str(APPLICANT + 40_000_000)})])
     await trust.query(
-        'INSERT INTO console.deeds (vpd, at, who, deed, subject, "column", why) '
+        "INSERT INTO settings.audit (vpd, at, who, action, subject, key, why) "
         f"SELECT vpd, '2001-01-01', 'old', '', '', '', '' FROM unnest(ARRAY['{VPD}', '992', '']) AS vpd"
     )
     # The leavers' period ends today, but the bridge has only just learnt of them.
@@ -253,16 +253,16 @@ async def test_retention_removes_what_its_preview_counts(trust):
     assert json.loads(result) == expected
     assert await trust.list_people() == set(map(str, (STAYS, OLD_RECORD, RECENT, FAILED)))
     assert await search_tables(trust.url, [*VALUES, "Vantongeren", "A5551234"]) == {}
-    assert await trust.query("SELECT vpd FROM console.deeds WHERE who = 'old'") == ["992"]
+    assert await trust.query("SELECT vpd FROM settings.audit WHERE who = 'old'") == ["992"]
 
     await client.call(console.START_FULL_RESYNC.at(VPD), **REASON)
     await trust.bridge.until_idle()
     assert await trust.query("SELECT type FROM console.dead_letters") == ["competency_element.upsert"]
 
     allow = "SELECT set_config('esrbridge.erasing', 'on', true)"
-    for change in ("DELETE FROM console.deeds", "UPDATE console.deeds SET who = 'x', why = '[erased]'"):
+    for change in ("DELETE FROM settings.audit", "UPDATE settings.audit SET who = 'x', why = '[erased]'"):
         with pytest.raises(asyncpg.PostgresError, match="added to only"):
-            await trust.query(f"{change} WHERE deed = 'people: erase' AND ({allow}) = 'on'")
+            await trust.query(f"{change} WHERE action = 'people: erase' AND ({allow}) = 'on'")
 
 
 @pytest.mark.parametrize("trust", [{"retention": {"leavers_days": 2190, "max_erasures": 1}}], indirect=True)

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from sqlalchemy import select
 
-from services.console.schema import AUDIT_EVENTS
+from shared.audit.schema import AUDIT
 from tests.e2e import story
 from tests.e2e.trusts import (
     open_folder,
@@ -85,9 +85,9 @@ def list_trained_today(folder: Path, vpd: str) -> set[str]:
 
 
 async def list_audits(building: TwoTrustBridge, subject: str) -> list[tuple[str, str]]:
-    query = select(AUDIT_EVENTS.c.vpd, AUDIT_EVENTS.c.deed).where(AUDIT_EVENTS.c.deed.startswith(subject))
+    query = select(AUDIT.c.vpd, AUDIT.c.action).where(AUDIT.c.action.startswith(subject))
     async with building.bridge.components["console"].work.engine.connect() as connection:
-        return sorted((row.vpd, row.deed) for row in await connection.execute(query))
+        return sorted((row.vpd, row.action) for row in await connection.execute(query))
 
 
 async def test_only_the_person_concerned_crosses_and_only_under_a_mutual_agreement(tmp_path: Path) -> None:

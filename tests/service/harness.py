@@ -14,7 +14,7 @@ import uvicorn
 from fastapi import FastAPI
 from sqlalchemy.engine import make_url
 
-from shared.common.credentials import RELAY_HEADER, RELAY_KEY_HEADER
+from shared.common.credentials import CREDENTIAL_HEADER, RELAY_KEY_HEADER, SIGN_IN
 from shared.common.structured_logging import configure_logging
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
@@ -97,7 +97,7 @@ async def running(
         config = BridgeConfig(trusts=tuple(build_trust_config(vpd=vpd) for vpd in TRUSTS), console=console)
     with patch("shared.platform.service.runtime.StaticConfigSource", _create_static_source):
         app = make_app(service, import_module(f"services.{service}.main").build, settings, config)
-    vouched = bearer(token) | {RELAY_HEADER: "console", RELAY_KEY_HEADER: RELAY_KEY}
+    vouched = bearer(token) | {CREDENTIAL_HEADER: SIGN_IN, RELAY_KEY_HEADER: RELAY_KEY}
     if service == "console":
         vouched = bearer(OPERATOR_TOKEN)
     transport = httpx2.ASGITransport(app, raise_app_exceptions=False)

@@ -6,12 +6,15 @@ import json
 
 import pytest
 
+from shared.audit.scope import AuditScope, use_scope
 from shared.common.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from shared.contracts.feeds.ingest import REQUEST_FULL_FILE
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import open_console_rig
-from tests.service.harness import TOKEN, bearer, running
+from tests.service.harness import RELAY_KEY, TOKEN, bearer, running
+from tests.support.audit import read_entries
 from tests.support.cli import run_cli
+from tests.support.tables import engine_of
 from tests.support.trust_settings import build_bridge_config, format_settings
 
 MACHINE_TOKEN = "a-machine-token-for-tests"
@@ -42,15 +45,16 @@ async def test_the_console_records_which_token_was_used(module_database, passwor
     assert "token:anna" in page.text
 
 
-@pytest.mark.parametrize(
-    ("credential", "recorded"), [(SIGN_IN, "shared-token-via-console"), (SHARED_TOKEN, "shared-token")]
-)
-async def test_a_service_records_whether_the_console_verified_the_name(serve, credential, recorded):
+@pytest.mark.parametrize(("relay_key", "recorded"), [(RELAY_KEY, SIGN_IN), ("a guess", SHARED_TOKEN)])
+async def test_a_service_believes_only_another_service_about_the_caller(serve, module_database, relay_key, recorded):
     async with serve("ingest") as ingest:
-        with use_credential(credential):
-            await ServiceClient(lambda _: ingest.client).call(REQUEST_FULL_FILE.at("991"), who="anna", why="x")
-        [request] = (await ingest.client.get("/v1/trusts/991/snapshot-requests")).json()
-    assert (request["who"], request["credential"], request["self_declared"]) == ("anna", recorded, True)
+        scope = AuditScope("991", "anna", "", is_action=relay_key != RELAY_KEY)
+        client = ServiceClient(lambda _: ingest.client, relay_key=relay_key)
+        with use_credential(SIGN_IN), use_scope(scope):
+            await client.call(REQUEST_FULL_FILE.at("991"), who="anna", why="x")
+    async with engine_of(module_database) as engine:
+        entry = (await read_entries(engine))[-1]
+    assert (entry.who, entry.action, entry.credential) == ("anna", "files: request", recorded)
 
 
 @pytest.mark.usefixtures("reused_database")

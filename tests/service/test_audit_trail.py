@@ -13,11 +13,10 @@ import pytest
 from esrbridge.console import create_console_app
 from esrbridge.embedded import open_bridge
 from esrbridge.local_client import create_local_client
-from services.console import store
-from services.console.search_hashes import hash_staff_number
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
+from shared.audit.hashes import get_staff_key, hash_person_id
 from shared.common.clock import FixedClock
 from shared.common.credentials import FOLDER, use_credential
 from shared.contracts.administration import common, console
@@ -25,7 +24,6 @@ from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts
 from shared.contracts.staff import people
 from shared.network.service_client import ServiceError
-from shared.platform.service.in_process import connect_in_process
 from tests.service.console.web.rig import NOON
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
@@ -62,7 +60,7 @@ def test_a_declaration_names_only_parameters_of_its_operation(name):
     audit = operation.audit
     in_templates = {field for _, field, _, _ in Formatter().parse(audit.action + audit.subject) if field}
     known = {"service", *operation.request.model_fields, *re.findall(r"\{(\w+)", operation.path)}
-    assert {*in_templates, *audit.people, audit.only_if} - {""} <= known
+    assert {*in_templates, audit.only_if} - {""} <= known
     assert "person_id" not in in_templates
 
 
@@ -99,11 +97,11 @@ async def test_calls_to_services_appear_once_even_if_the_process_ends_first(tmp_
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         await bridge.until_idle()
         async with bridge.readers["console"].trust("991") as connection:
-            person = hash_staff_number(await store.get_staff_key(connection, "991"), "991", "1000001")
+            person = hash_person_id(await get_staff_key(connection, "991"), "991", "1000001")
         assert await download_trail(browser, "who", "deed", "about", "why", "credential", "outcome") == [
             ("anna", "files: request", "full file", "ticket 7", "folder", "done"),
-            ("zoë", "revealed duplicates", "open", "", "folder", "done"),
-            ("zoë", "revealed a person's file", person, "", "folder", "done"),
+            ("zoë", "revealed duplicates (nothing found)", "open", "", "folder", "nothing found"),
+            ("zoë", "revealed a person's file (nothing found)", person, "", "folder", "nothing found"),
             ("anna", "nights: run (refused)", "no-step 2026-03-04", "ticket 7", "folder", "refused"),
             ("anna", "lms: try again", "lms", "ticket 7", "folder", "done"),
             ("anna", "unacknowledge (refused)", "file-late", "ticket 7", "folder", "refused"),
@@ -134,33 +132,11 @@ async def test_the_action_filter_matches_part_of_the_name_that_the_page_shows(tm
 
         async def list_actions(text):
             page = await browser.get("/trusts/991/audit", params={"deed": text})
-            return sorted(re.findall(r">(Revealed \w+|Resync|Tell again)<", page.text))
+            return sorted(re.findall(r">(Revealed \w+|Resync)[< ]", page.text))
 
         assert await list_actions("Revealed") == ["Revealed duplicates", "Revealed matches"]
-        assert await list_actions("resync") == await list_actions("tell again") == ["Resync"]
+        assert await list_actions("resync") == ["Resync"]
         assert await list_actions("%") == []
-
-
-@pytest.mark.usefixtures("reused_database")
-async def test_an_entry_that_is_delivered_twice_is_stored_once(tmp_path):
-    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
-        await create_local_client(bridge).call(ingest.REQUEST_FULL_FILE.at("991"), **REASON)
-        outbox = bridge.components["ingest"].work.outbox
-        await outbox.sweep(age=0)
-        await outbox.reopen()
-        await bridge.until_idle()
-        assert await download_trail(browser, "deed") == [("files: request",)]
-
-
-@pytest.mark.usefixtures("reused_database")
-async def test_claiming_to_be_the_console_hides_nothing(tmp_path):
-    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
-        headers = {"Esrbridge-Via": "console", "Esrbridge-Request": "made-up", "Esrbridge-Who": "a%00b"}
-        service = connect_in_process(bridge.components["people"], bridge.readers["people"], CONFIG.trusts)
-        for _ in range(2):
-            await service.get("/v1/trusts/991/duplicates?reveal=true", headers=headers)
-        await bridge.until_idle()
-        assert await download_trail(browser, "who", "deed") == [("a\ufffdb", "revealed duplicates")] * 2
 
 
 def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_path):
@@ -198,4 +174,3 @@ def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_
         ):
             assert list_actions(option) == []
         assert "page cursor" in run("--after", "yesterday", code=2).stderr
-        assert "not both" in run("--person", "1", "--about", "x", code=2).stderr

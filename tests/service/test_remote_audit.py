@@ -5,8 +5,8 @@ import json
 import pytest
 from sqlalchemy import insert, select
 
-from services.console.schema import AUDIT_EVENTS
 from services.people.schema import PEOPLE
+from shared.audit.schema import AUDIT
 from shared.db.engine import make_engine
 from tests.service.harness import listening
 from tests.support.waiting import eventually
@@ -28,7 +28,7 @@ async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkey
 
     async def read_audit():
         async with engine.connect() as connection:
-            return [(entry.vpd, entry.who, entry.deed) for entry in await connection.execute(select(AUDIT_EVENTS))]
+            return [(entry.vpd, entry.who, entry.action) for entry in await connection.execute(select(AUDIT))]
 
     async with serve("console"), serve("people") as people, listening(people) as address:
         monkeypatch.setenv("LOGNAME", "kim")

@@ -94,7 +94,9 @@ async def test_a_batch_is_recorded_under_the_token_that_sent_it(start, module_da
         assert (await ingest.anonymous.get(sent.json()["status_url"], headers=bearer(OTHER))).status_code == 403
     engine = make_engine(module_database, name="test")
     async with engine.connect() as connection:
-        rows = await connection.exec_driver_sql("SELECT who FROM ingest.actions WHERE action = 'send' ORDER BY id")
+        rows = await connection.exec_driver_sql(
+            "SELECT who FROM settings.audit WHERE action = 'files: send' ORDER BY id"
+        )
     await engine.dispose()
     assert rows.scalars().all() == ["sender:lms-0", "shared-token"]
 

@@ -32,7 +32,7 @@ METADATA: Final[dict[str, MetaData]] = {
 TABLES: Final[list[tuple[str, Table]]] = [
     (service, table) for service in SERVICES for table in METADATA[service].sorted_tables
 ]
-APPEND_ONLY_TABLES: Final = {"console.actions", "console.deeds", "console.edits"}
+APPEND_ONLY_TABLES: Final = {"console.edits"}
 
 
 @asynccontextmanager

@@ -7,10 +7,13 @@ from dataclasses import dataclass
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Any, Final
 
-from sqlalchemy import Row, Table, func, insert, select, update
+from sqlalchemy import Row, Table, Text, cast, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import schema
+from shared.audit.entry import Entry, Filing, HistoryName
+from shared.audit.schema import AUDIT
+from shared.audit.trail import in_history, record
 from shared.common.clock import find_day_end
 from shared.common.credentials import describe_credential
 from shared.db.bulk import build_bulk_insert
@@ -23,6 +26,9 @@ VersionRow = Row[Any]
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: what is in ``bridge.yaml``."""
+
+ANSWERS: Final = ("ended", "wrong")
+"""What can be said of a mapping that was replaced."""
 
 SCHEDULED_FOR: Final = "scheduled for "
 """With an ISO date, the reason recorded when a scheduled version begins, which may be days after that date."""
@@ -43,12 +49,12 @@ class ActiveVersion:
 
 
 class VersionStore:
-    """The three tables that hold one kind of versioned content."""
+    """The two tables that hold one kind of versioned content, and its history in the audit trail."""
 
-    def __init__(self, versions: Table, state: Table, actions: Table) -> None:
+    def __init__(self, versions: Table, state: Table, history: HistoryName) -> None:
         self._versions = versions
         self._state = state
-        self._actions = actions
+        self._history = history
         self.has_due = has_rows(state.fullname, "next_on <= :today")
         """The SQL condition that a scheduled version should begin."""
         self._ensure_state = build_bulk_insert(
@@ -72,21 +78,21 @@ class VersionStore:
 
     async def find_past_version(self, connection: AsyncConnection, vpd: str, day: date) -> int:
         """Return the version in force at the end of ``day``, which is the one that the first later change replaced."""
-        actions, versions = self._actions.c, self._versions.c
+        versions = self._versions.c
+        is_version = (AUDIT.c.vpd == versions.vpd) & (AUDIT.c.key == cast(versions.version, Text))
         later = (
-            select(actions.action, actions.why, versions.version, versions.before, versions.state)
-            .join_from(
-                self._actions, self._versions, (actions.vpd == versions.vpd) & (actions.version == versions.version)
-            )
-            .where(actions.vpd == vpd, actions.at >= find_day_end(day), actions.action.in_(("apply", "begin", "undo")))
+            select(AUDIT.c.verb, AUDIT.c.why, versions.version, versions.before, versions.state)
+            .join_from(AUDIT, self._versions, is_version)
+            .where(in_history(vpd, self._history), AUDIT.c.decided_at >= find_day_end(day))
+            .where(AUDIT.c.verb.in_(("apply", "begin", "undo")))
         )
-        for row in await connection.execute(later.order_by(actions.id)):
-            if row.action == "undo" and row.state == "discarded":  # it was cancelled before it began
+        for row in await connection.execute(later.order_by(AUDIT.c.id)):
+            if row.verb == "undo" and row.state == "discarded":  # it was cancelled before it began
                 continue
             if row.before is None:  # the copy of bridge.yaml that is made when the first mappings are applied
                 return int(row.version)
-            began_late = row.action == "begin" and row.why.removeprefix(SCHEDULED_FOR) <= day.isoformat()
-            return int(row.version if row.action == "undo" or began_late else row.before)
+            began_late = row.verb == "begin" and row.why.removeprefix(SCHEDULED_FOR) <= day.isoformat()
+            return int(row.version if row.verb == "undo" or began_late else row.before)
         return (await self.get_active(connection, vpd)).select_version(day)
 
     async def set_active(self, connection: AsyncConnection, vpd: str, active: ActiveVersion) -> None:
@@ -126,19 +132,22 @@ class VersionStore:
         self, connection: AsyncConnection, vpd: str, action: str, number: int, who: str, why: str, at: datetime
     ) -> None:
         """Record an action on a version in the audit history."""
-        row = {"vpd": vpd, "at": at, "who": who, "action": action, "version": number, "why": why}
-        await connection.execute(insert(self._actions).values(row))
+        filing = Filing(self._history, str(number), action, at)
+        name, subject = f"{self._history}: {action}", f"version {number}"
+        if action in ANSWERS:
+            name, subject = f"{self._history}: answer", f"question {number}: {action}"
+        await record(connection, Entry(vpd=vpd, who=who, action=name, subject=subject, why=why, filing=filing))
 
     async def list_history(self, connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[MappingAction]:
         """Return the audit history, newest first."""
         from shared.contracts.training.mappings import MappingAction  # noqa: PLC0415
 
-        query = select(self._actions).where(self._actions.c.vpd == vpd).order_by(self._actions.c.id.desc())
+        query = select(AUDIT).where(in_history(vpd, self._history)).order_by(AUDIT.c.id.desc())
         return [
             MappingAction(
-                at=row.at.replace(microsecond=0),
-                action=row.action,
-                version=row.version,
+                at=row.decided_at.replace(microsecond=0),
+                action=row.verb,
+                version=int(row.key),
                 who=row.who,
                 **describe_credential(row.credential),
                 why=row.why,
@@ -147,5 +156,5 @@ class VersionStore:
         ]
 
 
-MAPPINGS: Final = VersionStore(schema.MAPPING_VERSIONS, schema.MAPPING_STATE, schema.MAPPING_ACTIONS)
-REQUIREMENTS: Final = VersionStore(schema.REQUIREMENT_VERSIONS, schema.REQUIREMENT_STATE, schema.REQUIREMENT_ACTIONS)
+MAPPINGS: Final = VersionStore(schema.MAPPING_VERSIONS, schema.MAPPING_STATE, "mappings")
+REQUIREMENTS: Final = VersionStore(schema.REQUIREMENT_VERSIONS, schema.REQUIREMENT_STATE, "requirements")

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 import msgspec
 
-from services.console import audit, store
-from services.console.audit import DeadLetterAction
+from services.console import store
+from services.console.dead_letters.history import DeadLetterAction, record_actions
 from services.console.dead_letters.search import Selection, build_query
 from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, list_new_findings
 from services.console.domain import (
@@ -25,6 +25,8 @@ from services.console.domain import (
 from services.console.schema import LETTERS
 from services.console.search_hashes import compute_search_hashes
 from shared import records
+from shared.audit.hashes import get_or_create_staff_key
+from shared.audit.scope import note_hashes
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
 
@@ -146,14 +148,14 @@ class DeadLetterCommands:
         findings = list_new_findings(self._schemas.check(message), self._schemas.check(after))
         if findings:
             raise DeadLetterError(f"the edit was not saved: {_format_findings(findings)}")
-        key = await store.get_or_create_staff_key(uow.connection, row.vpd)
+        key = await get_or_create_staff_key(uow.connection, row.vpd)
         hashes = compute_search_hashes(key, after, self._schemas.get_key_columns(after))
         edit_columns = {"at": self._now, "who": self._who, "why": why, "columns": changed}
         await store.save_edit(uow.connection, row, after.body, hashes, **edit_columns)
         entry = DeadLetterAction(
             self._who, "edit", why, 0, tuple(changed), {"edits": row.edits}, {"edits": row.edits + 1}
         )
-        await audit.record_actions(uow.connection, row.vpd, self._now, [(row.id, entry)])
+        await record_actions(uow.connection, row.vpd, self._now, [(row.id, entry)])
         return changed
 
     async def _update_selected(
@@ -183,7 +185,7 @@ class DeadLetterCommands:
                     )
                     for letter_id, row in rows.items()
                 ]
-                await audit.record_actions(uow.connection, vpd, self._now, entries)
+                await record_actions(uow.connection, vpd, self._now, entries)
             done, last = done + len(rows), letters[-1]
         if not done:
             raise DeadLetterError(f"dead letter not found in trust {vpd}")
@@ -199,12 +201,13 @@ class DeadLetterCommands:
         after: Mapping[str, Any],
     ) -> None:
         entry = DeadLetterAction(self._who, action, why, before=before, after=after)
-        await audit.record_actions(uow.connection, row.vpd, self._now, [(row.id, entry)])
+        await record_actions(uow.connection, row.vpd, self._now, [(row.id, entry)])
 
     async def _lock_letter(self, uow: UnitOfWork, vpd: str, letter: str) -> store.AnyRow:
         row = await store.find_letter(uow.connection, vpd, letter, lock=True)
         if row is None:
             raise DeadLetterError(f"dead letter {letter} not found in trust {vpd}")
+        note_hashes(row.staff)
         return row
 
 

@@ -11,7 +11,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.dead_letters.repeats import close_repeats
 from services.console.dead_letters.validation import RecordValidator
 from services.console.search_hashes import SearchHashes, compute_search_hashes
-from services.console.store import add_staff_hashes, get_or_create_staff_key, make_cause
+from services.console.store import add_staff_hashes, make_cause
+from shared.audit.hashes import get_or_create_staff_key
 from shared.messaging.message import Message, derived_id
 
 _PACK: Final = msgspec.msgpack.Encoder()

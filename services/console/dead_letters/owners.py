@@ -8,6 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console import store
 from services.console.schema import LETTERS, STAFF
 from services.console.search_hashes import hash_person, list_record_numbers
+from shared.audit.hashes import get_staff_key
 from shared.codes import LmsCode
 from shared.common.person_numbers import Number, NumberKind, hash_number
 from shared.contracts.staff.lookup import HeldNumber, PersonNumbers
@@ -23,7 +24,7 @@ async def find_letters(
 
     A contested one has a person's ID or reference, but someone else's details.
     """
-    key = await store.get_staff_key(connection, vpd)
+    key = await get_staff_key(connection, vpd)
     hashes = [(person, hash_person(key, vpd, person)) for person in people]
     rows = await _list_indexed(connection, vpd, {value for _, own in hashes for value in own})
     return [
@@ -36,7 +37,7 @@ async def find_letters(
 
 async def find_owners(connection: AsyncConnection, vpd: str, numbers: Sequence[Number]) -> list[HeldNumber]:
     """Return whom the dead letters with these numbers are about. Someone without a person ID goes by the number."""
-    key = await store.get_staff_key(connection, vpd)
+    key = await get_staff_key(connection, vpd)
     by_hash = {hash_number(key, vpd, number): number for number in numbers}
     owners = []
     for row in await _list_indexed(connection, vpd, by_hash):

@@ -14,6 +14,7 @@ from services.console.dead_letters.owners import has_any_hash
 from services.console.domain import STATES, DeadLetterError
 from services.console.schema import LETTERS
 from services.console.search_hashes import hash_person
+from shared.audit.hashes import get_staff_key
 from shared.common.person_numbers import Number, NumberKind, hash_number
 from shared.contracts.choices import DeadLetterState
 from shared.contracts.staff.lookup import PersonNumbers
@@ -70,7 +71,7 @@ async def hash_for_search(reader: TrustReader, vpd: str, person: PersonNumbers) 
     someone else's, so it is in no export, but it is what an operator is looking for.
     """
     async with reader.trust(vpd) as connection:
-        key = await store.get_staff_key(connection, vpd)
+        key = await get_staff_key(connection, vpd)
     unprefixed = {Number(NumberKind.FOREIGN, number.value) for number in person.list_numbers()}
     return " ".join([*hash_person(key, vpd, person), *sorted(hash_number(key, vpd, number) for number in unprefixed)])
 

@@ -4,13 +4,9 @@ from collections.abc import Sequence
 from typing import Final
 
 import msgspec
-from sqlalchemy import select
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters.validation import RecordValidator, get_advice, get_meaning
-from services.console.schema import ACTIONS
-from shared.common.credentials import describe_credential
 from shared.contracts.administration import dead_letters as contract
 from shared.messaging.message import Message
 
@@ -80,34 +76,6 @@ def to_edit_history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal:
         )
         before = after
     return entries
-
-
-async def list_actions(
-    connection: AsyncConnection, vpd: str, *, letter: str = "", operation: int = 0, after: int = 0, limit: int = 100
-) -> list[contract.LetterAction]:
-    """Return the actions of a trust, a dead letter or an operation, oldest first, after number ``after``."""
-    query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.id > after)
-    if letter:
-        query = query.where(ACTIONS.c.letter == letter)
-    if operation:
-        query = query.where(ACTIONS.c.operation == operation)
-    rows = await connection.execute(query.order_by(ACTIONS.c.id).limit(limit))
-    return [
-        contract.LetterAction(
-            number=row.id,
-            letter=row.letter,
-            at=row.at,
-            who=row.who,
-            **describe_credential(row.credential),
-            action=row.action,
-            why=row.why,
-            columns=row.columns,
-            operation=row.operation,
-            before=row.before,
-            after=row.after,
-        )
-        for row in rows
-    ]
 
 
 def decode_fields(message: Message) -> dict[str, str]:

@@ -11,8 +11,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters.owners import find_letters, list_versions
-from services.console.schema import ACTIONS, AUDIT_EVENTS, EDITS, ITEMS, LETTERS, SCHEMA, STAFF
+from services.console.schema import EDITS, ITEMS, LETTERS, SCHEMA, STAFF
 from shared.accounting import MAX_REVISION, LineFate
+from shared.audit.entry import ERASED_TEXT
+from shared.audit.schema import AUDIT
 from shared.common.person_numbers import PersonId
 from shared.contracts.staff.lookup import PersonNumbers
 from shared.db.conditions import one_of
@@ -23,7 +25,6 @@ from shared.platform.erasure import register, rules
 from shared.platform.erasure.screening import ERASED_OUTCOME, apply_result, judge, read_message
 from shared.platform.subject_access import DataSubject
 
-ERASED_REASON: Final = "[erased]"
 """Replaces an operator's free text. The triggers of the audit tables allow no other change."""
 ALLOW_ERASING: Final = text("SELECT set_config('esrbridge.erasing', 'on', true)")
 
@@ -42,9 +43,8 @@ async def delete_letters(connection: AsyncConnection, vpd: str, letter_ids: Coll
     await connection.execute(ALLOW_ERASING)
     for table, column in ((EDITS, EDITS.c.letter), (STAFF, STAFF.c.letter), (LETTERS, LETTERS.c.id)):
         await connection.execute(delete(table).where(table.c.vpd == vpd, one_of(column, letter_ids)))
-    for table, column in ((ACTIONS, ACTIONS.c.letter), (AUDIT_EVENTS, AUDIT_EVENTS.c.subject)):
-        with_reason = update(table).where(table.c.vpd == vpd, one_of(column, letter_ids), table.c.why != "")
-        await connection.execute(with_reason.values(why=ERASED_REASON))
+    with_reason = update(AUDIT).where(AUDIT.c.vpd == vpd, one_of(AUDIT.c.subject, letter_ids), AUDIT.c.why != "")
+    await connection.execute(with_reason.values(why=ERASED_TEXT))
     awaited = update(ITEMS).where(ITEMS.c.vpd == vpd, one_of(ITEMS.c.letter, letter_ids), ITEMS.c.state == "sent")
     await connection.execute(awaited.values(state=ERASED_OUTCOME.group))
 

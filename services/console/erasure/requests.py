@@ -4,17 +4,16 @@ import asyncio
 import hashlib
 import json
 from collections.abc import Mapping, Sequence
-from datetime import UTC, date, datetime
+from datetime import date
 from typing import Final
-
-from sqlalchemy import insert
 
 from services.console import store
 from services.console.dead_letters import owners
 from services.console.erasure import dead_letters
 from services.console.peers import SERVICES
-from services.console.schema import AUDIT_EVENTS
-from services.console.search_hashes import hash_staff_number
+from shared.audit.entry import Entry
+from shared.audit.hashes import get_staff_key, hash_person_id
+from shared.audit.trail import record
 from shared.common.person_numbers import refer_to
 from shared.contracts.staff import erasure as contract
 from shared.contracts.staff.erasure import ErasureProgress, ErasureReport, PersonRecords, ServiceCheck
@@ -170,19 +169,14 @@ class ErasureRequests:
             await register.add(connection, vpd, tombstones, storage=self._is_embedded)
             letters = await owners.find_letters(connection, vpd, [person.numbers for person in people])
             await dead_letters.delete_letters(connection, vpd, [row.id for row in letters])
-            key = await store.get_or_create_staff_key(connection, vpd)
-            entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "deed": action, "column": "", "why": why}
-            for person_id in subject.person_ids:
-                await connection.execute(
-                    insert(AUDIT_EVENTS).values(entry | {"subject": hash_staff_number(key, vpd, person_id)})
-                )
+            await record(connection, Entry(vpd=vpd, who=who, action=action, why=why, person_ids=subject.person_ids))
 
     async def find_erased(self, vpd: str, person_hash: str) -> str:
         """Return the erased person ID that has this keyed hash; empty if there is none."""
         async with self._work.reading() as connection:
-            key = await store.get_staff_key(connection, vpd)
+            key = await get_staff_key(connection, vpd)
             person_ids = await register.list_erased(connection, vpd)
-        return next((erased for erased in person_ids if hash_staff_number(key, vpd, erased) == person_hash), "")
+        return next((erased for erased in person_ids if hash_person_id(key, vpd, erased) == person_hash), "")
 
     async def get_progress(self, vpd: str, person_id: str) -> ErasureProgress:
         """Return whether a person is erased, and which services have not finished."""

@@ -2,14 +2,16 @@
 
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from typing import Final, NamedTuple
 
-from sqlalchemy import ColumnElement, Table, delete, func, select, text
+from sqlalchemy import ColumnElement, delete, func, select
 
 from services.console.erasure import dead_letters
 from services.console.erasure.requests import ErasureRequests
-from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS
+from services.console.schema import LETTERS
+from shared.audit.entry import STATE_HISTORIES
+from shared.audit.schema import AUDIT
 from shared.config.bridge import BridgeConfig
 from shared.config.retention import PERIODS, RetentionSettings
 from shared.contracts.staff import erasure as contract
@@ -29,7 +31,6 @@ MAX_PERCENT: Final = 2
 ACTOR: Final = "retention"
 
 _COUNT_NAMES: Final = {"leaver": "leavers", "withdrawn applicant": "withdrawn_applicants"}
-_AUDIT_TABLES: Final = (AUDIT_EVENTS, ACTIONS)
 
 
 def compute_due_day(person: PersonRecords, period_days: int, today: date) -> date:
@@ -98,9 +99,8 @@ class Retention:
                 closed = select(func.count()).where(self._is_expired_letter(vpd, settings.dead_letters_days))
                 counts["dead_letters"] = await connection.scalar(closed) or 0
             if settings.audit_days:
-                for table in _AUDIT_TABLES:
-                    old = select(func.count()).where(self._is_expired_entry(table, vpd, settings.audit_days))
-                    counts["audit_entries"] += await connection.scalar(old) or 0
+                old = select(func.count()).where(_is_expired_entry(vpd, settings.audit_days, self._work.clock.now()))
+                counts["audit_entries"] = await connection.scalar(old) or 0
             unfinished = await register.list_unfinished(connection, vpd)
             has_history = await check_condition(connection, history.HAS_ANY, self._work.clock.now())
         recorded = (await self._client.call(contract.LIST_RESTORED.at(vpd))).states if has_history else {}
@@ -199,13 +199,6 @@ class Retention:
         is_closed = (LETTERS.c.vpd == vpd) & LETTERS.c.state.in_(("resolved", "discarded"))
         return is_closed & (LETTERS.c.closed_at < self._work.clock.now() - timedelta(days=days))
 
-    def _is_expired_entry(self, table: Table, vpd: str, days: int) -> ColumnElement[bool]:
-        # The triggers refuse anything younger than a year by the database's own clock.
-        is_old = (table.c.at < self._work.clock.now() - timedelta(days=days)) & (
-            table.c.at < func.now() - text("interval '365 days'")
-        )
-        return (table.c.vpd == vpd) & is_old
-
     async def _delete_letters(self, vpd: str, days: int) -> int:
         page = select(LETTERS.c.id).where(self._is_expired_letter(vpd, days)).limit(ROWS_PER_TRANSACTION)
         count = 0
@@ -219,17 +212,23 @@ class Retention:
 
     async def _delete_audit_entries(self, vpd: str, days: int) -> int:
         count = 0
-        for table in _AUDIT_TABLES:
-            page = select(table.c.id).where(self._is_expired_entry(table, vpd, days)).limit(ROWS_PER_TRANSACTION)
-            while True:
-                async with self._work.engine.begin() as connection:
-                    numbers = list(await connection.scalars(page))
-                    await connection.execute(dead_letters.ALLOW_ERASING)
-                    await connection.execute(delete(table).where(table.c.vpd == vpd, one_of(table.c.id, numbers)))
-                count += len(numbers)
-                if len(numbers) < ROWS_PER_TRANSACTION:
-                    break
-        return count
+        page = (
+            select(AUDIT.c.id).where(_is_expired_entry(vpd, days, self._work.clock.now())).limit(ROWS_PER_TRANSACTION)
+        )
+        while True:
+            async with self._work.engine.begin() as connection:
+                numbers = list(await connection.scalars(page))
+                await connection.execute(dead_letters.ALLOW_ERASING)
+                await connection.execute(delete(AUDIT).where(AUDIT.c.vpd == vpd, one_of(AUDIT.c.id, numbers)))
+            count += len(numbers)
+            if len(numbers) < ROWS_PER_TRANSACTION:
+                return count
+
+
+def _is_expired_entry(vpd: str, days: int, now: datetime) -> ColumnElement[bool]:
+    """What a service's rules may still read has no period. The trigger refuses what is less than a year old."""
+    is_old = (AUDIT.c.at < now - timedelta(days=days)) & (AUDIT.c.at < func.now() - timedelta(days=365))
+    return (AUDIT.c.vpd == vpd) & is_old & AUDIT.c.history.not_in(STATE_HISTORIES)
 
 
 def _find_cut_off(day: date, period_days: int | None) -> date | None:

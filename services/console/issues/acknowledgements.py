@@ -8,14 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
-from sqlalchemy import ColumnElement, delete, insert, select, update
+from sqlalchemy import ColumnElement, delete, select, update
 from sqlalchemy.dialects import postgresql
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
+from services.console.schema import ACKNOWLEDGEMENTS
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.config import TrustConfig
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
@@ -182,5 +184,4 @@ async def _audit(connection: AsyncConnection, item: Acknowledgement, action: str
     if not why.strip():
         raise DecisionError("a reason is required")
     subject = " ".join(filter(None, (item.what, item.code, f"({item.number})")))
-    entry = {"vpd": item.vpd, "at": datetime.now(UTC), "who": who, "deed": action, "subject": subject, "why": why}
-    await connection.execute(insert(AUDIT_EVENTS).values(entry | {"column": ""}))
+    await record(connection, Entry(vpd=item.vpd, who=who, action=action, subject=subject, why=why))

@@ -13,9 +13,9 @@ from typing import Final
 import structlog
 from sqlalchemy import text
 
-from services.console import audit, store
-from services.console.audit import DeadLetterAction
+from services.console import store
 from services.console.dead_letters.actions import build_replay_message, replayed_values
+from services.console.dead_letters.history import DeadLetterAction, record_actions
 from services.console.dead_letters.validation import RecordValidator
 from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -77,7 +77,7 @@ class LostReplayResender:
             lost = [row for row in rows if row.state == "replayed" and row.sent_at <= now - OUTCOME_TIMEOUT]
             uow.messages += [build_replay_message(row, self._schemas) for row in lost]
             await store.update_letters(uow.connection, vpd, [row.id for row in lost], replayed_values(now))
-            await audit.record_actions(
+            await record_actions(
                 uow.connection,
                 vpd,
                 now,

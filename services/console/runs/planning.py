@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 from sqlalchemy import insert, select, update
 
-from services.console import audit, store
-from services.console.audit import DeadLetterAction
+from services.console import store
+from services.console.dead_letters.history import DeadLetterAction, record_actions
 from services.console.dead_letters.search import Selection
 from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import (
@@ -119,7 +119,7 @@ class BulkPlanner:
             ):
                 raise DeadLetterError(f"no dead letters match in trust {vpd}")
             entry = DeadLetterAction(who, f"plan {kind}", why, number)
-            await audit.record_actions(uow.connection, vpd, self._work.clock.now(), [("", entry)])
+            await record_actions(uow.connection, vpd, self._work.clock.now(), [("", entry)])
         while at_once and await self.collect(vpd, number):
             pass
         return await self.show(vpd, number)
@@ -208,7 +208,7 @@ class BulkPlanner:
             opened = [letter_id for letter_id, letter in rows.items() if letter.state == "discarded"]
             await store.update_letters(uow.connection, vpd, opened, {"state": "open", "closed_at": None})
             entry = DeadLetterAction(who, "undo", why, number, (), {"state": "discarded"}, {"state": "open"})
-            await audit.record_actions(
+            await record_actions(
                 uow.connection, vpd, self._work.clock.now(), [(letter_id, entry) for letter_id in opened]
             )
             if items:
@@ -228,4 +228,4 @@ class BulkPlanner:
         now = self._work.clock.now()
         await uow.connection.execute(build_update(row).values(changed_at=now, **values))
         entry = DeadLetterAction(who, action, why, row.id, (), {"state": row.state}, {"state": values["state"]})
-        await audit.record_actions(uow.connection, row.vpd, now, [("", entry)])
+        await record_actions(uow.connection, row.vpd, now, [("", entry)])

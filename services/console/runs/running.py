@@ -15,9 +15,9 @@ from typing import Any, Final
 import structlog
 from sqlalchemy import and_, func, select, text, update
 
-from services.console import audit, store
-from services.console.audit import DeadLetterAction
+from services.console import store
 from services.console.dead_letters.actions import build_replay_message, replayed_values
+from services.console.dead_letters.history import DeadLetterAction, record_actions
 from services.console.domain import next_stage, should_halt
 from services.console.runs.operations import build_update, match_items, match_positions
 from services.console.runs.planning import BulkPlanner
@@ -186,7 +186,7 @@ class BulkRunner:
         await self._mark_items(uow, row, sent_positions, "sent", now)
         for code, positions in skipped.items():
             await self._mark_items(uow, row, positions, "skipped", now, code)
-        await audit.record_actions(uow.connection, row.vpd, self._work.clock.now(), entries)
+        await record_actions(uow.connection, row.vpd, self._work.clock.now(), entries)
         return len(sent_positions)
 
     async def _discard(self, uow: UnitOfWork, row: store.AnyRow) -> int:
@@ -201,7 +201,7 @@ class BulkRunner:
         left = [item.place for item in items if item not in closed]
         await self._mark_items(uow, row, left, "skipped", now, "CHANGED")
         entry = DeadLetterAction(row.starter, "discard", row.why, row.id, (), {"state": "open"}, {"state": "discarded"})
-        await audit.record_actions(uow.connection, row.vpd, now, [(letter_id, entry) for letter_id in ids])
+        await record_actions(uow.connection, row.vpd, now, [(letter_id, entry) for letter_id in ids])
         position, count = row.place + len(items), row.sent + len(closed)
         await uow.connection.execute(build_update(row).values(place=position, sent=count))
         if position >= row.total:
@@ -236,7 +236,7 @@ class BulkRunner:
         now = self._work.clock.now()
         await uow.connection.execute(build_update(row).values(changed_at=now, **values))
         entry = DeadLetterAction("console", action, why, row.id, (), {"state": row.state}, {"state": values["state"]})
-        await audit.record_actions(uow.connection, row.vpd, now, [("", entry)])
+        await record_actions(uow.connection, row.vpd, now, [("", entry)])
 
 
 def _is_unchanged(item: store.AnyRow, letter: store.AnyRow) -> bool:

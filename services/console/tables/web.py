@@ -1,11 +1,7 @@
 """Tables of the web console. Rows that belong to no trust have an empty VPD, so trust-scoped queries exclude them."""
 
-from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, Integer, MetaData, Table, Text
+from sqlalchemy import Column, DateTime, Index, Integer, MetaData, Table, Text
 from sqlalchemy.dialects.postgresql import JSONB
-from sqlalchemy.engine.default import DefaultExecutionContext
-
-from shared.common.request_context import get_display_name, get_request
-from shared.db import tables
 
 
 def sessions(metadata: MetaData) -> Table:
@@ -53,32 +49,3 @@ def attempts(metadata: MetaData) -> Table:
         Column("since", DateTime(timezone=True), nullable=False),
         Index("attempts_by_since", "vpd", "since"),
     )
-
-
-def audit_events(metadata: MetaData) -> Table:
-    """The audit log, including sign-ins and reveals of personal data. The database enforces append-only."""
-    return Table(
-        "deeds",
-        metadata,
-        Column("vpd", Text, primary_key=True, comment="empty: about no trust"),
-        Column("id", BigInteger, Identity(always=True), primary_key=True),
-        Column("at", DateTime(timezone=True), nullable=False),
-        Column("who", Text, nullable=False),
-        tables.credential_column(),
-        Column("deed", Text, nullable=False),
-        Column("subject", Text, nullable=False),
-        Column("column", Text, nullable=False, comment="name of the column revealed, never its value"),
-        Column("why", Text, nullable=False),
-        Column("display_name", Text, nullable=False, server_default="", default=_find_display_name),
-        # The service that sent the entry; empty for the console's own.
-        Column("service", Text, nullable=False, server_default=""),
-        Column("request_id", Text, nullable=False, server_default="", default=lambda: get_request().id),
-        Column("entry_id", Text),
-        Index("deeds_by_time", "vpd", "at", "id"),
-        Index("deeds_by_entry", "vpd", "entry_id", unique=True),
-        Index("deeds_by_request", "vpd", "request_id"),
-    )
-
-
-def _find_display_name(context: DefaultExecutionContext) -> str:
-    return get_display_name((context.current_parameters or {}).get("who", ""))

@@ -1,15 +1,18 @@
 """Stores when each task was first seen, and which were set aside."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Final
 
-from sqlalchemy import delete, insert, select, text, update
+from sqlalchemy import delete, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import AUDIT_EVENTS, TASK_MARKS
-from services.console.store import get_or_create_staff_key
+from services.console.schema import TASK_MARKS
 from services.console.tasks.rules import TaskMark, TaskSources, build_tasks
+from shared.audit.entry import Entry
+from shared.audit.hashes import get_or_create_staff_key
+from shared.audit.people import find_people
+from shared.audit.trail import record
 from shared.contracts.attention.issues import GRACE_PERIOD
 from shared.contracts.attention.tasks import OperatorTask, SetAside, SetAsideRequest
 from shared.db.conditions import one_of
@@ -46,8 +49,11 @@ async def set_task_aside(
     is_task = (TASK_MARKS.c.vpd == vpd) & (TASK_MARKS.c.key == task.key)
     await connection.execute(update(TASK_MARKS).where(is_task).values(values))
     action = "tasks: bring back" if request.undo else "tasks: set aside"
-    entry = {"vpd": vpd, "at": datetime.now(UTC), "who": request.who, "why": request.why, "column": ""}
-    await connection.execute(insert(AUDIT_EVENTS).values(**entry, deed=action, subject=f"{task.what} {task.key}"))
+    person_ids = find_people(task, vpd)
+    await record(
+        connection,
+        Entry(vpd=vpd, who=request.who, action=action, subject=_describe(task), why=request.why, person_ids=person_ids),
+    )
     set_aside = SetAside(who=request.who, why=request.why, at=now, is_acknowledgement=False)
     return task.model_copy(update={"set_aside": None if request.undo else set_aside})
 
@@ -84,3 +90,8 @@ ON CONFLICT (vpd, key) DO UPDATE SET ended_at = NULL, number = excluded.number,
 WHERE held.ended_at IS NOT NULL OR held.number <> excluded.number
 """)
 """A task that has grown is no longer set aside."""
+
+
+def _describe(task: OperatorTask) -> str:
+    """Say what a task is, in words that outlast it. Its text has no personal values."""
+    return f"{task.what}: {task.text}"

@@ -60,7 +60,7 @@ def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
     """Return the application."""
     rights = [(compile_path(path)[0], page.right) for (method, path), page in PAGES.items() if method == "GET"]
     routes: list[Route | Mount] = [
-        Route(path, endpoint(site, page, rights), methods=[method]) for (method, path), page in PAGES.items()
+        Route(path, endpoint(site, path, page, rights), methods=[method]) for (method, path), page in PAGES.items()
     ]
     routes.append(Mount("/static", StaticFiles(directory=WEB_DIR / "static")))
     pages = Starlette(routes=routes, exception_handlers=_exception_handlers(site))

@@ -5,7 +5,7 @@ import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from functools import cache
+from functools import cache, partial
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
@@ -22,10 +22,11 @@ from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller, OpenAccess
 from services.console.web.access.sessions import Session, SessionStore, hash_secret
+from services.console.web.auditing import audit_page
 from services.console.web.templates import create_environment
+from shared.audit.scope import AuditScope, declare_view, get_scope, name_route
 from shared.common.clock import Clock
-from shared.common.credentials import SIGN_IN, use_credential
-from shared.common.request_context import use_request
+from shared.common.credentials import SIGN_IN, Actor, use_actor
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.attention.tasks import TaskTotals
 from shared.contracts.personal import use_counts_only
@@ -140,6 +141,8 @@ class PageRequest:
     right: Right | OpenAccess = OpenAccess.PUBLIC
     """The right that this page requires."""
     link_rights: LinkRights = ()
+    name: str = ""
+    """The page's name in the audit trail."""
 
     @property
     def caller(self) -> Caller:
@@ -284,8 +287,10 @@ class Page:
     right: Right | OpenAccess
 
 
-def endpoint(site: ConsoleContext, page: Page, link_rights: LinkRights) -> Callable[[Request], Awaitable[Response]]:
-    """Wrap a page as a route that authenticates and authorises the user first."""
+def endpoint(
+    site: ConsoleContext, path: str, page: Page, link_rights: LinkRights
+) -> Callable[[Request], Awaitable[Response]]:
+    """Wrap a page as a route that authenticates and authorises the user first, and audits the request."""
 
     async def handle_request(request: Request) -> Response:
         # htmx polls automatically, which does not count as user activity.
@@ -293,21 +298,28 @@ def endpoint(site: ConsoleContext, page: Page, link_rights: LinkRights) -> Calla
         session = await site.find_session(
             request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity
         )
-        context = PageRequest(site, request, session, right=page.right, link_rights=link_rights)
-        try:
-            if session is None and page.right is not OpenAccess.PUBLIC:
-                return _redirect_to_sign_in(request)
-            _check_right(context, page.right)
-            if request.method == "POST":
-                context.form, context.files = await _read_form(request)
-                _check_csrf(context)
-            who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
-            with use_credential(SIGN_IN), use_request(who, display_name), use_counts_only(context.is_counts_only):
-                return await page.handler(context)
-        except PageError as error:
-            return error_page(context, error.status, error.sentence)
+        context = PageRequest(site, request, session, right=page.right, link_rights=link_rights, name=name_route(path))
+        if session is None and page.right is not OpenAccess.PUBLIC:
+            return _redirect_to_sign_in(request)
+        who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
+        scope = AuditScope(context.vpd, who, f"viewed {context.name}")
+        with use_actor(Actor(SIGN_IN, who, display_name)):
+            return await audit_page(site.work.engine, scope, partial(_render, context, page))
 
     return handle_request
+
+
+async def _render(context: PageRequest, page: Page) -> Response:
+    try:
+        _check_right(context, page.right)
+        if context.request.method == "POST":
+            context.form, context.files = await _read_form(context.request)
+            _check_csrf(context)
+        with use_counts_only(context.is_counts_only):
+            return await page.handler(context)
+    except PageError as error:
+        get_scope().responses.clear()
+        return error_page(context, error.status, error.sentence)
 
 
 def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> None:
@@ -315,6 +327,8 @@ def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> No
         return
     if context.vpd not in context.caller.trusts or context.site.config.trust(context.vpd) is None:
         raise PageError(404, "This page does not exist, or it belongs to a trust where you do not have a role.")
+    if context.request.method == "POST" and not context.may(required_right):
+        declare_view(context.name)
     context.require(required_right)
 
 

@@ -11,7 +11,6 @@ from shared.accounting import WORDS
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
-from shared.common.credentials import VIA_CONSOLE
 from shared.contracts.attention.task_wording import write_out_days
 from shared.contracts.base import Attributed
 from shared.contracts.completions.confirmation_codes import descriptions as answer_words
@@ -134,8 +133,7 @@ CODE_FIELDS: Final = frozenset({"code", "withheld_code", "reason"})
 def name_actor(entry: Attributed | Mapping[str, Any]) -> str:
     """Return the actor's name, flagged as self-declared unless the console verified it."""
     fields = dict(entry)
-    is_marked = fields.get("self_declared") and fields.get("credential") != VIA_CONSOLE
-    return f"{fields['who']} (self-declared)" if is_marked else str(fields["who"])
+    return f"{fields['who']} (self-declared)" if fields.get("self_declared") else str(fields["who"])
 
 
 FILTERS: Final[dict[str, Callable[..., Any]]] = {

@@ -1,23 +1,18 @@
-"""Helpers for pages that call other services: auditing, error pages and form fields."""
+"""Helpers for pages that call other services: rights, error pages and form fields."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import Awaitable, Callable, Collection
 from dataclasses import replace
 from typing import Any, Final, ParamSpec, TypeVar
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console import store
-from services.console.audit_store import AuditStore
-from services.console.search_hashes import hash_staff_number
 from services.console.tasks.labels import fetch_staff_labels
 from services.console.web.context import PageError, PageRequest
+from shared.audit.hashes import get_or_create_staff_key, hash_person_id
+from shared.audit.scope import get_scope
 from shared.contracts.attention.tasks import LIST_TASKS, TaskItem
-from shared.contracts.operation import AnyOperation, Audit, Operation
-from shared.errors import DecisionError
-from shared.messaging.audit import Outcome
+from shared.contracts.operation import AnyOperation, Operation
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError, ServiceUnavailableError
-from shared.platform.service.auditing import create_audit_entry
 
 Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
@@ -59,13 +54,10 @@ async def fetch_optional(
 async def fetch_visible(
     context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
 ) -> Result | None:
-    """Like ``fetch_optional``, but with names and values if the user has the right to them. That is audited."""
+    """Like ``fetch_optional``, but with names and values if the user has the right to them."""
     if context.caller.organisations_for(context.vpd, operation.reveal_right) is None:
         fields["reveal"] = True
-    result = await fetch_optional(context, operation, *_, **fields)
-    if result is not None and fields.get("reveal"):
-        await record_action(context, operation, fields, "done")
-    return result
+    return await fetch_optional(context, operation, *_, **fields)
 
 
 def may_reveal(context: PageRequest) -> bool:
@@ -73,11 +65,9 @@ def may_reveal(context: PageRequest) -> bool:
     return context.caller.organisations_for(context.vpd, LIST_TASKS.reveal_right) is None
 
 
-async def fetch_people(context: PageRequest, person_ids: Collection[str], page: str) -> dict[str, TaskItem]:
-    """Return a label for each person ID. It has a name if the user has the right to it, and that is audited."""
+async def fetch_people(context: PageRequest, person_ids: Collection[str]) -> dict[str, TaskItem]:
+    """Return a label for each person ID. It has a name if the user has the right to it."""
     labels = await fetch_staff_labels(context.site.client, context.vpd, set(person_ids), reveal=may_reveal(context))
-    if any(label.name for label in labels.values()):
-        await record_action(context, audit_as(LIST_TASKS, "revealed names", page).at(context.vpd), {}, "done")
     return {person_id: TaskItem(person_id=person_id, **dict(labels.get(person_id, ()))) for person_id in person_ids}
 
 
@@ -102,59 +92,26 @@ async def submit_action(
 async def call_action(
     context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
 ) -> Result:
-    """Call an action and record the audit entry that its operation defines.
+    """Call an action in the user's name. Its service records it.
 
     Raises RefusedError if the service rejects the action, or PageError if the user lacks the action's right or the
     outcome is unknown.
     """
     context.require(operation.right)
     try:
-        result = await context.site.client.call(operation, *_, **fields)
-    except RefusedError:
-        await record_action(context, operation, fields, "refused")
-        raise
+        return await context.site.client.call(operation, *_, **fields)
     except ServiceUnavailableError:
-        await record_action(context, operation, fields, "no answer")
         message = (
             f"The {operation.service} service did not respond. The action may have been completed, so check before "
             "you try again."
         )
         raise PageError(503, message) from None
-    await record_action(context, operation, fields, "done")
-    return result
 
 
-@asynccontextmanager
-async def run_own_action(context: PageRequest, operation: AnyOperation, **fields: object) -> AsyncIterator[None]:
-    """Check the right for one of the console's own actions, and audit it as its route would.
-
-    A refusal is a DecisionError, which is raised again.
-    """
+def begin_own_action(context: PageRequest, operation: AnyOperation, **fields: object) -> None:
+    """Have the request audited as the route of one of the console's own operations would be, and check its right."""
+    get_scope().declare(operation, {"why": form_reason(context), **fields, **operation.path_parameters})
     context.require(operation.right)
-    fields["why"] = form_reason(context)
-    try:
-        yield
-    except DecisionError:
-        await record_action(context, operation, fields, "refused")
-        raise
-    if operation.audit and not operation.audit.stored_by_handler:
-        await record_action(context, operation, fields, "done")
-
-
-async def record_action(
-    context: PageRequest, operation: AnyOperation, fields: Mapping[str, object], outcome: Outcome
-) -> None:
-    """Record the console's audit entry for a forwarded action, attributed to the signed-in user."""
-    if operation.audit is not None:
-        values = {**fields, **operation.path_parameters, "who": context.caller.who}
-        await AuditStore(context.site.work).record(
-            create_audit_entry(operation.service, operation.audit, values, outcome)
-        )
-
-
-def audit_as(operation: Operation[Fields, Result], action: str, subject: str) -> Operation[Fields, Result]:
-    """Return a copy of the operation with a page-specific audit action and subject template."""
-    return replace(operation, audit=Audit(action, subject))
 
 
 async def load_person_hasher(context: PageRequest) -> Callable[[str], str]:
@@ -163,8 +120,8 @@ async def load_person_hasher(context: PageRequest) -> Callable[[str], str]:
     It uses the same keyed hash that indexes dead letters.
     """
     async with context.site.work.engine.begin() as connection:
-        key = await store.get_or_create_staff_key(connection, context.vpd)
-    return lambda person_id: hash_staff_number(key, context.vpd, person_id)
+        key = await get_or_create_staff_key(connection, context.vpd)
+    return lambda person_id: hash_person_id(key, context.vpd, person_id)
 
 
 def read_confirmation(context: PageRequest, subject: str) -> dict[str, Any]:

@@ -6,10 +6,10 @@ from typing import Final, assert_never
 
 from starlette.responses import Response
 
-from services.console import store
 from services.console.person_lookup import create_lookup
 from services.console.web.context import PageError, PageRequest
-from shared.audit.scope import note_people
+from shared.audit.hashes import get_staff_key
+from shared.audit.scope import note_outcome, note_people
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import MAX_PERSON_LENGTH, Answer, Choice, LookupQuery, Nobody, OnePerson
 from shared.network.service_client import ServiceError
@@ -39,18 +39,19 @@ async def choose_person(
         case Choice():
             return _render_choice(context, field, answer)
         case Nobody():
+            note_outcome("nothing found")
             return await refuse(NOBODY_MESSAGE)
         case _:
             assert_never(answer)
 
 
-async def find_linked_person(context: PageRequest) -> OnePerson | None:
+async def find_linked_person(context: PageRequest, text: str = "") -> OnePerson | None:
     """Return the person in the URL. The console's own links have the keyed hash of their person ID."""
-    text = str(context.request.path_params["person"])
+    text = text or str(context.request.path_params["person"])
     hash_key = ""
     if _HASH.fullmatch(text):
         async with context.site.reader.trust(context.vpd) as connection:
-            hash_key = (await store.get_staff_key(connection, context.vpd)).hex()
+            hash_key = (await get_staff_key(connection, context.vpd)).hex()
     answer = await look_up(context, text, service="people", hash_key=hash_key)
     if isinstance(answer, Choice):
         raise PageError(409, "This address could mean more than one person. Search for them under Find a person.")

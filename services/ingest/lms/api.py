@@ -8,16 +8,18 @@ import msgspec
 import structlog
 from fastapi import APIRouter, HTTPException, Path, Request
 from fastapi.responses import JSONResponse, Response
-from sqlalchemy import insert, select
+from sqlalchemy import select
 
 from services.ingest import store
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchFault, BatchTooLargeError, file_name, read_batch
 from services.ingest.lms.versions import resolve_version
-from services.ingest.schema import ACTIONS, FILES
+from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from services.ingest.to_esr import store as answers_store
 from shared.accounting import Fate, LineFate
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.common.credentials import get_credential
 from shared.config import BridgeConfig
 from shared.config.shared_sites import list_neighbours
@@ -133,8 +135,10 @@ async def _store_batch(
         # No modification time: a repeated batch is a retry, not another file with the same name.
         arrival = Arrival(vpd, batch.name, batch.sha256, origin, len(batch.content), mtime_ns=0)
         await accept_file(uow, archive_path, arrival, batch.content, now)
-        action = {"vpd": vpd, "file": batch.name, "sha256": batch.sha256, "at": now, "action": "send", "why": ""}
-        await uow.connection.execute(insert(ACTIONS).values(action | {"who": get_credential()}))
+        entry = Entry(
+            vpd=vpd, who=get_credential(), action="files: send", subject=batch.name, after={"sha256": batch.sha256}
+        )
+        await record(uow.connection, entry)
     return batch
 
 

@@ -12,9 +12,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.arrival import versions
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.domain import ACCEPTED_STATUSES, POSTS_STREAM, STAFF_LIST_KIND
-from services.ingest.schema import ACTIONS, COLUMN_CHOICES, FILES
+from services.ingest.schema import COLUMN_CHOICES, FILES
 from services.ingest.source import FileCheckResult
 from services.ingest.store import AnyRow, Arrival, is_arrival, lock_trust
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.common.clock import LONDON
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.reports.columns import ColumnChoice
@@ -84,8 +86,8 @@ async def save_choice(
     row = insert(COLUMN_CHOICES).values(vpd=vpd, choice=dict(choice))
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_={"choice": dict(choice)}))
     newest = await find_newest_list(connection, vpd)
-    file = {"file": newest.name, "sha256": newest.sha256} if newest else {"file": "", "sha256": ""}
-    await connection.execute(insert(ACTIONS).values(vpd=vpd, at=now, who=who, action="choose columns", why=why, **file))
+    subject = newest.name if newest else ""
+    await record(connection, Entry(vpd=vpd, who=who, action="staff list: choose columns", subject=subject, why=why))
     if newest is None:
         return
     if newest.status not in ACCEPTED_STATUSES:

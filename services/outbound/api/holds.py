@@ -98,7 +98,9 @@ async def _decide(
         scope = await stage_store.resolve_scope(connection, trust.vpd, request.organisation)
         decided = (await count_changes(connection, trust.vpd, number, scope))[request.stage]
         if verdict == "reject":
-            decision = AuditedDecision(PLAN_SUBJECT, verdict, body.who, body.why, values)
+            decision = AuditedDecision(
+                PLAN_SUBJECT, verdict, body.who, body.why, values, action="approvals: reject", about=hold_id
+            )
             await decision_store.record_decision(connection, trust.vpd, decision, work.clock.now())
             return contract.DecidedHold(id=hold_id, decision=verdict, decided=decided, waiting=hold.count, plan=None)
     plan = await request_approval(work, trust, request)

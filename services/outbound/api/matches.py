@@ -20,8 +20,9 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
 from services.outbound.rules.accounts.idnumbers import describe_new_idnumber
+from services.outbound.store import decision_store
 from services.outbound.store.accounts import handover_store, match_store, people_store
-from services.outbound.store.reports import entry_store, report_store, view_store
+from services.outbound.store.reports import entry_store, report_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.base import PersonLabel, RevealQuery, StrictReason
@@ -104,7 +105,7 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
         if not _NOT_A_PERSON.fullmatch(subject):
             (subject,) = await resolve_among_keys([subject], _OTHER_SUBJECTS, checks_ids=True)
         async with reader.trust(vpd) as connection:
-            return await view_store.list_decisions(
+            return await decision_store.list_decisions(
                 connection, vpd, subject, accounts=query.accounts, after=query.after, limit=query.limit
             )
 

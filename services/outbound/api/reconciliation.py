@@ -17,7 +17,7 @@ from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import earlier_store
 from services.outbound.store.reconciliation import difference_store, run_store
-from services.outbound.store.reports import entry_store, view_store
+from services.outbound.store.reports import entry_store
 from services.outbound.store.reports.reconciliation_report import describe_run
 from services.outbound.store.to_lms import site_store
 from shared.contracts.base import Counts
@@ -146,7 +146,16 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
                 )
             newest = [Difference(drift, "undoing", now) for drift in select_last_edits(drifts)]
             await difference_store.save(connection, vpd, newest)
-            decision = AuditedDecision(HoldKind.REPAIRS, "undo repair", body.who, body.why, {"repairs": len(drifts)})
+            decision = AuditedDecision(
+                HoldKind.REPAIRS,
+                "undo repair",
+                body.who,
+                body.why,
+                {"repairs": len(drifts)},
+                action="reconciliation: undo",
+                about="repairs",
+                person_ids={drift.person_id for drift in drifts},
+            )
             await decision_store.record_decision(connection, vpd, decision, now)
             return contract.UndoneRepairs(undone=len(drifts), run=await run_store.request(connection, vpd, now))
 
@@ -157,7 +166,9 @@ async def _describe_status(connection: AsyncConnection, vpd: str, now: datetime)
     states, _ = await difference_store.count(connection, vpd, 0)
     held = states.get("held", 0)
     latest = await run_store.get_latest(connection, vpd)
-    last = await view_store.list_decisions(connection, vpd, HoldKind.REPAIRS, limit=1) if "rejected" in states else []
+    last = (
+        await decision_store.list_decisions(connection, vpd, HoldKind.REPAIRS, limit=1) if "rejected" in states else []
+    )
     return contract.ReconciliationStatus(
         latest=_describe_run(latest, attention) if latest else None,
         running=_describe_run(running, attention) if running else None,

@@ -79,7 +79,9 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
             raise DecisionError(f"{missing}. Run 'esrbridge go-live plan' and review it first")
         approval = Approval(request.stage, reviewed.number, organisation)
         details = {"stage": request.stage, "organisation": organisation, "plan": reviewed.number}
-        decision = AuditedDecision(PLAN_SUBJECT, "apply", request.who, request.why, details)
+        decision = AuditedDecision(
+            PLAN_SUBJECT, "apply", request.who, request.why, details, action="plan: apply", about=request.stage
+        )
         await decision_store.record_decision(connection, vpd, decision, now)
         return await plan_store.request(connection, vpd, now, approval)
 
@@ -115,7 +117,15 @@ async def decide_approval(
         if approval.stage == "training":
             await certification_store.admit_stage(connection, vpd, now.date())
     details = {"stage": approval.stage, "plan": number, "changed": approval.changed, **asdict(gaps)}
-    decision = AuditedDecision(PLAN_SUBJECT, check.state, "rule", f"compared with plan {approval.baseline}", details)
+    decision = AuditedDecision(
+        PLAN_SUBJECT,
+        check.state,
+        "rule",
+        f"compared with plan {approval.baseline}",
+        details,
+        action=f"plan: {check.state}",
+        about=approval.stage,
+    )
     await decision_store.record_decision(connection, vpd, decision, now)
 
 
@@ -157,7 +167,9 @@ async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: S
         await stage_store.save_stage(connection, vpd, stage, "rolling-back", stages[stage].scope, now)
         if stage == "completions":
             await completion_store.start_rollback(connection, vpd)
-        decision = AuditedDecision(PLAN_SUBJECT, "roll back", request.who, request.why, {"stage": stage})
+        decision = AuditedDecision(
+            PLAN_SUBJECT, "roll back", request.who, request.why, {"stage": stage}, action="plan: roll back", about=stage
+        )
         await decision_store.record_decision(connection, vpd, decision, now)
 
 
@@ -179,7 +191,9 @@ async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: LeaversAn
         await live_trusts.set_start(connection, vpd, now)
         # The LMS assigns training to new accounts some time after the accounts stage has created them.
         uow.emit(LinksChanged(vpd=vpd, cause=NO_CAUSE), uuid4().hex)
-        decision = AuditedDecision(PLAN_SUBJECT, "go live", reason.who, reason.why, {})
+        decision = AuditedDecision(
+            PLAN_SUBJECT, "go live", reason.who, reason.why, {}, action="plan: go live", about="mode"
+        )
         await decision_store.record_decision(connection, vpd, decision, now)
 
 
@@ -194,7 +208,9 @@ async def return_to_plan(work: UnitOfWorkFactory, trust: TrustConfig, reason: Re
                 raise DecisionError("the trust's mode has just changed. Try again in a moment")
             raise DecisionError("the trust is in plan mode already")
         await live_trusts.set_start(connection, trust.vpd, None)
-        decision = AuditedDecision(PLAN_SUBJECT, "return to plan", reason.who, reason.why, {})
+        decision = AuditedDecision(
+            PLAN_SUBJECT, "return to plan", reason.who, reason.why, {}, action="plan: return to plan mode", about="mode"
+        )
         await decision_store.record_decision(connection, trust.vpd, decision, work.clock.now())
 
 

@@ -10,7 +10,6 @@ from services.outbound.store.reports import cause_store, issue_store, report_sto
 from services.outbound.store.to_lms.site_store import is_import_state
 from shared.common.json_types import Json
 from shared.contracts.attention.issues import IssueKind
-from shared.db.conditions import one_of
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import Context
 from shared.platform.subject_access import (
@@ -77,13 +76,6 @@ FEATURE: Final = Feature(
             KEPT_WHILE_CURRENT,
             by_person(schema.UNMATCHED_ACCOUNTS),
             ("account",),
-        ),
-        PersonalDataTable(
-            schema.DECISIONS,
-            "decisions about the account, made by rules and operators",
-            KEPT_INDEFINITELY,
-            lambda who: one_of(schema.DECISIONS.c.subject, who.person_ids),
-            ("details",),
         ),
         PersonalDataTable(
             schema.SITE_MEMORY,

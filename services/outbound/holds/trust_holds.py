@@ -117,7 +117,11 @@ class TrustHolds:
             if hold.day:
                 details["day"] = hold.day.isoformat()
             details["checksum"] = checksum
-            await self._log(uow, kind, _LOGGED_VERDICTS.get((hold.kind, verdict), verdict), reason, details)
+            verb = _LOGGED_VERDICTS.get((hold.kind, verdict), verdict)
+            decision = AuditedDecision(
+                kind.value, verb, reason.who, reason.why, details, action=f"approvals: {verdict}", about=hold.id
+            )
+            await self._record(uow, decision, chosen)
             remaining = await self._load(uow, hold_id)
             event = HoldDecided(vpd=vpd, cause=NO_CAUSE, hold=hold.id, verdict=verdict, held_on=find_first_day(chosen))
             uow.emit(event, hold.checksum, remaining.checksum)
@@ -132,7 +136,17 @@ class TrustHolds:
                 raise DecisionError(f"no approved suspensions are waiting for {day}. Check the day")
             withheld = [replace(change, state="withheld") for change in scheduled]  # or they would go ahead unasked
             await hold_store.save_changes(uow.connection, self._trust.vpd, HoldKind.SUSPENSIONS, withheld)
-            await self._log(uow, HoldKind.SUSPENSIONS, "revoke", reason, {"suspensions": len(keys), "day": str(day)})
+            details = {"suspensions": len(keys), "day": str(day)}
+            decision = AuditedDecision(
+                HoldKind.SUSPENSIONS.value,
+                "revoke",
+                reason.who,
+                reason.why,
+                details,
+                action="guards: revoke approval",
+                about=f"suspensions on {day}",
+            )
+            await self._record(uow, decision, scheduled)
         return len(keys)
 
     async def _goes_ahead_unasked(self, uow: UnitOfWork, day: date) -> bool:
@@ -179,8 +193,8 @@ class TrustHolds:
             raise DecisionError("this hold has had no such checksum. Copy it from 'esrbridge approvals list'")
         return shown
 
-    async def _log(self, uow: UnitOfWork, kind: HoldKind, verb: str, reason: Reason, details: Json) -> None:
-        decision = AuditedDecision(kind.value, verb, reason.who, reason.why, details)
+    async def _record(self, uow: UnitOfWork, decision: AuditedDecision, changes: Iterable[HeldChange]) -> None:
+        decision = replace(decision, person_ids={change.person_id for change in changes})
         await decision_store.record_decision(uow.connection, self._trust.vpd, decision, self._work.clock.now())
 
 

@@ -326,21 +326,6 @@ EARLIER_VALUES: Final = _define_table(
 )
 """What the LMS held before the bridge first wrote to it, so that a link or a stage can be reverted."""
 
-DECISIONS: Final = _define_table(
-    "decisions",
-    Column("number", BigInteger, Identity(always=True), primary_key=True),
-    Column("subject", Text, nullable=False, comment="a person ID, or suspensions"),
-    Column("decision", Text, nullable=False),
-    Column("who", Text, nullable=False),
-    tables.credential_column(),
-    Column("why", Text, nullable=False),
-    Column("decided_at", DateTime(timezone=True), nullable=False),
-    Column("details", JSONB, nullable=False),
-    Index("decisions_by_subject", "vpd", "subject"),
-    Index("decisions_cancelled", "vpd", postgresql_where=text("decision = 'cancel'")),
-)
-"""Decisions made by rules and operators. Append-only."""
-
 GUARDS: Final = _define_table(
     "guards",
     Column("day", Date, primary_key=True),

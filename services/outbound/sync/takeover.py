@@ -7,7 +7,6 @@ before the account's key changes, and starts again only after it has changed bac
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
 from time import monotonic
 from typing import Final
 
@@ -31,12 +30,10 @@ from services.outbound.store.locks import SYNC_LOCK
 from services.outbound.store.to_lms import loss_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute_known
-from shared.common.json_types import Json
 from shared.db import locks
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import LmsBusyError
 from shared.lms.writer_port import Account, Candidate, OperationResult
-from shared.messaging.audit import build_person_entry
 
 LOCK_WAIT_SECONDS: Final = 30.0
 LOCK_POLL_SECONDS: Final = 0.05
@@ -203,7 +200,7 @@ class AccountTakeover(SyncWorker):
         return done
 
     async def _audit(self, uow: UnitOfWork, transfers: Sequence[Transfer], action: str) -> None:
-        """Add each account to both trusts' audit trails and decision logs. Neither learns the other's person ID."""
+        """Add each account to both trusts' audit trails. Neither learns the other's person ID."""
         for old_vpd in sorted({transfer.old_vpd for transfer in transfers}):
             why = f"merger of trust {old_vpd} into trust {self._vpd}"
             own = [transfer for transfer in transfers if transfer.old_vpd == old_vpd]
@@ -213,15 +210,18 @@ class AccountTakeover(SyncWorker):
             }
             for vpd, lms_ids in accounts.items():
                 decisions = [
-                    AuditedDecision(person_id, action, "rule", why, {"lms_id": lms_id})
+                    AuditedDecision(
+                        person_id,
+                        action,
+                        "rule",
+                        why,
+                        {"lms_id": lms_id},
+                        action=f"merger: {action}",
+                        person_ids=[person_id],
+                    )
                     for person_id, lms_id in lms_ids.items()
                 ]
                 await decision_store.record_decisions(uow.connection, vpd, decisions, self._work.clock.now())
-                entry: Json = {"service": self._work.service, "vpd": vpd, "who": "rule", "action": f"merger: {action}"}
-                uow.messages += [
-                    build_person_entry(**entry, person_id=item.subject, why=why, at=datetime.now(UTC)).to_message()
-                    for item in decisions
-                ]
 
 
 async def _wait_for_sync_pass(connection: AsyncConnection, vpd: str) -> None:

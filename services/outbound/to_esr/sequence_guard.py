@@ -115,7 +115,15 @@ class SequenceGuard:
     async def _audit(
         self, connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, who: str, why: str
     ) -> None:
-        decision = AuditedDecision(sent_file.name, "raise-numbers", who, why, {"file": sent_file.name})
+        decision = AuditedDecision(
+            sent_file.name,
+            "raise-numbers",
+            who,
+            why,
+            {"file": sent_file.name},
+            action="completions: number",
+            about=sent_file.name,
+        )
         await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
 
 

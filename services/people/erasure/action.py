@@ -11,11 +11,12 @@ from services.people.erasure.status import StoredRecord
 from services.people.posts.erasure import block_numbers, forget_manager_posts
 from services.people.schema import FACTS, LINKS
 from services.people.store import PersonKey
+from shared.audit.entry import BRIDGE_ACTOR, Entry
+from shared.audit.trail import record
 from shared.common.clock import Clock
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWork
 from shared.events.terms import NO_CAUSE
-from shared.messaging.audit import build_person_entry
 from shared.platform.erasure import register
 from shared.platform.erasure.eraser import DeleteRows
 from shared.platform.erasure.findings import Findings
@@ -56,17 +57,9 @@ async def _cancel_for_active(uow: UnitOfWork, subject: DataSubject, clock: Clock
     active = [person_id for person_id, person in people.items() if person.status == "active"]
     if active:
         await register.remove(uow.connection, subject.vpd, active, None)
-    for person_id in active:
-        entry = build_person_entry(
-            service="people",
-            vpd=subject.vpd,
-            person_id=person_id,
-            who="ESR Bridge",
-            action="people: erasure cancelled",
-            why="the person has come back",
-            at=clock.now(),
-        )
-        uow.messages.append(entry.to_message())
+        action, why = "people: erasure cancelled", "the person has come back"
+        entries = (Entry(vpd=subject.vpd, who=BRIDGE_ACTOR, action=action, why=why, person_ids=[key]) for key in active)
+        await record(uow.connection, *entries)
     return DataSubject(subject.vpd, tuple(key for key in subject.person_ids if key not in active))
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from sqlalchemy import ARRAY, ColumnElement, Text, cast, func
+from sqlalchemy import ColumnElement
 
 from services.people import issue_store
 from services.people.features.records import build_commands
-from services.people.schema import ACTIONS, DUPLICATES, LINKS, UNLINKED_PLACEMENTS
+from services.people.schema import DUPLICATES, LINKS, UNLINKED_PLACEMENTS
 from shared.contracts.attention.issues import IssueKind
 from shared.db.conditions import one_of
 from shared.platform.features.declaration import Feature, IssueQuery
@@ -28,10 +28,6 @@ if TYPE_CHECKING:
 
 def _in_pair(who: DataSubject) -> ColumnElement[bool]:
     return (one_of(DUPLICATES.c.person_id, who.person_ids)) | (one_of(DUPLICATES.c.other_person_id, who.person_ids))
-
-
-def _is_action_subject(who: DataSubject) -> ColumnElement[bool]:
-    return func.string_to_array(ACTIONS.c.subject, " ").bool_op("&&")(cast(list(who.person_ids), ARRAY(Text)))
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
@@ -63,12 +59,6 @@ FEATURE: Final = Feature(
             "why a placement is not linked to the employer's record",
             KEPT_WHILE_CURRENT,
             by_person(UNLINKED_PLACEMENTS),
-        ),
-        PersonalDataTable(
-            ACTIONS,
-            "decisions about the person and changes of their links to other trusts, with dates and reasons",
-            KEPT_INDEFINITELY,
-            _is_action_subject,
         ),
     ),
 )

@@ -1,37 +1,34 @@
-"""Records each change of a link between trusts in the audit trail and in the person's own history."""
+"""Records each change of a link between trusts in the audit trail."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import Final
 
 import msgspec
-from sqlalchemy import insert
 
 from services.people.links.between_trusts import is_crossing
 from services.people.links.model import RecordKey
-from services.people.schema import ACTIONS, SCHEMA
+from shared.audit.entry import BRIDGE_ACTOR, Entry, Filing
+from shared.audit.trail import record
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Person, RecordLink
-from shared.messaging.audit import build_person_entry
-
-ACTOR: Final = "ESR Bridge"
-"""An operator's decision has an entry of its own, in the operator's trust only."""
 
 
 async def record_changes(uow: UnitOfWork, people: Mapping[RecordKey, tuple[Person, Person]], at: datetime) -> None:
-    """Audit the differences between each person before and after. Both records list a link, so both trusts get one."""
-    rows = []
+    """Audit the differences between each person before and after. Both records list a link, so both trusts get one.
+
+    An operator's decision has an entry of its own, in the operator's trust only.
+    """
+    entries = []
     for (vpd, person_id), (before, after) in people.items():
         for change, link in _list_changes(before.links, after.links):
             why = f"{link.purpose} link with trust {link.vpd}"
-            entry = build_person_entry(
-                service=SCHEMA, vpd=vpd, person_id=person_id, who=ACTOR, action=f"links: {change}", why=why, at=at
+            filing = Filing("records", person_id, f"link {change}", at, msgspec.to_builtins(link))
+            entries.append(
+                Entry(
+                    vpd=vpd, who=BRIDGE_ACTOR, action=f"links: {change}", why=why, person_ids=[person_id], filing=filing
+                )
             )
-            uow.messages.append(entry.to_message())
-            action = {"action": f"link {change}", "subject": person_id, "content": msgspec.to_builtins(link)}
-            rows.append({"vpd": vpd, "at": at, "who": ACTOR, "why": why} | action)
-    if rows:
-        await uow.connection.execute(insert(ACTIONS), rows)
+    await record(uow.connection, *entries)
 
 
 def _list_changes(before: Iterable[RecordLink], after: Iterable[RecordLink]) -> Iterator[tuple[str, RecordLink]]:

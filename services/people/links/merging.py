@@ -4,16 +4,14 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Final
 
-from services.people import restriction_store
+from services.people import history
 from services.people.duplicates import pairs
 from services.people.duplicates.pairs import PairKey, PairState
-from services.people.links.audit import ACTOR
 from services.people.links.model import Records
 from services.people.links.returners import RecordPair, choose_merges, is_disproved, is_returner
 from services.people.links.within_trust import select_pairs
-from services.people.schema import SCHEMA
+from shared.audit.entry import BRIDGE_ACTOR
 from shared.db.unit_of_work import UnitOfWork
-from shared.messaging.audit import build_person_entry
 
 _REASONS: Final = {
     "same": "both names, the birth date and any NI number agree",
@@ -31,7 +29,7 @@ async def merge_returners(
     candidates = [(one, other) for one, other in undecided if is_returner(records[one], records[other])]
     if not (candidates or disproved):
         return {}
-    by_operators = await pairs.load_decided_by_others(uow.connection, records, ACTOR)
+    by_operators = await pairs.load_decided_by_others(uow.connection, records, BRIDGE_ACTOR)
     decided: dict[PairKey, PairState] = {}
     for key in map(_get_key, disproved):
         if key not in by_operators:
@@ -57,14 +55,9 @@ async def _decide(uow: UnitOfWork, key: PairKey, decision: str, at: datetime, wh
     vpd, *people = key
     why = why or _REASONS[decision]
     state: PairState = "same" if decision == "same" else "open"
-    before = await pairs.save_decision(uow.connection, key, state, ACTOR, why, at)
+    before = await pairs.save_decision(uow.connection, key, state, BRIDGE_ACTOR, why, at)
     details = {"before": before, "decision": decision}
-    await restriction_store.record_action(uow.connection, vpd, decision, " ".join(people), ACTOR, why, at, details)
-    for person_id in people:
-        entry = build_person_entry(
-            service=SCHEMA, vpd=vpd, person_id=person_id, who=ACTOR, action=f"duplicates: {decision}", why=why, at=at
-        )
-        uow.messages.append(entry.to_message())
+    await history.record_pair_decision(uow.connection, vpd, decision, people, BRIDGE_ACTOR, why, at, details)
     return state
 
 

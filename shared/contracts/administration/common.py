@@ -152,7 +152,7 @@ START_RESYNC: Final = Operation(
     f"{TRUST}/retelling",
     Reason,
     list[PendingResync],
-    Audit("tell again", "{service}"),
+    Audit("resync", "{service}"),
     right=Right.RESOLVE,
     is_routine=True,
 )
@@ -163,5 +163,5 @@ GET_PERSONAL_DATA: Final = Operation(
     f"{TRUST}/people/{{person_id:path}}/file",
     NoParameters,
     PersonalData,
-    Audit("revealed a person's file", people=("person_id",)),
+    Audit("revealed a person's file"),
 )

@@ -25,7 +25,7 @@ from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
-from shared.contracts.staff.lookup import Person
+from shared.contracts.staff.lookup import NO_PERSON, Person, PersonOrEmpty
 
 
 class IssueDecision(Reason):
@@ -60,7 +60,7 @@ class AuditQuery(RequestModel):
     who: Identifier = ""
     action: Identifier = ""
     about: Identifier = ""
-    person: Identifier = ""
+    person: PersonOrEmpty = NO_PERSON
     source: Literal["letters", "pages"] | None = None
     since: date | None = None
     until: date | None = None
@@ -69,7 +69,7 @@ class AuditQuery(RequestModel):
 
 
 class AuditedChange(ResponseModel):
-    """A change to the state of a dead letter or plan. It never holds a record's values."""
+    """A change of a setting, or of the state of a dead letter or plan. It never holds a record's values."""
 
     name: str
     before: Any
@@ -77,7 +77,7 @@ class AuditedChange(ResponseModel):
 
 
 class AuditTrailEntry(Attributed):
-    """An action or a view of personal data. ``deed`` is the stored name of ``action``."""
+    """An action or a view of personal data. ``action`` and ``deed`` are its name, with any outcome but ``done``."""
 
     at: Timestamp
     source: str
@@ -87,6 +87,7 @@ class AuditTrailEntry(Attributed):
     deed: str
     outcome: str
     about: str
+    people: int = Field(description="How many people it concerns.")
     plan: int
     columns: list[str]
     changed: list[AuditedChange]
@@ -181,7 +182,7 @@ ACKNOWLEDGE_ISSUE: Final = Operation(
     f"{TRUST}/needs/acknowledge",
     AcknowledgeRequest,
     Acknowledged,
-    Audit("acknowledge", "{what}", stored_by_handler=True),
+    Audit("acknowledge", "{what}"),
     right=Right.RESOLVE,
 )
 UNACKNOWLEDGE_ISSUE: Final = Operation(
@@ -190,7 +191,7 @@ UNACKNOWLEDGE_ISSUE: Final = Operation(
     f"{TRUST}/needs/unacknowledge",
     IssueDecision,
     Unacknowledged,
-    Audit("unacknowledge", "{what}", stored_by_handler=True),
+    Audit("unacknowledge", "{what}"),
     right=Right.RESOLVE,
 )
 TEST_NOTIFICATIONS: Final = Operation(
@@ -219,7 +220,7 @@ EXPORT_PERSON: Final = Operation(
     f"{TRUST}/people/file",
     ExportRequest,
     SubjectAccessExport,
-    Audit("downloaded a person's file (json)", people=("person_id",), stored_by_handler=True),
+    Audit("downloaded a person's file ({format})", is_view=True),
     right=Right.PERSON,
     is_routine=True,
 )
@@ -233,7 +234,7 @@ START_FULL_RESYNC: Final = Operation(
     f"{TRUST}/retelling",
     Reason,
     ResyncStatus,
-    Audit("tell again"),
+    Audit("resync"),
     right=Right.RESOLVE,
     is_routine=True,
 )
@@ -260,6 +261,7 @@ def _describe_entry(entry: Mapping[str, Any]) -> list[str]:
         entry["action"],
         ", ".join(entry["columns"]),
         entry["about"],
+        f"{entry['people']:,} people" if entry["people"] > 1 else "",
         f"plan {entry['plan']}" if entry["plan"] else "",
         *(f"{change['name']}: {change['before']} -> {change['after']}" for change in entry["changed"]),
         f'"{entry["why"]}"' if entry["why"] else "",
@@ -273,13 +275,13 @@ COMMANDS: Final = (
         LIST_AUDIT_ENTRIES,
         """Print who did what, when and why, newest first.
 
-        People appear as keyed hashes. A console token needs the role auditor. --person cannot be combined with --about.
+        People appear as keyed hashes. A console token needs the role auditor.
         """,
         (
             Option("who", "Only this user, by ID or display name."),
             Option("action", "Only actions whose name contains this, for example links."),
             Option("about", "Only this item, as the entries name it."),
-            Option("person", "Only entries about this person ID."),
+            Option("person", "Only entries about this person, by name or number."),
             Option("source", "letters: failed records and their plans. pages: everything else."),
             Option("since", "The first day."),
             Option("until", "The last day."),

@@ -90,7 +90,7 @@ class RunItem(ResponseModel):
 
 
 def _audit(action: str) -> Audit:
-    return Audit(action, "plan {number}", stored_by_handler=True)
+    return Audit(action, "plan {number}")
 
 
 _PATH: Final = f"{TRUST}/dead-letter-runs"
@@ -103,7 +103,7 @@ PLAN_RUN: Final = Operation(
     _PATH,
     PlanRequest,
     RunDetail,
-    Audit("plan {kind}", stored_by_handler=True),
+    Audit("plan {kind}"),
     201,
     right=Right.RESOLVE,
 )

@@ -233,7 +233,7 @@ class EditResult(ResponseModel):
 
 
 def _audit(action: str) -> Audit:
-    return Audit(action, "{letter}", stored_by_handler=True)
+    return Audit(action, "{letter}")
 
 
 _PATH: Final = f"{TRUST}/dead-letters"
@@ -249,7 +249,7 @@ ASSIGN_LETTERS: Final = Operation(
     f"{_PATH}/assign",
     AssignRequest,
     LetterCount,
-    Audit("assign", stored_by_handler=True),
+    Audit("assign"),
     right=Right.RESOLVE,
 )
 HOLD_LETTERS: Final = Operation(
@@ -258,7 +258,7 @@ HOLD_LETTERS: Final = Operation(
     f"{_PATH}/hold",
     HoldRequest,
     LetterCount,
-    Audit("hold", stored_by_handler=True),
+    Audit("hold"),
     right=Right.RESOLVE,
 )
 ADD_NOTE: Final = Operation(
@@ -267,7 +267,7 @@ ADD_NOTE: Final = Operation(
     f"{_PATH}/note",
     LetterSelection,
     LetterCount,
-    Audit("note", stored_by_handler=True),
+    Audit("note"),
     right=Right.RESOLVE,
 )
 LINK_TICKET: Final = Operation(
@@ -276,7 +276,7 @@ LINK_TICKET: Final = Operation(
     f"{_PATH}/link",
     LinkRequest,
     LetterCount,
-    Audit("link", stored_by_handler=True),
+    Audit("link"),
     right=Right.RESOLVE,
 )
 GET_LETTER: Final = Operation("console", "GET", _LETTER, NoParameters, LetterDetail, right=Right.SEE)

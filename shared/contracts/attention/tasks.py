@@ -156,7 +156,7 @@ SET_TASK_ASIDE: Final = Operation(
     f"{TRUST}/tasks/set-aside",
     SetAsideRequest,
     OperatorTask,
-    Audit("tasks: set aside", "{key}", stored_by_handler=True),
+    Audit("tasks: set aside", "{key}"),
     right=Right.MATCH,
 )
 

@@ -307,8 +307,8 @@ class AnomalyPage(ResponseModel):
 
 
 _PATH: Final = f"{TRUST}/completions"
-_REVEAL: Final = Audit("completions: reveal", default="texts from ESR", only_if="reveal")
-_REVEAL_ITEMS: Final = replace(_REVEAL, subject="{reference}", people=("person_id",))
+_REVEAL: Final = Audit("completions: reveal", "texts from ESR", only_if="reveal")
+_REVEAL_ITEMS: Final = replace(_REVEAL, subject="{reference}")
 
 COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts, right=Right.SEE)
 LIST_ITEMS: Final = Operation(

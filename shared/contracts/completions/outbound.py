@@ -165,7 +165,7 @@ WRITE_COMPLETION_FILE: Final = Operation(
     f"{TRUST}/completion-files",
     FileOrder,
     WrittenFile,
-    Audit("completions: write", "{day}", default="now"),
+    Audit("completions: write", "{day}"),
     201,
     right=Right.RESOLVE,
     is_routine=True,
@@ -188,7 +188,7 @@ DECIDE_COMPLETION: Final = Operation(
     f"{TRUST}/completion-decisions",
     CompletionDecision,
     CompletionResult,
-    Audit("completions: {decision}", "{reference}{file}{code}", people=("person_id",)),
+    Audit("completions: {decision}", "{reference}{file}{code}"),
     right=Right.RESOLVE,
 )
 LIST_WORKLIST: Final = Operation(

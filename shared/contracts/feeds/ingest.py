@@ -57,6 +57,7 @@ class UploadQuery(RequestModel):
 
     name: str = Field(pattern=r"^[^/\\\x00-\x1f]{1,200}$")
     origin: Literal["esr", "lms", "trust", "posts"] = "esr"
+    why: str = Field(default="", max_length=1000, description="A reason for the audit trail.")
 
 
 class FeedDayQuery(RequestModel):
@@ -321,7 +322,7 @@ UPLOAD_FILE: Final = Operation(
     f"{TRUST}/files",
     UploadQuery,
     UploadedFile,
-    Audit("files: hand in", "{name}"),
+    Audit("files: upload", "{name}"),
     202,
     right=Right.RESOLVE,
     is_routine=True,

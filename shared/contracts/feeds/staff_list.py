@@ -71,7 +71,7 @@ PREVIEW_COLUMNS: Final = Operation(
     f"{_PATH}/preview",
     ColumnChanges,
     ColumnPreview,
-    Audit("revealed rows of the staff list"),
+    Audit("revealed rows of the staff list", is_view=True),
     right=Right.PERSON,
     is_routine=True,
 )

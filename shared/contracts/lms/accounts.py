@@ -295,7 +295,7 @@ DECIDE_MATCH: Final = Operation(
     f"{TRUST}/matches/{{person_id}}/decision",
     MatchDecision,
     MatchResult,
-    Audit("matches: {decision}", people=("person_id",)),
+    Audit("matches: {decision}"),
     right=Right.MATCH,
 )
 DECIDE_MATCHES: Final = Operation(

@@ -215,7 +215,7 @@ LIST_OVERWRITTEN: Final = Operation(
     f"{_BASE}/overwritten",
     OverwriteQuery,
     list[OverwrittenValue],
-    Audit("reconciliation: reveal", people=("only",), default="repairs", only_if="reveal"),
+    Audit("reconciliation: reveal", "repairs", only_if="reveal"),
     right=Right.PERSON,
     reveal_right=Right.REVEAL,
 )
@@ -225,7 +225,7 @@ UNDO_REPAIRS: Final = Operation(
     f"{_BASE}/overwritten/undo",
     RepairUndo,
     UndoneRepairs,
-    Audit("reconciliation: undo", people=("only",), default="repairs"),
+    Audit("reconciliation: undo", "repairs"),
     right=Right.RESOLVE,
 )
 

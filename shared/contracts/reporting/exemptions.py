@@ -81,7 +81,7 @@ LIST_EXEMPTIONS: Final = Operation(
     _PATH,
     ExemptionQuery,
     list[Exemption],
-    Audit("exemptions: reveal", people=("person_id",), default="all", only_if="reveal"),
+    Audit("exemptions: reveal", only_if="reveal"),
     right=Right.EXEMPT,
     reveal_right=Right.EXEMPT,
 )
@@ -94,7 +94,7 @@ ADD_EXEMPTION: Final = Operation(
     _PATH,
     ExemptionRequest,
     Exemption,
-    Audit("exemptions: add", people=("person_id",)),
+    Audit("exemptions: add"),
     right=Right.EXEMPT,
 )
 END_EXEMPTION: Final = Operation(

@@ -122,7 +122,7 @@ COMPARE_WITH_LMS: Final = Operation(
     f"{TRUST}/compliance/differences",
     ComparisonQuery,
     LmsComparison,
-    Audit("revealed names of compliance", default="differences", only_if="reveal"),
+    Audit("revealed names in a compliance list", "differences", only_if="reveal"),
     slow=True,
     right=Right.REPORTS,
     reveal_right=Right.NAMED_LISTS,

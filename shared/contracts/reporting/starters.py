@@ -221,7 +221,7 @@ class StartersReport(ResponseModel):
 
 _PATH: Final = f"{TRUST}/starters"
 _ACTION: Final = "revealed names of starters"
-_AUDIT: Final = Audit(_ACTION, "{first} to {last}", only_if="reveal")
+_AUDIT: Final = Audit(_ACTION, "{first} to {last}", only_if="reveal", is_view=True)
 
 LIST_OTHER_STARTS: Final = Operation("people", "GET", _PATH, OtherStartsQuery, list[OtherStart], _AUDIT, slow=True)
 LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{_PATH}/accounts", PeriodQuery, dict[str, AccountStatus])

@@ -215,7 +215,7 @@ PREVIEW_ERASURE: Final = Operation(
     f"{TRUST}/erasure/preview",
     PreviewRequest,
     ErasureReport,
-    Audit("people: preview erasure", people=("person_id",)),
+    Audit("people: preview erasure", is_view=True),
     right=Right.PERSON,
     is_routine=True,
 )
@@ -225,7 +225,7 @@ ERASE_PERSON: Final = Operation(
     f"{TRUST}/erasure",
     EraseRequest,
     ErasureReport,
-    Audit(ERASE_ACTION, people=("person_id",), stored_by_handler=True),
+    Audit(ERASE_ACTION),
     right=Right.ERASE,
 )
 READMIT_PERSON: Final = Operation(
@@ -234,7 +234,7 @@ READMIT_PERSON: Final = Operation(
     f"{TRUST}/erasure/readmit",
     ReadmitRequest,
     ErasureProgress,
-    Audit("people: readmit", people=("person_id",)),
+    Audit("people: readmit"),
     right=Right.ERASE,
 )
 GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress, right=Right.PERSON)
@@ -247,7 +247,7 @@ SET_LEAVERS_PERIOD: Final = Operation(
     f"{TRUST}/retention/leavers",
     LeaversAnswer,
     LeaversPeriod,
-    Audit("retention: set the period for leavers", "{leavers_days}", default="kept"),
+    Audit("retention: set the period for leavers", "{leavers_days}"),
     right=Right.ERASE,
 )
 

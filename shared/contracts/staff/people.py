@@ -366,7 +366,7 @@ FIND_PEOPLE: Final = Operation(
     f"{TRUST}/people/search",
     PersonFinder,
     PersonMatches,
-    Audit("searched for people", "people"),
+    Audit("searched for people", is_view=True),
     right=Right.TRAINING,
     is_routine=True,
 )
@@ -376,7 +376,7 @@ GET_PROFILE: Final = Operation(
     f"{TRUST}/people/{{person_id}}/profile",
     ScopeQuery,
     PersonProfile,
-    Audit("viewed a person's training", people=("person_id",)),
+    Audit("viewed a person's training"),
     right=Right.TRAINING,
 )
 GET_PERSON: Final = Operation(
@@ -385,7 +385,7 @@ GET_PERSON: Final = Operation(
     f"{TRUST}/people/{{person_id}}",
     RevealQuery,
     PersonDetail,
-    Audit("revealed a person", people=("person_id",), only_if="reveal"),
+    Audit("revealed a person", only_if="reveal"),
     right=Right.PERSON,
     reveal_right=Right.PERSON,
 )
@@ -395,7 +395,7 @@ LIST_DUPLICATES: Final = Operation(
     f"{TRUST}/duplicates",
     DuplicateQuery,
     list[DuplicatePair],
-    Audit("revealed duplicates", "{state}", default="all", only_if="reveal"),
+    Audit("revealed duplicates", "{state}", only_if="reveal"),
     right=Right.RESOLVE,
     reveal_right=Right.RESOLVE,
 )
@@ -405,7 +405,7 @@ GET_DUPLICATE: Final = Operation(
     _PAIR,
     PairQuery,
     DuplicatePair,
-    Audit("revealed duplicates", people=("one", "other"), only_if="reveal"),
+    Audit("revealed duplicates", only_if="reveal"),
     right=Right.RESOLVE,
     reveal_right=Right.RESOLVE,
 )
@@ -415,7 +415,7 @@ DECIDE_DUPLICATE: Final = Operation(
     _PAIR,
     PairDecision,
     PairState,
-    Audit("duplicates: {decision}", people=("one", "other")),
+    Audit("duplicates: {decision}"),
     right=Right.RESOLVE,
 )
 LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink], right=Right.PERSON)

@@ -215,7 +215,7 @@ OPEN_RECALL: Final = Operation(
     _RECALLS,
     RecallRequest,
     Recall,
-    Audit("recall: open", default="training"),
+    Audit("recall: open", "training"),
     right=Right.RESOLVE,
 )
 GET_RECALL: Final = Operation(

@@ -41,9 +41,12 @@ async def list_missing_grants(connection: AsyncConnection, roles: Roles, service
 async def list_missing_shared_grants(
     connection: AsyncConnection, roles: Roles, schema: str, services: Sequence[str]
 ) -> list[str]:
-    """Return the statements that give the services read and write access to a shared schema."""
-    logins = [roles.login(service) for service in services]
-    return list(await connection.scalars(_SHARED, {"schema": schema, "roles": logins}))
+    """Return the statements that give the services read and write access to a shared schema.
+
+    Their readers may read only the tables that have row-level security.
+    """
+    names = {"roles": list(map(roles.login, services)), "readers": list(map(roles.reader, services))}
+    return list(await connection.scalars(_SHARED, {"schema": schema} | names))
 
 
 def _grants_for_relation(roles: Roles, service: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
@@ -96,7 +99,12 @@ FROM pg_class c WHERE c.relnamespace = CAST(:schema AS regnamespace) AND c.relki
 
 _SHARED: Final = text("""
 SELECT format('GRANT USAGE ON SCHEMA %I TO %I', CAST(:schema AS text), r.rolname) FROM pg_roles r
-WHERE r.rolname = ANY(CAST(:roles AS text[])) AND NOT has_schema_privilege(r.oid, CAST(:schema AS text), 'USAGE')
+WHERE r.rolname = ANY(CAST(:roles AS text[]) || CAST(:readers AS text[]))
+    AND NOT has_schema_privilege(r.oid, CAST(:schema AS text), 'USAGE')
+UNION ALL
+SELECT format('GRANT SELECT ON %s TO %I', CAST(c.oid AS regclass), r.rolname) FROM pg_class c, pg_roles r
+WHERE c.relnamespace = to_regnamespace(:schema) AND c.relrowsecurity
+    AND r.rolname = ANY(CAST(:readers AS text[])) AND NOT has_table_privilege(r.oid, c.oid, 'SELECT')
 UNION ALL
 SELECT format('GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %I', CAST(c.oid AS regclass), r.rolname)
 FROM pg_class c, pg_roles r

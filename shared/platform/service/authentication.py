@@ -1,4 +1,4 @@
-"""Authenticates API calls. The shared token allows every route but, if so set, decisions."""
+"""Authenticates API calls. The shared token allows every route but decisions."""
 
 import secrets
 from collections.abc import AsyncIterator, Callable, Collection
@@ -8,12 +8,12 @@ from fastapi import Depends, HTTPException, Request
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 
 from shared.common.credentials import (
-    RELAY_HEADER,
     RELAY_KEY_HEADER,
     SHARED_TOKEN,
-    VIA_CONSOLE,
+    Actor,
     list_shared_tokens,
-    use_credential,
+    read_relay_headers,
+    use_actor,
 )
 from shared.config import BridgeConfig
 from shared.config.secret_file import Sender, read_sender_tokens
@@ -38,10 +38,10 @@ def create_token_guard(
     async def guard(request: Request, bearer: Bearer) -> AsyncIterator[None]:
         token = bearer.credentials if bearer is not None else ""
         if is_shared_token(token, shared_token):
-            credential = VIA_CONSOLE if request.headers.get(RELAY_HEADER) == "console" else SHARED_TOKEN
+            request.state.is_relayed = is_same_token(request.headers.get(RELAY_KEY_HEADER, ""), relay_key)
+            actor = read_relay_headers(request.headers) if is_relayed(request) else Actor(SHARED_TOKEN)
             operation = get_operation(request)
-            is_verified = is_same_token(request.headers.get(RELAY_KEY_HEADER, ""), relay_key)
-            if operation and operation.is_decision and not is_verified:
+            if operation and operation.is_decision and not actor.is_verified:
                 raise create_shared_token_error()
         else:
             owner = next((owner for known, owner in senders.items() if is_same_token(token, known)), None)
@@ -52,11 +52,16 @@ def create_token_guard(
                 raise HTTPException(
                     403, f"this token can only be used for the completions, non-staff lists and receipts of trust {vpd}"
                 )
-            credential = f"sender:{sender.name}"
-        with use_credential(credential):
+            actor = Actor(f"sender:{sender.name}")
+        with use_actor(actor):
             yield
 
     return guard
+
+
+def is_relayed(request: Request) -> bool:
+    """Return whether another service has sent a request, and can be believed about who asked for it."""
+    return getattr(request.state, "is_relayed", False)
 
 
 def find_sender_faults(config: BridgeConfig, shared_token: str) -> list[ServiceFault]:

@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
     from shared.common.metrics.snapshot import GaugeReading
     from shared.db.unit_of_work import UnitOfWorkFactory
-    from shared.messaging.audit import AuditEntry
     from shared.messaging.broker import Broker
     from shared.messaging.consumer import Consumer
     from shared.platform.republish.republisher import StatePublisher, StateRepublisher
@@ -213,8 +212,6 @@ class Component(Parts):
     """Returns what says whom the names and numbers in its requests mean."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that authorises access to the router, replacing the shared token check."""
-    record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None
-    """Stores an audit entry. Set only in the service that owns the audit trail; the others use the outbox."""
     sender_routes: frozenset[tuple[str, str]] = frozenset()
     """The (method, path) of each route that accepts a sender token and is served on the public port."""
     public_tokens: tuple[str, ...] = ()

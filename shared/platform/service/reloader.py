@@ -13,7 +13,6 @@ from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.console import EVERY_TRUST
 from shared.errors import ConfigurationError
-from shared.messaging.audit import AUDIT_QUEUE
 from shared.messaging.message import Message
 from shared.platform.service import marks
 from shared.platform.service.authentication import find_sender_faults
@@ -146,5 +145,5 @@ def _drop_obsolete_messages(component: Component, config: BridgeConfig) -> None:
         return config.pauses[message.vpd].is_obsolete(timestamp, component.work.clock.now())
 
     for consumer in component.consumers:
-        if config.pauses and consumer.queue != AUDIT_QUEUE:
+        if config.pauses:
             consumer.is_obsolete = is_obsolete

@@ -73,13 +73,16 @@ def handle(
         async def endpoint(**arguments: object) -> object:
             arguments = {name: _apply_supplied_fields(operation, value) for name, value in arguments.items()}
             people = await resolve_arguments(operation, arguments)
-            async with audit_call(operation.audit, arguments):
+
+            async def run() -> object:
                 people.conclude()
                 try:
                     result = await handler(**arguments)
                 except DecisionError as error:
                     raise HTTPException(409, str(error) if refusal_code else error.sentence) from error
-            return result if isinstance(result, Response) else withhold_people(validate_response(operation, result))
+                return result if isinstance(result, Response) else withhold_people(validate_response(operation, result))
+
+            return await audit_call(operation, arguments, run)
 
         signature = inspect.signature(handler)
         if operation.method == "GET" or operation.has_raw_body:

@@ -80,7 +80,7 @@ def add_api_routes(
         routers.append(_make_resync_router(component.retelling, reader))
     dependencies = [Depends(guard)] if guard else []
     dependencies.append(Depends(create_trust_check(trusts, reader)))
-    dependencies.append(Depends(create_audit_dependency(component)))
+    dependencies.append(Depends(create_audit_dependency(component, is_in_process=guard is None)))
     if component.build_lookup is not None:
         dependencies.append(Depends(create_lookup_dependency(component.name, component.build_lookup)))
     app.include_router(join_routers(*routers), dependencies=dependencies, responses=ERROR_RESPONSES if guard else None)

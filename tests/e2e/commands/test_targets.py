@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import select
 
 from esrbridge.tables import with_tables
-from services.console.schema import AUDIT_EVENTS
+from shared.audit.schema import AUDIT
 from shared.common.clock import SystemClock
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
@@ -35,7 +35,7 @@ def folder(tmp_path_factory):
 def read_audit(folder: Path) -> list[tuple[str, str, str]]:
     async def read(tables):
         async with tables.readers["console"].trust("999") as connection:
-            return [(row.deed, row.who, row.credential) for row in await connection.execute(select(AUDIT_EVENTS))]
+            return [(row.action, row.who, row.credential) for row in await connection.execute(select(AUDIT))]
 
     return sorted(asyncio.run(with_tables(folder, SystemClock(), read)))
 

@@ -117,7 +117,7 @@ def test_existing_trust_is_shown_first_and_kept(old, new, tmp_path):
     assert new.read_rows(MOVES) != before[0]
     new.load(tmp_path / "kept.zip", "--yes", "--keep", tmp_path / "again.zip")
     assert new.read_rows(MOVES) == before[0]
-    actions = [deed.split()[0] for deed in new.query("SELECT deed FROM console.deeds ORDER BY id")]
+    actions = [deed.split()[0] for deed in new.query("SELECT action FROM settings.audit ORDER BY id")]
     assert actions == ["x", "exported", "imported", "exported", "imported"]
 
 
@@ -146,7 +146,7 @@ def test_a_restore_keeps_a_rollback_of_completions_and_a_move_back_keeps_nothing
     assert withdraw_and_import("moved.zip") == (["completions"], [False])
     new.run("resume", MOVES)
     entry = "'991', now(), 'sam', 'plan: roll back', 'completions', '', ''"
-    execute_sql(new.url, f'INSERT INTO console.deeds (vpd, at, who, deed, subject, "column", why) VALUES ({entry})')
+    execute_sql(new.url, f"INSERT INTO settings.audit (vpd, at, who, action, subject, key, why) VALUES ({entry})")
     assert withdraw_and_import("restored.zip") == ([], [True])
 
 

@@ -115,7 +115,7 @@ async def test_an_export_has_every_row_of_one_trust_and_none_of_another(admin, d
     assert members["raw/abc.dat"] == b"a file of 991"
     async with admin.connect() as connection:
         content = await connection.scalar(text("SELECT content FROM outbound.outfiles WHERE vpd = '991'"))
-        assert await connection.scalar(text("SELECT vpd FROM console.deeds WHERE why = 'leaving'")) == LEFT
+        assert await connection.scalar(text("SELECT vpd FROM settings.audit WHERE why = 'leaving'")) == LEFT
     assert base64.b64decode(rows["outbound.outfiles"][0]["content"]) == content
     assert not file.stat().st_mode & 0o007
     assert "already exists" in (await run_export(LEFT, 2)).stderr

@@ -71,8 +71,8 @@ class GuardedBridge:
         """Return the trail as the Audit page lists it, newest first."""
         await self.bridge.until_idle()
         async with self.bridge.readers["console"].trust("991") as connection:
-            rows = await audit_trail.list_entries(connection, "991", AuditFilter(), limit=1000)
-        return [audit_trail.describe_entry(row).model_dump() for row in rows]
+            page = await audit_trail.list_entries(connection, "991", AuditFilter(), limit=1000)
+        return [entry.model_dump() for entry in page.entries]
 
 
 def write_tokens(folder):

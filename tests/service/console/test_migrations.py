@@ -2,9 +2,9 @@
 
 import msgspec
 
-from services.console import store
 from services.console.dead_letters.intake import store_letters
-from services.console.search_hashes import compute_search_hashes, hash_staff_number
+from services.console.search_hashes import compute_search_hashes
+from shared.audit.hashes import get_staff_key, hash_person_id
 from shared.messaging.message import Message
 from tests.service.console.web.rig import NOON
 from tests.support.migrations import run_migration
@@ -53,8 +53,8 @@ async def test_dead_letters_are_indexed_again_by_kind_of_number(database):
     }  # fmt: skip
     async with engine_of(database) as engine, engine.begin() as connection:
         await store_letters(connection, list(messages.values()), NOON)
-        key = await store.get_staff_key(connection, "991")
-    mixed = hash_staff_number(key, "991", "29900721")
+        key = await get_staff_key(connection, "991")
+    mixed = hash_person_id(key, "991", "29900721")
     await run_migration(
         database,
         "console",

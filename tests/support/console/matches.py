@@ -36,7 +36,7 @@ REVEALED = PENDING_MATCH | {
 LINKED: dict[str, Any] = {
     "number": 41, "stands": True, "person_id": "9000002",
     "subject": "9000002", "decision": "link", "who": "sam", "why": "same mail", "at": "2026-03-03T10:00:00+00:00",
-    "details": {"lms_id": "4"}, "credential": "shared-token-via-console", "self_declared": True,
+    "details": {"lms_id": "4"}, "credential": "sign-in", "self_declared": False,
 }  # fmt: skip
 RESPONSES: dict[str, Any] = {
     "outbound/matches": [PENDING_MATCH],

@@ -8,7 +8,7 @@ people: {queues: [people.records, people.bundles, people.events], volumes: [], o
 competency: {queues: [competency.records, competency.bundles, competency.events], volumes: [], outside: false}
 outbound: {queues: [outbound.events], volumes: [files], outside: true}
 confirmations: {queues: [confirmations.records, confirmations.events], volumes: [], outside: false}
-console: {queues: [console.outcomes, console.audit], volumes: [], outside: true, public: true}
+console: {queues: [console.outcomes], volumes: [], outside: true, public: true}
 {{- end }}
 
 {{/* A service's values, merged over `defaults`. Takes root and name. */}}

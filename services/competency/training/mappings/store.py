@@ -132,9 +132,9 @@ LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.versio
 LEFT JOIN competency.listings l ON l.vpd = s.vpd
 CROSS JOIN LATERAL (SELECT COALESCE(v.content, s.configured) AS content) active
 CROSS JOIN LATERAL (SELECT COALESCE(jsonb_agg(DISTINCT m), '[]') AS mappings
-    FROM competency.mapping_actions a JOIN competency.mapping_versions c USING (vpd, version),
+    FROM settings.audit a JOIN competency.mapping_versions c ON (c.vpd, CAST(c.version AS text)) = (a.vpd, a.key),
         jsonb_array_elements(c.content -> 'mappings') m
-    WHERE a.vpd = s.vpd AND a.action = '{CONFIRM_ACTION}') confirmed
+    WHERE a.vpd = s.vpd AND a.history = 'mappings' AND a.verb = '{CONFIRM_ACTION}') confirmed
 WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND active.content IS NOT NULL
 """)
 

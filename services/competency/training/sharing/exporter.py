@@ -1,17 +1,17 @@
 """Gives each record's own training to the person's other records, and audits what crosses between trusts."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
 
 from services.competency.training.sharing import store
 from services.competency.training.store.people import PersonKey
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.shared_exports import TrainingSource, list_exports
 from services.competency.training.translation.shared_training import SharedTraining
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import RecordLink
-from shared.messaging.audit import build_person_entry
 
 
 async def export_training(
@@ -33,7 +33,7 @@ async def export_training(
             await store.replace_shared(uow.connection, recipient, source.key, exports)
             changed.append(recipient)
             if vpd != key[0]:
-                _audit(uow, key, recipient, _describe_change(earlier, exports))
+                await record(uow.connection, *_describe_sharing(key, recipient, _describe_change(earlier, exports)))
     await store.note_updates(uow.connection, changed)
     if recipients != set(person.shared_with):
         await store.save_recipients(uow.connection, key, recipients)
@@ -58,16 +58,9 @@ def _describe_change(before: Sequence[SharedTraining], after: Sequence[SharedTra
     return "training records: " + ", ".join(f"{count} {change}" for change, count in counts.items() if count)
 
 
-def _audit(uow: UnitOfWork, source: PersonKey, recipient: PersonKey, change: str) -> None:
+def _describe_sharing(source: PersonKey, recipient: PersonKey, change: str) -> list[Entry]:
     sides = ((source, f"shared with trust {recipient[0]}"), (recipient, f"received from trust {source[0]}"))
-    for (vpd, person_id), action in sides:
-        entry = build_person_entry(
-            service="competency",
-            vpd=vpd,
-            person_id=person_id,
-            who="agreement",
-            action=f"training: {action}",
-            why=change,
-            at=datetime.now(UTC),
-        )
-        uow.messages.append(entry.to_message())
+    return [
+        Entry(vpd=vpd, who="agreement", action=f"training: {action}", why=change, person_ids=[person_id])
+        for (vpd, person_id), action in sides
+    ]

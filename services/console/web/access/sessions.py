@@ -14,12 +14,13 @@ from sqlalchemy import delete, insert, select, update
 from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.console.schema import ATTEMPTS, AUDIT_EVENTS, SESSIONS, SIGN_INS
+from services.console.schema import ATTEMPTS, SESSIONS, SIGN_INS
 from services.console.web.access.rights import Caller, Identity
-from shared.common.request_context import use_request
+from shared.audit.entry import NO_TRUST, Entry
+from shared.audit.trail import record
+from shared.common.credentials import SIGN_IN, Actor, use_actor
 from shared.config.console import SessionLimits
 
-NO_TRUST: Final = ""
 SIGN_IN_TIMEOUT: Final = timedelta(minutes=10)
 """How long a user may take at the identity provider."""
 ATTEMPT_WINDOW: Final = timedelta(minutes=15)
@@ -87,8 +88,8 @@ class SessionStore:
                     seen_at=now,
                 )
             )
-        with use_request(caller.who, caller.name):
-            await self.record_audit(NO_TRUST, caller.who, "signed in")
+            with use_actor(Actor(SIGN_IN, caller.who, caller.name)):
+                await record(connection, Entry(vpd=NO_TRUST, who=caller.who, action="signed in"))
         return cookie
 
     async def find(self, cookie: str, *, by_hand: bool) -> Session | None:
@@ -116,7 +117,7 @@ class SessionStore:
         """End a session."""
         async with self._engine.begin() as connection:
             await connection.execute(delete(SESSIONS).where(SESSIONS.c.vpd == NO_TRUST, SESSIONS.c.id == session.id))
-        await self.record_audit(NO_TRUST, session.caller.who, "signed out")
+            await record(connection, Entry(vpd=NO_TRUST, who=session.caller.who, action="signed out"))
 
     async def begin_sign_in(self, path: str) -> tuple[str, PendingSignIn]:
         """Start a sign-in. Return the cookie value and the parameters for the identity provider."""
@@ -176,16 +177,10 @@ class SessionStore:
                 delete(ATTEMPTS).where(ATTEMPTS.c.vpd == NO_TRUST, ATTEMPTS.c.id == hash_secret(subject))
             )
 
-    async def record_audit(
-        self, vpd: str, who: str, action: str, *, subject: str = "", column: str = "", why: str = ""
-    ) -> None:
-        """Add an entry to the audit log."""
+    async def record_refusal(self, who: str, why: str) -> None:
+        """Add a refused sign-in to the audit trail."""
         async with self._engine.begin() as connection:
-            await connection.execute(
-                insert(AUDIT_EVENTS).values(
-                    vpd=vpd, at=self._now(), who=who, deed=action, subject=subject, column=column, why=why
-                )
-            )
+            await record(connection, Entry(vpd=NO_TRUST, who=who, action="sign-in", outcome="refused", why=why))
 
 
 def hash_secret(secret: str) -> str:

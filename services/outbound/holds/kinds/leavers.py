@@ -53,7 +53,15 @@ class Suspensions(HoldSource):
         announced = sum(change.group == ANNOUNCED for change in changes)
         if announced > self.trust.accounts.max_suspensions_always:
             why = "announced in good time, and nobody objected"
-            decision = AuditedDecision(self.kind.value, "release", "rule", why, {"suspensions": announced})
+            decision = AuditedDecision(
+                self.kind.value,
+                "release",
+                "rule",
+                why,
+                {"suspensions": announced},
+                action="approvals: approve",
+                about=self.kind.value,
+            )
             await record_decision(self.connection, self.vpd, decision, self.now)
 
     async def release(self, changes: Sequence[HeldChange]) -> None:

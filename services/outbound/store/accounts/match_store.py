@@ -152,8 +152,9 @@ _OWNERS: Final = text(
 )
 
 _AGREED_IDNUMBERS: Final = text("""
-SELECT DISTINCT ON (subject) subject, details->>'replaces_idnumber' AS idnumber FROM outbound.decisions
-WHERE vpd = :vpd AND subject = ANY(CAST(:people AS text[])) AND decision = 'link' ORDER BY subject, number DESC
+SELECT DISTINCT ON (key) key AS subject, details->>'replaces_idnumber' AS idnumber FROM settings.audit
+WHERE vpd = :vpd AND history = 'decisions' AND key = ANY(CAST(:people AS text[])) AND verb = 'link'
+ORDER BY key, id DESC
 """)
 
 _UPSERT_MATCHES: Final = text(f"""

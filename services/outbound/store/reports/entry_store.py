@@ -80,7 +80,16 @@ async def decide(
         run = await _repair(connection, vpd, now, rows)
     details = {"code": rows[0].code, "differences": len(rows), "id": rows[0].id if decision.id else ""}
     subject = rows[0].person_id if decision.id else SUBJECT
-    audited = AuditedDecision(subject, decision.decision, decision.who, decision.why, details)
+    audited = AuditedDecision(
+        subject,
+        decision.decision,
+        decision.who,
+        decision.why,
+        details,
+        action=f"reconciliation: {decision.decision}",
+        about=decision.id or decision.code,
+        person_ids={row.person_id for row in rows},
+    )
     await decision_store.record_decision(connection, vpd, audited, now)
     return len(rows), run
 

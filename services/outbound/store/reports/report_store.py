@@ -152,12 +152,12 @@ MAX_COUNTED: Final = 10_000
 
 # While it is an open question or the account's error, it is reported as that. Both lapse by themselves.
 REFUSED_LINKS: Final = f"""
-SELECT d.vpd, d.subject, d.why FROM outbound.decisions d
-JOIN outbound.accounts a ON (a.vpd, a.person_id) = (d.vpd, d.subject)
-WHERE d.decision = 'cancel' AND a.refused <> d.why AND a.closed_on IS NULL
-    AND NOT EXISTS (SELECT FROM outbound.decisions n WHERE (n.vpd, n.subject) = (d.vpd, d.subject)
-        AND n.number > d.number AND n.decision IN ('link', 'new', 'undo', 'choose') AND n.who <> 'rule')
-    AND NOT EXISTS (SELECT FROM outbound.matches m WHERE (m.vpd, m.person_id) = (d.vpd, d.subject)
+SELECT d.vpd, d.key AS subject, d.why FROM settings.audit d
+JOIN outbound.accounts a ON (a.vpd, a.person_id) = (d.vpd, d.key)
+WHERE d.history = 'decisions' AND d.verb = 'cancel' AND a.refused <> d.why AND a.closed_on IS NULL
+    AND NOT EXISTS (SELECT FROM settings.audit n WHERE (n.vpd, n.history, n.key) = (d.vpd, d.history, d.key)
+        AND n.id > d.id AND n.verb IN ('link', 'new', 'undo', 'choose') AND n.who <> 'rule')
+    AND NOT EXISTS (SELECT FROM outbound.matches m WHERE (m.vpd, m.person_id) = (d.vpd, d.key)
         AND ({IS_QUESTION} OR m.lms_id = d.details->>'lms_id'))
 """
 

@@ -6,18 +6,16 @@ These are apart from ``report_store`` because their models are slow to import, a
 from collections.abc import Sequence
 from typing import Any, Final
 
-from sqlalchemy import Row, and_, exists, select, text
+from sqlalchemy import Row, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.decision_store import VERDICTS
 from services.outbound.store.reports import report_store
 from services.outbound.store.reports.report_store import OWN_ROWS, count_pending_decisions
-from services.outbound.store.schema import ACCOUNTS, DECISIONS, GUARDS
+from services.outbound.store.schema import GUARDS
 from services.outbound.store.to_lms import site_store
-from shared.common.credentials import describe_credential
 from shared.common.json_types import Json
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.lms.accounts import Account, GuardDay, StoredDecision
+from shared.contracts.lms.accounts import Account, GuardDay
 from shared.contracts.lms.plan import STAGE_LABELS
 from shared.contracts.reporting.training_record import Deliveries, DeliveryStatus, LearnerAccount
 
@@ -105,48 +103,6 @@ def _describe_account(vpd: str, row: Row[Any], differences: Sequence[Json]) -> L
         warnings=row.warnings.split(),
         differences=[change["code"] for change in differences if change.get("kind", "account") == "account"],
     )
-
-
-async def list_decisions(
-    connection: AsyncConnection,
-    vpd: str,
-    subject: str = "",
-    *,
-    accounts: bool = False,
-    after: int = 0,
-    limit: int = MAX_ROWS,
-) -> list[StoredDecision]:
-    """Return a page of decisions, newest first, for one person, for ``suspensions``, or for all.
-
-    ``accounts`` selects only match decisions. The cursor is the last ``number``. ``stands`` marks a person's latest
-    match decision.
-    """
-    newer = DECISIONS.alias()
-    same = (newer.c.vpd == DECISIONS.c.vpd) & (newer.c.subject == DECISIONS.c.subject)
-    superseded = exists().where(same, newer.c.number > DECISIONS.c.number, newer.c.decision.in_(VERDICTS))
-    is_match_decision = DECISIONS.c.decision.in_(VERDICTS)
-    conditions = [DECISIONS.c.vpd == vpd]
-    conditions += [DECISIONS.c.subject == subject] if subject else []
-    conditions += [is_match_decision] if accounts else []
-    conditions += [DECISIONS.c.number < after] if after else []
-    is_about_person = exists().where(ACCOUNTS.c.vpd == DECISIONS.c.vpd, ACCOUNTS.c.person_id == DECISIONS.c.subject)
-    stands = and_(is_match_decision, ~superseded).label("stands")
-    query = select(DECISIONS, stands, is_about_person.label("is_about_person")).where(*conditions)
-    return [
-        StoredDecision(
-            number=row.number,
-            subject=row.subject,
-            person_id=row.subject if row.is_about_person else row.details.get("person_id", ""),
-            decision=row.decision,
-            who=row.who,
-            **describe_credential(row.credential),
-            why=row.why,
-            at=row.decided_at,
-            details=row.details,
-            stands=row.stands,
-        )
-        for row in await connection.execute(query.order_by(DECISIONS.c.number.desc()).limit(limit))
-    ]
 
 
 _LEARNER_DIFFERENCES: Final = text(f"SELECT change FROM outbound.differences WHERE {OWN_ROWS} AND state <> 'repaired'")

@@ -1,5 +1,6 @@
 """Operator commands for completions: resend, withdraw and abandon. Each is audited."""
 
+from collections.abc import Collection
 from typing import Final, Literal
 
 from sqlalchemy import text
@@ -49,10 +50,13 @@ class CompletionCommands:
         (kind, subject), *_ = selectors.items()
         async with self._work.unit() as uow:
             params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
-            count = (await uow.connection.execute(_RESEND, params)).rowcount
+            person_ids = (await uow.connection.scalars(_RESEND, params)).all()
+            count = len(person_ids)
             if not count:
                 raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
-            await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
+            await self._audit(
+                uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count}, person_ids
+            )
         return CompletionResult(decision="resend", completions=count)
 
     async def decide(
@@ -71,7 +75,7 @@ class CompletionCommands:
             if updated is None:
                 raise DecisionError(_NOT_APPLICABLE_MESSAGES[verdict])
             details = {"person_id": person_id, "key": key, "reference": reference}
-            await self._audit(uow.connection, vpd, reference or person_id, verdict, why, details)
+            await self._audit(uow.connection, vpd, reference or person_id, verdict, why, details, [person_id])
         return CompletionResult(decision=verdict, person_id=person_id, key=key, state=updated.state)
 
     async def record_file_request(self, vpd: str, why: str, day: int, completions: int) -> None:
@@ -81,9 +85,26 @@ class CompletionCommands:
             await self._audit(uow.connection, vpd, "completion-files", "write", why, details)
 
     async def _audit(
-        self, connection: AsyncConnection, vpd: str, subject: str, verdict: str, why: str, details: Json
+        self,
+        connection: AsyncConnection,
+        vpd: str,
+        subject: str,
+        verdict: str,
+        why: str,
+        details: Json,
+        person_ids: Collection[str] = (),
     ) -> None:
-        decision = AuditedDecision(subject, verdict, self._who, why, details)
+        about = "" if subject in person_ids else subject
+        decision = AuditedDecision(
+            subject,
+            verdict,
+            self._who,
+            why,
+            details,
+            action=f"completions: {verdict}",
+            about=about,
+            person_ids=person_ids,
+        )
         await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
 
 
@@ -108,6 +129,7 @@ WHERE (c.vpd, c.person_id, c.key) = (chosen.vpd, chosen.person_id, chosen.key)
     AND newest.state IN ('sent', 'rejected')
     AND (newest.reference = :reference OR newest.sent_file = :file
         OR (:code <> '' AND newest.state = 'rejected' AND newest.code = :code))
+RETURNING c.person_id
 """)
 
 _BY_REFERENCE: Final = text(

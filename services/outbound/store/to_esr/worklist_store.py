@@ -96,7 +96,16 @@ async def close_entry(
     key = {"person_id": row.person_id, "key": row.key}
     changes = {"tasks": to_json(list(tasks.values())), "amendment": to_json({done.reference: done.amendment})}
     await connection.execute(_CLOSE, {"vpd": vpd} | key | changes)
-    decision = AuditedDecision(done.reference, "done", closure.who, closure.why, key)
+    decision = AuditedDecision(
+        done.reference,
+        "done",
+        closure.who,
+        closure.why,
+        key,
+        action="completions: done",
+        about=done.reference,
+        person_ids=[row.person_id],
+    )
     await decision_store.record_decision(connection, vpd, decision, now)
     return CompletionResult(decision="done", **key)
 

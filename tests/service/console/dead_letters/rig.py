@@ -15,9 +15,9 @@ from esrbridge.embedded import as_role
 from services.console import store
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
+from services.console.dead_letters.history import list_actions
 from services.console.dead_letters.search import Search, Selection
 from services.console.dead_letters.validation import RecordValidator
-from services.console.dead_letters.views import list_actions
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
@@ -265,7 +265,7 @@ async def clear_audit_tables(database: str) -> None:
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
         await connection.execute(text("SET LOCAL session_replication_role = replica"))  # turns off their triggers
-        await connection.execute(text("DELETE FROM console.actions"))
+        await connection.execute(text("DELETE FROM settings.audit"))
         await connection.execute(text("DELETE FROM console.edits"))
     await engine.dispose()
 

@@ -9,12 +9,13 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
-from services.console import audit, store
-from services.console.audit import DeadLetterAction
+from services.console import store
+from services.console.dead_letters import history
 from services.console.dead_letters.grouping import list_groups_by_cause
+from services.console.dead_letters.history import DeadLetterAction, list_actions
 from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.search import Search, Selection, hash_for_search, list_page
-from services.console.dead_letters.views import list_actions, to_edit_history, to_summary
+from services.console.dead_letters.views import to_edit_history, to_summary
 from services.console.domain import DeadLetterError
 from shared.accounting import Fate, LineFate
 from shared.contracts.staff.lookup import PersonNumbers
@@ -421,6 +422,6 @@ async def test_replay_is_atomic_when_the_process_crashes(rig: DeadLetterRig, mom
 async def test_actions_recorded_together_keep_their_order_in_the_audit(rig: DeadLetterRig) -> None:
     notes = [(f"L{number}", DeadLetterAction("sam", "note", "seen")) for number in (3, 1, 2)]
     async with rig.first_replica.work.engine.begin() as connection:
-        await audit.record_actions(connection, VPD, NOON, notes)
+        await history.record_actions(connection, VPD, NOON, notes)
         entries = await list_actions(connection, VPD)
     assert [entry.letter for entry in entries] == ["L3", "L1", "L2"]

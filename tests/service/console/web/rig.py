@@ -17,8 +17,7 @@ from sqlalchemy import delete, select
 from esrbridge.embedded import as_role
 from services.console.dead_letters.intake import store_letters
 from services.console.peers import SERVICES
-from services.console.schema import ATTEMPTS, AUDIT_EVENTS, LETTERS, SESSIONS, SIGN_INS
-from services.console.search_hashes import hash_staff_number
+from services.console.schema import ATTEMPTS, LETTERS, SESSIONS, SIGN_INS
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller
@@ -27,6 +26,9 @@ from services.console.web.app import create_pages_app
 from services.console.web.context import ConsoleContext
 from services.console.web.headers import SecurityHeaders
 from shared import records
+from shared.audit.entry import describe_action
+from shared.audit.hashes import hash_person_id
+from shared.audit.schema import AUDIT
 from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings, RoleName
@@ -166,7 +168,7 @@ def _look_up(vpd: str, query: dict[str, Any], responses: Mapping[str, Any]) -> d
     meant = responses.get(f"lookup {query['text']}", [text])
     if query["hash_key"]:
         profiled = [key.split("/")[2] for key in responses if key.endswith("/profile")]
-        meant = [key for key in profiled if hash_staff_number(bytes.fromhex(query["hash_key"]), vpd, key) == text]
+        meant = [key for key in profiled if hash_person_id(bytes.fromhex(query["hash_key"]), vpd, key) == text]
     if isinstance(meant, int):
         raise HTTPException(meant)
     found: dict[str, Any] = {"answer": "nobody"}
@@ -236,8 +238,11 @@ class ConsoleRig:
 
     async def audit_events(self) -> list[tuple[str, str, str, str, str]]:
         async with self.site.work.engine.connect() as connection:
-            rows = await connection.execute(select(AUDIT_EVENTS).order_by(AUDIT_EVENTS.c.id))
-            return [(row.vpd, row.who, row.deed, row.column, row.why) for row in rows]
+            rows = await connection.execute(select(AUDIT).order_by(AUDIT.c.id))
+            return [
+                (row.vpd, row.who, describe_action(row.action, row.outcome), " ".join(row.columns), row.why)
+                for row in rows
+            ]
 
     async def add_dead_letter(
         self,

@@ -9,13 +9,13 @@ import pytest
 from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
 
-from services.console import audit, audit_trail, store
-from services.console.audit import DeadLetterAction
+from services.console import audit_trail
 from services.console.audit_trail import AuditCursor, AuditFilter
-from services.console.schema import AUDIT_EVENTS
-from services.console.search_hashes import hash_staff_number
+from shared.audit import schema
+from shared.audit.hashes import get_or_create_staff_key, hash_person_id
 from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
+from tests.support.audit import add_entry
 
 AUDIT = "/trusts/991/audit"
 MORNING = datetime(2026, 3, 4, 9, tzinfo=UTC)
@@ -31,21 +31,23 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 async def record_action(
     site: ConsoleRig, who: str, action: str, minutes: int = 0, vpd: str = "991", **details: str
 ) -> None:
-    entry = DeadLetterAction(
-        who, action, details.get("why", "of a test"), int(details.get("plan", 0)), (), {"state": "open"}, {"state": "x"}
-    )
+    plan = details.get("plan", "0")
+    row = {
+        "vpd": vpd, "at": MORNING + timedelta(minutes=minutes), "who": who, "action": action, "history": "letters",
+        "key": plan, "subject": details.get("letter", "letter-1"), "why": details.get("why", "of a test"),
+        "before": {"state": "open"}, "after": {"state": "x"},
+    }  # fmt: skip
     async with site.site.work.engine.begin() as connection:
-        timestamp = MORNING + timedelta(minutes=minutes)
-        await audit.record_actions(connection, vpd, timestamp, [(details.get("letter", "letter-1"), entry)])
+        await connection.execute(insert(schema.AUDIT).values(row))
 
 
 async def record_reveal(site: ConsoleRig, who: str, minutes: int, vpd: str = "991") -> None:
     row = {
-        "vpd": vpd, "at": MORNING + timedelta(minutes=minutes), "who": who, "deed": "revealed", "subject": "letter-1",
-        "column": "last_name", "why": "a caller asks",
+        "vpd": vpd, "at": MORNING + timedelta(minutes=minutes), "who": who, "action": "revealed", "subject": "letter-1",
+        "columns": ["last_name"], "why": "a caller asks",
     }  # fmt: skip
     async with site.site.work.engine.begin() as connection:
-        await connection.execute(insert(AUDIT_EVENTS).values(row))
+        await connection.execute(insert(schema.AUDIT).values(row))
 
 
 async def get_page(site: ConsoleRig, query: str = "", status: int = 200) -> str:
@@ -146,25 +148,21 @@ def test_csv_escapes_only_formula_like_text() -> None:
 async def test_service_can_neither_change_nor_delete_audit_rows(site: ConsoleRig) -> None:
     await record_action(site, "one", "replay")
     await record_reveal(site, "two", 0)
-    for table in ("actions", "deeds"):
-        for statement in (
-            f"UPDATE console.{table} SET who = 'x'",
-            f"DELETE FROM console.{table}",
-            f"TRUNCATE console.{table}",
-        ):
-            with pytest.raises(DBAPIError):
-                async with site.site.work.engine.begin() as connection:
-                    await connection.execute(text(statement))
+    for statement in ("UPDATE settings.audit SET who = 'x'", "DELETE FROM settings.audit", "TRUNCATE settings.audit"):
+        with pytest.raises(DBAPIError):
+            async with site.site.work.engine.begin() as connection:
+                await connection.execute(text(statement))
 
 
 async def test_search_by_person_keeps_the_staff_number_out_of_the_url(site: ConsoleRig) -> None:
     async with site.site.work.engine.begin() as connection:
-        key = await store.get_or_create_staff_key(connection, "991")
-    await site.site.sessions.record_audit(
+        key = await get_or_create_staff_key(connection, "991")
+    await add_entry(
+        site.site.work.engine,
         "991",
         "looks-at-files",
         "revealed a person's file",
-        subject=hash_staff_number(key, "991", "1000001"),
+        hashes=[hash_person_id(key, "991", "1000001")],
         why="request 12",
     )
     response = await site.form(AUDIT, AUDIT, person="1000001")

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from sqlalchemy import select
 
-from services.console.schema import AUDIT_EVENTS
+from shared.audit.schema import AUDIT
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.console.completions import (
@@ -174,7 +174,7 @@ async def test_staff_number_search_keeps_the_number_out_of_urls_and_the_audit(si
     assert not any(PERSON in link or "20001234" in link for link in links)
     assert await last_audit_event(site) == ("person-1", "looked up completions", "")
     async with site.site.work.engine.connect() as connection:
-        subjects = list(await connection.scalars(select(AUDIT_EVENTS.c.subject)))
+        subjects = list(await connection.scalars(select(AUDIT.c.subject)))
     assert not any("20001234" in subject or PERSON in subject for subject in subjects)
     assert "Enter a name or a number" in (await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff=" ")).text
 

@@ -174,7 +174,7 @@ async def test_audit_records_filters_only_if_they_match_someone(site: ConsoleRig
     await get_text(site, f"{PEOPLE}?staff_group={NAME}")
     async with site.site.work.engine.connect() as connection:
         subjects = await connection.scalars(
-            text("SELECT subject FROM console.deeds WHERE deed LIKE '%names%' ORDER BY id")
+            text("SELECT subject FROM settings.audit WHERE action LIKE '%names%' ORDER BY id")
         )
         assert list(subjects) == ["due, Estates", "due"]
 

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 from sqlalchemy import select
 
-from services.console.schema import AUDIT_EVENTS
 from services.people import views
 from services.people.schema import SCHEMA
+from shared.audit.schema import AUDIT
 from shared.db.facts import FactStore
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
@@ -87,9 +87,7 @@ async def test_revealing_a_field_needs_a_reason_and_is_audited_for_both(site: Co
         ("991", "person-1", "revealed", "last_name", "compares the names")
     ] * 2
     async with site.site.work.engine.connect() as connection:
-        subjects = list(
-            await connection.scalars(select(AUDIT_EVENTS.c.subject).order_by(AUDIT_EVENTS.c.id.desc()).limit(2))
-        )
+        subjects = list(await connection.scalars(select(AUDIT.c.subject).order_by(AUDIT.c.id.desc()).limit(2)))
     assert (len(set(subjects)), any(FIRST_ID in subject or SECOND_ID in subject for subject in subjects)) == (2, False)
 
 

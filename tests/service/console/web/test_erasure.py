@@ -9,7 +9,8 @@ import pytest
 from sqlalchemy import select
 
 from services.console.peers import SERVICES
-from services.console.schema import AUDIT_EVENTS
+from shared.audit.entry import describe_action
+from shared.audit.schema import AUDIT
 from shared.contracts.staff.erasure import AWAITS_SUSPENSION
 from shared.platform.erasure import register
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
@@ -44,11 +45,11 @@ class Leaver:
             return self.id in await register.list_erased(connection, "991")
 
     async def list_audited(self) -> list[tuple[str, str]]:
-        query = select(AUDIT_EVENTS).where(AUDIT_EVENTS.c.who == self.id, AUDIT_EVENTS.c.deed.startswith("people"))
+        query = select(AUDIT).where(AUDIT.c.who == self.id, AUDIT.c.action.startswith("people"))
         async with self.site.site.work.reading() as connection:
-            rows = (await connection.execute(query.order_by(AUDIT_EVENTS.c.id))).all()
+            rows = (await connection.execute(query.order_by(AUDIT.c.id))).all()
         assert len({(row.subject, row.credential) for row in rows}) == 1
-        return list(dict.fromkeys((row.deed, row.why) for row in rows))
+        return list(dict.fromkeys((describe_action(row.action, row.outcome), row.why) for row in rows))
 
 
 @pytest.fixture

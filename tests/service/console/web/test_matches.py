@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from services.console.web.pages.accounts.matches import MASK
-from services.outbound.store.reports import view_store
+from services.outbound.store import decision_store
 from shared.contracts.lms.accounts import MATCH_REASONS as REASONS
 from shared.identity import describe_contradictions
 from tests.service.conftest import Serve
@@ -207,5 +207,5 @@ async def test_stubbed_match_has_the_same_shape_as_a_real_one(
         assert match["reason"] in REASONS
         await outbound.commands.decide_match(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
         async with outbound.work.engine.connect() as connection:
-            (decision,) = await view_store.list_decisions(connection, VPD)
+            (decision,) = await decision_store.list_decisions(connection, VPD)
             assert (decision.to_json().keys(), decision.stands) == (LINKED.keys(), True)

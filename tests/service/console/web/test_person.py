@@ -14,8 +14,8 @@ from sqlalchemy import select
 
 from services.console.all_services_api import make_person_router
 from services.console.dead_letters.actions import DeadLetterCommands
-from services.console.schema import AUDIT_EVENTS
 from services.console.subject_access import SERVICES
+from shared.audit.schema import AUDIT
 from tests.service.console.web.rig import FIELDS, ConsoleRig, open_console_rig
 
 PAGE = "/trusts/991/person"
@@ -75,7 +75,7 @@ async def test_reveal_with_a_reason_is_uncached_and_audited(site: ConsoleRig) ->
     assert response.headers["cache-control"] == "no-store"
     assert (await person_audit_events(site))[-1] == ("reveals", "revealed a person's file", "", "request 12")
     async with site.site.work.engine.connect() as connection:
-        subject = await connection.scalar(select(AUDIT_EVENTS.c.subject).order_by(AUDIT_EVENTS.c.id.desc()).limit(1))
+        subject = await connection.scalar(select(AUDIT.c.subject).order_by(AUDIT.c.id.desc()).limit(1))
     assert subject not in ("", ID)
 
 

@@ -7,7 +7,7 @@ import httpx2
 import pytest
 from sqlalchemy import select
 
-from services.console.dead_letters.views import list_actions
+from services.console.dead_letters.history import list_actions
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner

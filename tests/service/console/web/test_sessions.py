@@ -6,12 +6,14 @@ import pytest
 from sqlalchemy import delete, select, text, update
 from sqlalchemy.exc import DBAPIError
 
-from services.console.schema import AUDIT_EVENTS, SESSIONS
+from services.console.schema import SESSIONS
 from services.console.web.access.rights import Caller
 from services.console.web.app import PAGES
 from services.console.web.pages.frame.sign_in import MAX_ATTEMPTS_PER_ACCOUNT, safe_path
+from shared.audit.schema import AUDIT
 from shared.config.console import ConsoleSettings, SessionLimits
 from tests.service.console.web.rig import ADDRESS, ConsoleRig, open_console_rig
+from tests.support.audit import add_entry
 
 PAGE = "/trusts/991/tonight"
 
@@ -241,14 +243,14 @@ async def test_cookies_are_secure_host_only_and_http_only(site: ConsoleRig) -> N
 
 
 async def test_audit_log_is_append_only(site: ConsoleRig) -> None:
-    await site.site.sessions.record_audit("991", "a-person", "tried", why="a test")
-    for statement in (update(AUDIT_EVENTS).values(who="another"), delete(AUDIT_EVENTS)):
+    await add_entry(site.site.work.engine, "991", "a-person", "tried", why="a test")
+    for statement in (update(AUDIT).values(who="another"), delete(AUDIT)):
         with pytest.raises(DBAPIError, match="added to only"):
             async with site.site.work.engine.begin() as connection:
                 await connection.execute(statement)
     with pytest.raises(DBAPIError, match="permission denied"):
         async with site.site.work.engine.begin() as connection:
-            await connection.execute(text("TRUNCATE console.deeds"))
+            await connection.execute(text("TRUNCATE settings.audit"))
 
 
 async def test_a_session_keeps_a_managers_limit(site: ConsoleRig) -> None:

@@ -12,6 +12,7 @@ from shared.events import Leaving
 from tests.service.outbound.accounts.conftest import count_suspended
 from tests.service.outbound.bench import NOON, VPD, make_person
 from tests.service.outbound.decisions import count_issues, decide
+from tests.support.audit import DECISIONS
 from tests.support.outbound.links import FERN, add_existing_account
 
 REVISIONS = count(1)
@@ -56,9 +57,7 @@ async def test_they_go_after_notice_despite_other_news_and_that_days_accident(ou
     await run_night(outbound, 8, leave(range(20), 7))
     assert (count_suspended(outbound), await count_issues(outbound)) == (6, {"suspensions": 14})
     async with outbound.work.reading() as connection:
-        logged = await connection.execute(
-            text("SELECT who, details FROM outbound.decisions WHERE decision = 'release'")
-        )
+        logged = await connection.execute(text(f"SELECT who, details FROM {DECISIONS} WHERE decision = 'release'"))
     assert logged.all() == [("rule", {"suspensions": 6})]
 
 

@@ -13,6 +13,7 @@ from shared import events
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, make_person
 from tests.service.outbound.conftest import BenchFactory
+from tests.support.audit import DECISIONS
 
 
 async def test_suspensions_over_the_limit_are_held_but_updates_continue(bench: BenchFactory) -> None:
@@ -141,9 +142,7 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
         assert count_suspended(outbound) == 0
         assert (await describe())["held"]
         async with outbound.work.engine.connect() as connection:
-            decisions = (
-                await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
-            ).all()
+            decisions = (await connection.execute(text(f"SELECT subject, decision, who, why FROM {DECISIONS}"))).all()
         assert [tuple(row) for row in decisions] == [("suspensions", "refuse", "a.nother", "half a file")]
         await outbound.decide_hold("suspensions", "approve", only=[person.person_id for person in make_people(9)])
         await outbound.reconcile()
@@ -175,9 +174,7 @@ async def test_release_is_recorded_with_who_and_why(bench: BenchFactory) -> None
         await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
         assert await outbound.decide_hold("suspensions", "approve", "agreed with workforce") == 1
         async with outbound.work.engine.connect() as connection:
-            decisions = (
-                await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
-            ).all()
+            decisions = (await connection.execute(text(f"SELECT subject, decision, who, why FROM {DECISIONS}"))).all()
             assert [tuple(row) for row in decisions] == [
                 ("suspensions", "release", "a.nother", "agreed with workforce")
             ]

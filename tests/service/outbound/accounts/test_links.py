@@ -13,7 +13,6 @@ from services.outbound.decisions.matches import MatchDecision, decide_matches
 from services.outbound.lms.directory import Directory
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
-from services.outbound.store.reports import view_store
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
@@ -240,7 +239,7 @@ async def test_every_decision_is_kept_with_who_and_why(bench: BenchFactory) -> N
         await outbound.sync_people(FERN)
         await outbound.commands.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.connect() as connection:
-            decisions = await view_store.list_decisions(connection, VPD, "9000001")
+            decisions = await decision_store.list_decisions(connection, VPD, "9000001")
         assert [(item.decision, item.who, item.why) for item in decisions] == [
             ("undo", "a.nother", "it was her twin"),
             ("link", "rule", "all-agree"),
@@ -260,16 +259,16 @@ async def test_decisions_are_paginated_and_can_be_limited_to_accounts(bench: Ben
                 await decision_store.record_decision(
                     connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now
                 )
-            all_decisions = await view_store.list_decisions(connection, VPD)
+            all_decisions = await decision_store.list_decisions(connection, VPD)
             assert [item.number for item in all_decisions] == sorted(
                 (item.number for item in all_decisions), reverse=True
             )
             links = [item for item in all_decisions if item.decision == "link"]
-            assert await view_store.list_decisions(connection, VPD, accounts=True) == links
-            first = await view_store.list_decisions(connection, VPD, accounts=True, limit=3)
-            rest = await view_store.list_decisions(connection, VPD, accounts=True, after=first[-1].number)
+            assert await decision_store.list_decisions(connection, VPD, accounts=True) == links
+            first = await decision_store.list_decisions(connection, VPD, accounts=True, limit=3)
+            rest = await decision_store.list_decisions(connection, VPD, accounts=True, after=first[-1].number)
             assert (len(first), first + rest) == (3, links)
-            assert await view_store.list_decisions(connection, VPD, after=rest[-1].number + 1, limit=1) == rest[-1:]
+            assert await decision_store.list_decisions(connection, VPD, after=rest[-1].number + 1, limit=1) == rest[-1:]
         assert [(item.subject, item.stands) for item in (*links[:2], links[-1])] == [
             ("9000009", True),
             ("9000009", False),

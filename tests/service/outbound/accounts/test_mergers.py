@@ -2,7 +2,6 @@
 
 from functools import partial
 
-import msgspec
 import pytest
 from sqlalchemy import text
 
@@ -19,11 +18,11 @@ from shared.contracts.lms.mergers import NumberTable
 from shared.errors import DecisionError, LmsUnavailableError
 from shared.events import Job
 from shared.lms.products.totara.plugin_accounts import PluginAccountOperations
-from shared.messaging.audit import AuditEntry
 from shared.messaging.message import Message
-from shared.messaging.topology import AUDIT, EVENTS
+from shared.messaging.topology import EVENTS
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.bench import FEED, AccountCommands, make_person, outbound_bench
+from tests.support.audit import read_entries
 from tests.support.trust_settings import build_bridge_config
 
 OLD, OTHER, NEW = "901", "902", "903"
@@ -104,19 +103,13 @@ def make_job(assignment_id, title):
 async def test_interrupted_handover_is_finished_and_audited_once_on_each_side(merger, monkeypatch, step):
     await merger.start(jobs=True, owners={"idnumber": "bridge"})
     await merger.sync(OLD, make_person("1", jobs=(make_job("11", "Porter"), make_job("12", "Nurse"))))
-    user, original, audited = merger.site.account("901-1").id, getattr(PluginAccountOperations, step), []
-    add_to_outbox = merger.work.outbox.add
-
-    async def record_audit(connection, messages):
-        audited.extend(msgspec.json.decode(item.body, type=AuditEntry) for item in messages if item.exchange == AUDIT)
-        return await add_to_outbox(connection, messages)
+    user, original = merger.site.account("901-1").id, getattr(PluginAccountOperations, step)
 
     async def lose_response(*arguments, **options):
         monkeypatch.setattr(PluginAccountOperations, step, original)
         await original(*arguments, **options)
         raise LmsUnavailableError("no response")
 
-    monkeypatch.setattr(merger.work.outbox, "add", record_audit)
     monkeypatch.setattr(PluginAccountOperations, step, lose_response)
     await merger.sync(NEW, make_person("7", jobs=(make_job("72", "Nurse"),)))
     assert getattr(PluginAccountOperations, step) is original
@@ -126,7 +119,8 @@ async def test_interrupted_handover_is_finished_and_audited_once_on_each_side(me
     assert (merger.list_open(), merger.site.account("903-7").id) == (["903-7"], user)
     jobs = merger.site._find("job", userid=user)
     assert {job["idnumber"]: bool(job["enddate"]) for job in jobs} == {"901-11": True, "903-72": False}
-    assert [(entry.vpd, entry.action, entry.person_ids) for entry in audited] == [
+    audited = [entry for entry in await read_entries(merger.work.engine) if entry.action.startswith("merger")]
+    assert [(entry.vpd, entry.action, (entry.key,)) for entry in audited] == [
         (OLD, "merger: hand over", ("1",)),
         (NEW, "merger: hand over", ("7",)),
     ]

@@ -7,7 +7,7 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.api.limits import describe_upcoming
-from services.outbound.store.reports import view_store
+from services.outbound.store import decision_store
 from shared import events
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.lms.suspensions import ApprovalRevocation, UpcomingQuery
@@ -167,7 +167,7 @@ async def test_decisions_are_checked_audited_and_can_be_taken_back(bench: BenchF
             await revoke(outbound, date(2026, 3, 11))
         assert await revoke(outbound) == 3
         async with outbound.work.engine.connect() as connection:
-            decisions = await view_store.list_decisions(connection, VPD, "suspensions")
+            decisions = await decision_store.list_decisions(connection, VPD, "suspensions")
         details = {"suspensions": 3, "day": "2026-03-10"}
         assert decisions[1].details.pop("checksum")
         assert [(entry.decision, entry.who, entry.why, entry.details) for entry in decisions] == [

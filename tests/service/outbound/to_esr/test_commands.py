@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.outbound.store.reports import view_store
+from services.outbound.store import decision_store
 from services.outbound.store.schema import METADATA
 from shared import events
 from shared.errors import DecisionError
@@ -37,7 +37,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 async def last_decision(bench: CompletionBench) -> dict[str, Any]:
     async with bench.work.engine.connect() as connection:
-        return (await view_store.list_decisions(connection, VPD))[0].to_json()
+        return (await decision_store.list_decisions(connection, VPD))[0].to_json()
 
 
 async def test_resend_by_reference_is_recorded_with_who_and_why(

@@ -8,6 +8,7 @@ import pytest
 
 from shared.errors import DecisionError
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench, completion_bench
+from tests.support.audit import DECISIONS
 
 LAST = "CS_999_CST_CMP_20260302_00000041.DAT"
 UNTIL = datetime(2026, 3, 2, 18, 0, 7)  # noqa: DTZ001 - UK local time
@@ -28,7 +29,7 @@ async def test_operator_can_continue_numbering_after_a_given_file(bench: Complet
     assert name == "CS_999_CST_CMP_20260304_00000042.DAT"
     assert (bench.to_esr / name).read_text().split("~")[4] == "20260302 180007"
     assert int(bench.records(name)[0]["reference"][-10:]) > 41_000_000
-    (decision,) = await bench.query("SELECT subject, decision, who, why FROM outbound.decisions")
+    (decision,) = await bench.query(f"SELECT subject, decision, who, why FROM {DECISIONS}")
     assert tuple(decision.values()) == (LAST, "raise-numbers", "a.nother", "restored; ESR named it")
 
 
@@ -49,10 +50,10 @@ async def test_new_process_detects_a_database_older_than_the_files(bench: Comple
     bench.to_esr.mkdir(parents=True)
     (bench.to_esr / LAST).write_text(f"HDR~{LAST}~20260302 180007~999~20260301 180000~20260302 180007~01\r\nTRL~0\r\n")
     await bench.files.deliver()
-    (decision,) = await bench.query("SELECT subject, decision, who FROM outbound.decisions")
+    (decision,) = await bench.query(f"SELECT subject, decision, who FROM {DECISIONS}")
     assert tuple(decision.values()) == (LAST, "raise-numbers", "rule")
     assert [file_name[-12:-4] for file_name in await bench.run_night()] == ["00000042"]
-    assert len(await bench.query("SELECT subject FROM outbound.decisions")) == 1
+    assert len(await bench.query(f"SELECT subject FROM {DECISIONS}")) == 1
 
 
 async def test_confirmation_number_is_raised_in_the_file_ingest_reads(bench: CompletionBench) -> None:

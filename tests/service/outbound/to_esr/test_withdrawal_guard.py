@@ -7,6 +7,7 @@ import pytest
 
 from shared import events
 from tests.service.outbound.to_esr.bench import FERN, VPD, CompletionBench, completion_bench
+from tests.support.audit import DECISIONS
 from tests.support.features import find_issues
 from tests.support.outbound.esr_decisions import decide
 
@@ -68,9 +69,9 @@ async def test_withdrawals_over_the_limit_wait_until_approved(bench: CompletionB
     await decide(bench, "approve", 3)
     assert await list_issues(bench) == []
     assert await run_night(bench) == ["TCD"] * 3
-    assert await bench.query(
-        "SELECT subject, decision, who, details - 'checksum' AS details FROM outbound.decisions"
-    ) == [{"subject": "esr-withdrawals", "decision": "approve", "who": "a.nother", "details": {"withdrawals": 3}}]
+    assert await bench.query(f"SELECT subject, decision, who, details - 'checksum' AS details FROM {DECISIONS}") == [
+        {"subject": "esr-withdrawals", "decision": "approve", "who": "a.nother", "details": {"withdrawals": 3}}
+    ]
 
 
 async def test_rejected_withdrawals_stay_in_esr_until_the_lms_removes_them_again(bench: CompletionBench) -> None:

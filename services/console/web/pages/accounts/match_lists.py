@@ -18,6 +18,7 @@ from services.console.web.page_helpers import (
 )
 from services.console.web.pages.accounts.questions import PREVIOUS_ACCOUNT_CHOICES, read_previous_account
 from services.console.web.person_choice import PERSON_REQUIRED_MESSAGE, choose_person
+from shared.audit.scope import declare_view
 from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
@@ -43,7 +44,7 @@ async def download_revealed(context: PageRequest) -> Response:
     why = form_reason(context)
     if not why:
         return _render_spreadsheet(context, 422, ("reveal-why", "Enter why you need to see the values"))
-    await context.site.sessions.record_audit(context.vpd, context.caller.who, "revealed", subject="matches", why=why)
+    declare_view("revealed", "matches", why=why)
     return await _download(context, reveal=True)
 
 

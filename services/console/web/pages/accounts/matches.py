@@ -27,6 +27,7 @@ from services.console.web.pages.accounts.questions import (
     submit_answers,
 )
 from services.console.web.person_choice import choose_person
+from shared.audit.scope import declare_view, note_outcome, note_people
 from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import OpenMatch, StoredDecision
@@ -92,11 +93,9 @@ async def find(context: PageRequest) -> Response:
         return person
     ids = person.person_ids
     results = [await _fetch_decisions(context, subject=refer_to(person_id), limit=PAGE_SIZE) for person_id in ids]
-    hash_person = await load_person_hasher(context)
-    for person_id in ids:
-        await context.site.sessions.record_audit(
-            context.vpd, context.caller.who, "looked up matches", subject=hash_person(person_id)
-        )
+    declare_view("looked up matches")
+    if not any(results):
+        note_outcome("nothing found")
     decided = None
     if None not in results:
         decided = list(chain.from_iterable(filter(None, results)))
@@ -146,8 +145,8 @@ async def reveal(context: PageRequest) -> Response:
     if not why:
         problem = ("reveal-why", "Enter why you need to see the values")
         return await _render_match(context, match, 422, problem=problem, field=field)
-    sessions, subject = context.site.sessions, _person_hash(context)
-    await sessions.record_audit(context.vpd, context.caller.who, "revealed", subject=subject, column=field, why=why)
+    note_people([match.person_id])
+    declare_view("revealed", why=why, columns=[field])
     revealed = await fetch(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
     shown = next((item for item in revealed if item.person_id == match.person_id), None)
     if shown is None:

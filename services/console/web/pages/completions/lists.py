@@ -97,7 +97,7 @@ async def _render_cases(context: PageRequest, person_id: str, key: str) -> Respo
         "completions/cases.html",
         trust=context.trust,
         cases=result[:PAGE_SIZE],
-        people=await fetch_people(context, [case.person_id for case in result[:PAGE_SIZE]], "completion cases"),
+        people=await fetch_people(context, [case.person_id for case in result[:PAGE_SIZE]]),
         last=result[PAGE_SIZE - 1] if len(result) > PAGE_SIZE else None,
         paged=bool(person_id),
     )

@@ -21,6 +21,7 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.completions import lists, texts
 from services.console.web.pages.completions.decisions import available_decisions, describe_next_step, fetch_decisions
 from services.console.web.person_choice import choose_person
+from shared.audit.scope import declare_view, note_outcome
 from shared.common.person_numbers import refer_to
 from shared.contracts.completions import confirmations, outbound
 from shared.contracts.lms import approvals
@@ -101,10 +102,9 @@ async def _render_person(context: PageRequest, field: str, status: int = 200, **
         return person
     operation = confirmations.GET_LEDGER.at(context.vpd)
     page = await fetch(context, operation, person_id=refer_to(person.person_id), limit=MAX_COMPLETIONS)
-    hash_person = await load_person_hasher(context)
-    for person_id in person.person_ids:
-        who, action = context.caller.who, "looked up completions"
-        await context.site.sessions.record_audit(context.vpd, who, action, subject=hash_person(person_id))
+    declare_view("looked up completions")
+    if not page.completions:
+        note_outcome("nothing found")
     return await _render_completions(
         context, page.completions, status, by_person=True, staff=person.person_id, more=bool(page.next), **extra
     )
@@ -141,7 +141,7 @@ async def _render_completions(
         status,
         trust=context.trust,
         hash_person=await load_person_hasher(context),
-        people=await fetch_people(context, [completion.person_id for completion in completions], "completions"),
+        people=await fetch_people(context, [completion.person_id for completion in completions]),
         histories=[
             {
                 "completion": completion,

@@ -4,6 +4,8 @@ from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import fetch, form_reason
+from shared.audit.people import find_people
+from shared.audit.scope import declare_view, note_people
 from shared.contracts.completions import confirmations
 from shared.network.service_client import RefusedError
 
@@ -18,10 +20,8 @@ async def reveal(context: PageRequest) -> Response:
     answer, why = await _fetch_text(context), form_reason(context)
     if not why:
         return _render(context, answer, 422, problem=("reveal-why", "Enter why you need to see the text"))
-    subject, who = f"{answer.file}:{answer.line}", context.caller.who
-    await context.site.sessions.record_audit(
-        context.vpd, who, "revealed", subject=subject, column="message_text", why=why
-    )
+    declare_view("revealed", f"{answer.file}:{answer.line}", why=why, columns=["message_text"])
+    note_people(find_people(answer, context.vpd))
     return _render(context, await _fetch_text(context, reveal=True), is_revealed=True)
 
 

@@ -8,7 +8,7 @@ from starlette.responses import Response
 from services.console.web.context import PageRequest
 from services.console.web.downloads import table_response
 from services.console.web.page_helpers import load_person_hasher
-from services.console.web.pages.compliance.people import audit_names
+from services.console.web.pages.compliance.people import name_view
 from services.console.web.pages.compliance.query import (
     PAGE_SIZE,
     ComplianceQuery,
@@ -34,7 +34,7 @@ async def show(context: PageRequest) -> Response:
     offset = (query.page - 1) * PAGE_SIZE
     report = await _fetch(context, query, reveal=named, cause=cause, offset=offset, limit=PAGE_SIZE if cause else 0)
     if named:
-        await audit_names(context, f"differences: {cause}", query, report.total)
+        name_view(context, f"differences: {cause}", query, report.total)
     return context.page(
         "compliance/differences.html",
         trust=context.trust,
@@ -53,7 +53,7 @@ async def download(context: PageRequest) -> Response:
     named = context.may(Right.NAMED_LISTS)
     report = await _fetch(context, query, reveal=named, limit=MAX_COMPLIANCE_ROWS if named else 0)
     if named:
-        await audit_names(context, "differences", query, report.total, is_download=True)
+        name_view(context, "differences", query, report.total, is_download=True)
     is_csv = context.query_param("format") != "xlsx"
     sheets = await asyncio.to_thread(build_sheets, report, has_people=named, is_csv=is_csv)
     name = f"compliance-{context.vpd}-differences-{report.day}"

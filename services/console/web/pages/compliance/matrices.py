@@ -10,7 +10,7 @@ from starlette.responses import Response
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import load_person_hasher
 from services.console.web.pages.compliance import exports
-from services.console.web.pages.compliance.people import audit_names
+from services.console.web.pages.compliance.people import name_view
 from services.console.web.pages.compliance.query import (
     GROUPINGS,
     PAGE_SIZE,
@@ -81,7 +81,7 @@ async def show_people(context: PageRequest) -> Response:
         levels=query.levels,
         **query.params,
     )
-    await audit_names(context, "matrix", query, report.total)
+    name_view(context, "matrix", query, report.total)
     return context.page(
         "compliance/people_matrix.html",
         422 if problem else 200,
@@ -108,7 +108,7 @@ async def download_people(context: PageRequest) -> Response:
         levels=query.levels,
         **query.params,
     )
-    await audit_names(context, "matrix", query, report.total, is_download=True)
+    name_view(context, "matrix", query, report.total, is_download=True)
     headings = [*exports.PERSON_HEADINGS, *exports.CONTACT_HEADINGS]
     for subject in report.subjects:
         headings += [subject.name, f"{subject.name}, expires on"]

@@ -17,6 +17,7 @@ from services.console.web.pages.compliance.query import (
     fetch_compliance,
     parse_query,
 )
+from shared.audit.scope import declare_view
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.reporting import compliance
 from shared.formats.spreadsheets import Sheet
@@ -37,23 +38,20 @@ async def download(context: PageRequest) -> Response:
     return await _download(context, query, context.query_param("format"))
 
 
-async def audit_names(
+def name_view(
     context: PageRequest, what: str, query: ComplianceQuery, matches: int, *, is_download: bool = False
 ) -> None:
-    """Record that the user is about to see names. Filters that match nobody are omitted: they could be any text."""
-    action = "downloaded names of compliance" if is_download else "revealed names of compliance"
-    filters = query.audit_subject if matches else ""
-    subject = ", ".join(filter(None, (what, filters)))
-    await context.site.sessions.record_audit(
-        context.vpd, context.caller.who, action, subject=subject, why=form_reason(context)
-    )
+    """Give the audit entry the list's filters. Those that match nobody could be any text, and show nothing."""
+    if matches:
+        action = f"{'downloaded' if is_download else 'revealed'} names in a compliance list"
+        declare_view(action, ", ".join(filter(None, (what, query.audit_subject))), why=form_reason(context))
 
 
 async def _download(context: PageRequest, query: ComplianceQuery, requested_format: str) -> Response:
     report = await fetch_compliance(
         context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_COMPLIANCE_ROWS, **query.params
     )
-    await audit_names(context, query.status, query, report.total, is_download=True)
+    name_view(context, query.status, query, report.total, is_download=True)
     rows = [
         [
             *exports.list_person_cells(row),
@@ -83,7 +81,7 @@ async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[s
         limit=PAGE_SIZE,
         **query.params,
     )
-    await audit_names(context, query.status, query, report.total)
+    name_view(context, query.status, query, report.total)
     return context.page(
         "compliance/people.html",
         422 if problem else 200,

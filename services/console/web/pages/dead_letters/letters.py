@@ -1,44 +1,46 @@
 """Pages that list dead letters, show one and act on it."""
 
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from typing import Any, Final
 
-from sqlalchemy import select
 from starlette.responses import RedirectResponse, Response
 
 from services.console import store
+from services.console.audit_trail import AuditFilter, list_entries
 from services.console.dead_letters import grouping, search, views
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.explanation import Explanation, explain_record
 from services.console.dead_letters.search import Search, Selection
 from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import DeadLetterError
-from services.console.schema import AUDIT_EVENTS
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
+    begin_own_action,
     form_reason,
     load_person_hasher,
     parse_digits,
-    record_action,
-    run_own_action,
 )
 from services.console.web.person_choice import choose_person
+from shared.audit.scope import declare_view, get_scope, note_hashes, note_outcome
 from shared.codes import LmsCode
 from shared.common.clock import LONDON
 from shared.common.person_numbers import refer_to
 from shared.contracts.administration import dead_letters as contract
+from shared.contracts.administration.console import AuditTrailEntry
 from shared.contracts.choices import DeadLetterState
-from shared.contracts.operation import AnyOperation, Audit
+from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 from shared.contracts.staff import people
 from shared.formats.parsing.dates import parse_datetime
 from shared.network.service_client import RefusedError, ServiceError
 
+_VIEW_ACTION: Final = "viewed a person's failed record"
+MAX_HISTORY_ROWS: Final = 500
 PAGE_SIZE: Final = 50
 STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
 SUCCESS_MESSAGES: Final = {
@@ -66,7 +68,6 @@ _OPERATIONS: Final[dict[str, AnyOperation]] = {
     "note": contract.ADD_NOTE,
 }
 _MAX_LINE_DIGITS: Final = 9
-_VIEW_OWNER: Final = replace(people.GET_PROFILE, audit=Audit("viewed a person's failed record", people=("person_id",)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,6 +169,8 @@ async def reveal(context: PageRequest) -> Response:
     """Reveal one value of a dead letter, after auditing who viewed it and why."""
     column, why = context.form.get("column", ""), form_reason(context)
     row = await _load_dead_letter(context)
+    declare_view("revealed", row.id, why=why)
+    note_hashes(row.staff)
     fields = views.decode_fields(store.decode_current(row))
     if column not in fields:
         return await _render_detail(context, 422, problem=("reveal-column", "Select the column you need to see"))
@@ -175,9 +178,8 @@ async def reveal(context: PageRequest) -> Response:
         return await _render_detail(
             context, 422, problem=("reveal-why", "Enter why you need to see the value"), column=column
         )
-    await context.site.sessions.record_audit(
-        context.vpd, context.caller.who, "revealed", subject=row.id, column=column, why=why
-    )
+
+    declare_view("revealed", row.id, why=why, columns=[column])
     return await _render_detail(context, shown={column: fields[column]}, column=column)
 
 
@@ -257,8 +259,8 @@ async def _run_action(context: PageRequest, form: str, action: _Action, done: st
     operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
     operation = _OPERATIONS[done or form].at(context.vpd)
     try:
-        async with run_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation):
-            await action(operator, letter_id, why)
+        begin_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation)
+        await action(operator, letter_id, why)
     except DeadLetterError as error:
         return await _render_detail(context, 409, problem=(f"{form}-why", error.sentence))
     return RedirectResponse(context.path("dead-letters", letter_id, done=done or form), 303)
@@ -284,7 +286,10 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
     owner = Owner() if is_refresh else await _find_owner(context, explanation, row.code)
     shows_values = context.may(Right.REVEAL) and not is_refresh
     if owner.name or (shows_values and any(wrong.value for wrong in explanation.wrong)):
-        await record_action(context, _VIEW_OWNER.at(context.vpd, explanation.person_id), {}, "done")
+        note_hashes(row.staff)
+        if get_scope().declared is None:
+            declare_view(_VIEW_ACTION, row.id)
+            note_outcome("done")
     variables: dict[str, Any] = {"problem": None, "shown": {}, "column": "", "done": ""} | extra
     return context.page(
         "dead_letters/letter.html",
@@ -303,9 +308,9 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
 async def _find_owner(context: PageRequest, explanation: Explanation, code: str) -> Owner:
     if not (explanation.person_id or explanation.name):
         return Owner()
-    if not context.may(_VIEW_OWNER.right):
+    if not context.may(people.GET_PROFILE.right):
         return Owner(note="Your role does not show names")
-    organisations = context.organisations_for(_VIEW_OWNER.right)
+    organisations = context.organisations_for(people.GET_PROFILE.right)
     if organisations:  # a name in the record itself cannot be placed in an organisation
         own_name = ""
         unknown = Owner(note="Not someone in your organisations")
@@ -315,7 +320,7 @@ async def _find_owner(context: PageRequest, explanation: Explanation, code: str)
     # With these codes, the ID is known to be someone else's.
     if not explanation.person_id or code in (LmsCode.L201, LmsCode.L202):
         return unknown
-    operation = _VIEW_OWNER.at(context.vpd, refer_to(explanation.person_id))
+    operation = people.GET_PROFILE.at(context.vpd, refer_to(explanation.person_id))
     try:
         person = await context.site.client.call(operation, within=",".join(organisations or ()))
     except RefusedError:  # not found, or the ID is malformed
@@ -326,20 +331,11 @@ async def _find_owner(context: PageRequest, explanation: Explanation, code: str)
     return Owner(person.name or own_name, url, "ESR has not sent their details")
 
 
-async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, Any]]:
-    """Return the actions on a dead letter and the reveals of it, newest first, without values."""
-    reveals_query = select(AUDIT_EVENTS.c.at, AUDIT_EVENTS.c.who, AUDIT_EVENTS.c.column, AUDIT_EVENTS.c.why)
+async def _load_history(context: PageRequest, letter_id: str) -> list[AuditTrailEntry]:
+    """Return the audit entries about a dead letter, newest first, without the mere openings of its page."""
+    filters = AuditFilter(about=letter_id, except_action=_VIEW_ACTION)
     async with context.site.reader.trust(context.vpd) as connection:
-        done = await views.list_actions(connection, context.vpd, letter=letter_id, limit=500)
-        reveals = await connection.execute(
-            reveals_query.where(AUDIT_EVENTS.c.vpd == context.vpd, AUDIT_EVENTS.c.subject == letter_id)
-        )
-        entries = [dict(entry) for entry in done]
-        entries += [
-            {"at": row.at, "who": row.who, "action": "viewed", "why": row.why, "columns": [row.column]}
-            for row in reveals
-        ]
-    return sorted(entries, key=lambda entry: entry["at"], reverse=True)
+        return (await list_entries(connection, context.vpd, filters, limit=MAX_HISTORY_ROWS)).entries
 
 
 PAGES: Final = {

@@ -12,7 +12,7 @@ from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner, RunOptions
 from services.console.runs.views import get_operation, list_items, list_operations
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_digits, run_own_action
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_reason, parse_digits
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
 from shared.contracts.administration import dead_letter_runs as contract
 from shared.contracts.operation import AnyOperation
@@ -123,10 +123,8 @@ async def create_plan(context: PageRequest) -> Response:
         return _render_form(context, ids, problem)
     selection = Selection(ids=ids) if ids else Selection(search=dead_letter_pages.search_from_form(context.form))
     try:
-        async with run_own_action(context, contract.PLAN_RUN.at(context.vpd), kind=kind):
-            plan = await _planner(context).plan(
-                context.vpd, kind, selection, context.caller.who, why, pace, at_once=False
-            )
+        begin_own_action(context, contract.PLAN_RUN.at(context.vpd), kind=kind)
+        plan = await _planner(context).plan(context.vpd, kind, selection, context.caller.who, why, pace, at_once=False)
     except DeadLetterError as error:
         return _render_form(context, ids, ("why", error.sentence), status=409)
     return RedirectResponse(context.path("dead-letter-runs", str(plan.operation), done="plan"), 303)
@@ -177,8 +175,8 @@ def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision)
             return await _render_plan(context, 422, problem=(f"{name}-why", REASON_REQUIRED_MESSAGE))
         number = _plan_number(context)
         try:
-            async with run_own_action(context, operation.at(context.vpd, number)):
-                await decide(_planner(context), context.vpd, number, context.caller.who, why)
+            begin_own_action(context, operation.at(context.vpd, number))
+            await decide(_planner(context), context.vpd, number, context.caller.who, why)
         except DeadLetterError as error:
             return await _render_plan(context, 409, problem=(f"{name}-why", error.sentence))
         return RedirectResponse(context.path("dead-letter-runs", str(number), done=name), 303)

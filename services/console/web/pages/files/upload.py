@@ -10,7 +10,6 @@ from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     form_field,
     form_reason,
-    record_action,
 )
 from shared.contracts.feeds import ingest
 from shared.contracts.rights import Right
@@ -42,17 +41,13 @@ async def upload_file(context: PageRequest) -> Response:
     if not why:
         return _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     operation = ingest.UPLOAD_FILE.at(context.vpd)
-    query: dict[str, Any] = {"name": name, "origin": origin}
-    entry = {"name": name, "why": why}
+    query: dict[str, Any] = {"name": name, "origin": origin, "why": why}
     try:
         await context.site.client.upload(operation, content, **query)
     except RefusedError as error:
-        await record_action(context, operation, entry, "refused")
         return _render(context, 409, ("file", error.sentence))
     except ServiceError:
-        await record_action(context, operation, entry, "no answer")
         raise PageError(503, "The ingest service did not respond. Try again in a moment.") from None
-    await record_action(context, operation, entry, "done")
     if origin == "posts":
         return RedirectResponse(context.path("staff-list", done="hand-in"), 303)
     return RedirectResponse(context.path("files", name, done="hand-in"), 303)

@@ -14,7 +14,6 @@ from services.console.web.access.oidc import (
     SignInError,
 )
 from services.console.web.access.rights import Caller, OpenAccess
-from services.console.web.access.sessions import NO_TRUST
 from services.console.web.context import Page, PageError, PageRequest
 
 MAX_ATTEMPTS_PER_ACCOUNT: Final = 5
@@ -94,14 +93,14 @@ async def callback(context: PageRequest) -> Response:
         return _render_form(context, 503, CLIENT_SECRET_MESSAGE)
     except SignInError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
-        await site.sessions.record_audit(NO_TRUST, "", "sign-in refused", why=error.sentence)
+        await site.sessions.record_refusal("", error.sentence)
         message = "You could not be signed in. Try again, or contact your ESR Bridge administrator."
         return _render_form(context, 403, GROUPS_OMITTED_MESSAGE if isinstance(error, GroupsOmittedError) else message)
     except ProviderUnavailableError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
         return _render_form(context, 503, "The identity provider did not respond. Try again in a moment.")
     if not caller.trusts:
-        await site.sessions.record_audit(NO_TRUST, caller.who, "sign-in refused", why="no role at any trust")
+        await site.sessions.record_refusal(caller.who, "no role at any trust")
         return _render_form(
             context, 403, "You do not have a role at any trust. Ask your ESR Bridge administrator for one."
         )

@@ -18,6 +18,7 @@ from services.console.web.page_helpers import (
     submit_action,
 )
 from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
+from shared.audit.scope import declare_view
 from shared.contracts.base import MAX_BIGINT
 from shared.contracts.choices import PlanStage
 from shared.contracts.feeds.doubts import GET_FEED_DOUBTS
@@ -84,9 +85,7 @@ async def download_revealed(context: PageRequest) -> Response:
     why = form_reason(context)
     if not why:
         return await show(context, 422, ("download-why", "Enter why you need to see personal values"))
-    await context.site.sessions.record_audit(
-        context.vpd, context.caller.who, "downloaded values of plan", subject="plan", why=why
-    )
+    declare_view("downloaded values of plan", "plan", why=why)
     return await _download(context, reveal=True)
 
 

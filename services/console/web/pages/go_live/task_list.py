@@ -13,6 +13,8 @@ from services.console.web.page_helpers import fetch, fetch_optional, submit_acti
 from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
 from services.console.web.pages.privacy import retention
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.config.requirements import requirements_from_json
 from shared.contracts.administration import connections
 from shared.contracts.attention.issues import IssueKind
@@ -40,12 +42,12 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
         context.site.fetch_issues([context.trust]),
     )
     async with context.site.reader.trust(context.vpd) as connection:
-        tests = await audit_trail.list_entries(connection, context.vpd, AuditFilter(deed=_TESTED), limit=1)
+        tests = await audit_trail.list_entries(connection, context.vpd, AuditFilter(action=_TESTED), limit=1)
     current = await refresh_if_outdated(context, current)
     mapping_check = await fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd))
     progress = Progress(
         current,
-        have_connections_passed=audit_trail.describe_entry(tests[0]).about == "passed" if tests else None,
+        have_connections_passed=tests.entries[0].about == "passed" if tests.entries else None,
         people=sum(counts.values()),
         unapplied_files=sum(issue.number for issue in report.of(context.vpd) if issue.what in _UNAPPLIED_FILES),
         mappings=len(mapped.in_force.get("mappings", ())),
@@ -75,7 +77,8 @@ async def test_connections(context: PageRequest) -> Response:
     """Test the connections. The audit trail keeps the result for the task list."""
     checks = await check_all_connections(context.site.config, context.site.client, context.vpd)
     result = "failed" if any(check.status == "failed" for check in checks) else "passed"
-    await context.site.sessions.record_audit(context.vpd, context.caller.who, _TESTED, subject=result)
+    async with context.site.work.engine.begin() as connection:
+        await record(connection, Entry(vpd=context.vpd, who=context.caller.who, action=_TESTED, subject=result))
     return context.page("go_live/connections.html", trust=context.trust, checks=checks)
 
 

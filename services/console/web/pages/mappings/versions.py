@@ -10,7 +10,6 @@ from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    audit_as,
     call_action,
     fetch,
     fetch_optional,
@@ -272,7 +271,7 @@ async def _run_action(
     page: Any,  # noqa: ANN401 - a page
     field_id: str,
 ) -> Response:
-    operation = audit_as(_ACTIONS[action].at(context.vpd), f"mappings: {action}", subject)
+    operation = _ACTIONS[action].at(context.vpd)
     try:
         await call_action(context, operation, who=context.caller.who, checksum=form_field(context, "seen"), **fields)
     except RefusedError as error:

@@ -9,11 +9,15 @@ from starlette.responses import RedirectResponse, Response, StreamingResponse
 
 from services.console import audit_trail
 from services.console.audit_trail import AuditCursor, AuditFilter
+from services.console.search_hashes import hash_person
 from services.console.web.context import Page, PageRequest
 from services.console.web.downloads import attachment_headers
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import load_person_hasher
-from shared.common.clock import LONDON
+from services.console.web.person_choice import choose_person, find_linked_person
+from shared.audit.hashes import get_staff_key
+from shared.audit.scope import declare_view, get_scope
+from shared.contracts.administration.console import AuditTrailEntry
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import write_csv
 
@@ -33,55 +37,58 @@ COLUMNS: Final = (
     "self_declared",
     "display_name",
     "outcome",
+    "people",
 )
 
 
 async def list_entries(context: PageRequest, field_error: tuple[str, str] | None = None) -> Response:
     """List matching audit entries, newest first, paginated. ``field_error`` is a validation error to show."""
-    query, problem = _parse_filter(context)
+    query, problem = await _parse_filter(context)
     problem = field_error or problem
     cursor = AuditCursor.parse(context.query_param("before"))
     async with context.site.reader.trust(context.vpd) as connection:
-        rows = await audit_trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE + 1)
-    filters = {name: context.query_param(name) for name in ("who", "deed", "about", "source", "since", "until")}
+        page = await audit_trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE)
+    filters = {
+        name: context.query_param(name) for name in ("who", "deed", "about", "person", "source", "since", "until")
+    }
     return context.page(
         "oversight/audit.html",
         422 if problem else 200,
         trust=context.trust,
-        rows=[audit_trail.describe_entry(row) for row in rows[:PAGE_SIZE]],
+        rows=page.entries,
         filters=filters,
         filtered=any(filters.values()),
-        before=str(audit_trail.make_cursor(rows[PAGE_SIZE - 1])) if len(rows) > PAGE_SIZE else "",
+        before=page.next,
         paged=cursor is not None,
         problem=problem,
     )
 
 
 async def find_person(context: PageRequest) -> Response:
-    """Redirect to a person's audit entries. The ID is posted, and only its keyed hash appears in the URL."""
-    number = context.form.get("person", "").strip()[:60]
-    if not number:
-        return await list_entries(context, ("person", "Enter a person ID"))
-    return RedirectResponse(context.path("audit", about=(await load_person_hasher(context))(number)), 303)
+    """Redirect to a person's audit entries. Their name or number is posted, and only a keyed hash is in the URL."""
+    person = await choose_person(context, "person", lambda message: list_entries(context, ("person", message)))
+    if isinstance(person, Response):
+        return person
+    return RedirectResponse(context.path("audit", person=(await load_person_hasher(context))(person.person_id)), 303)
 
 
 async def download(context: PageRequest) -> Response:
     """Stream all matching entries as CSV. The download is itself audited."""
-    query, problem = _parse_filter(context)
+    query, problem = await _parse_filter(context)
     if problem:
         return await list_entries(context)
-    await context.site.sessions.record_audit(context.vpd, context.caller.who, "downloaded", subject="audit")
+    declare_view("downloaded", "audit")
 
     async def stream_csv() -> AsyncIterator[bytes]:
         yield write_csv([COLUMNS])
-        async for rows in audit_trail.iter_pages(context.site.reader, context.vpd, query):
-            yield write_csv([_csv_row(row) for row in rows], continues=True)
+        async for page in audit_trail.iter_pages(context.site.reader, context.vpd, query):
+            yield write_csv([_csv_row(row) for row in page.entries], continues=True)
 
     name = f"audit-{context.vpd}-{context.site.clock.today()}.csv"
     return StreamingResponse(stream_csv(), media_type="text/csv", headers=attachment_headers(name))
 
 
-def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | None]:
+async def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | None]:
     """Parse the filter from the query string; return it with the first validation error."""
     problem: tuple[str, str] | None = None
     days: dict[str, date | None] = {"since": None, "until": None}
@@ -93,32 +100,47 @@ def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | 
     source = context.query_param("source")
     query = AuditFilter(
         who=context.query_param("who"),
-        deed=context.query_param("deed"),
+        action=context.query_param("deed"),
         about=context.query_param("about"),
         source=_SOURCES.get(source),
+        hashes=await _list_hashes(context, context.query_param("person")),
     )
     return query.within_days(days["since"], days["until"]), problem
 
 
-def _csv_row(row: dict[str, Any]) -> list[Any]:
-    display = audit_trail.describe_entry(row)
+async def _list_hashes(context: PageRequest, person_hash: str) -> list[str]:
+    """Return the hashes of all a person's numbers. Someone who was erased has only the one."""
+    if not person_hash:
+        return []
+    person = await find_linked_person(context, person_hash)
+    get_scope().responses.clear()  # the trail holds none of their data
+    if person is None:
+        return [person_hash]
+    async with context.site.reader.trust(context.vpd) as connection:
+        return hash_person(await get_staff_key(connection, context.vpd), context.vpd, person)
+
+
+def _csv_row(entry: AuditTrailEntry) -> list[Any]:
     self_declared = ""
-    if row["credential"]:
-        self_declared = "yes" if row["self_declared"] else "no"
+    if entry.credential:
+        self_declared = "yes" if entry.self_declared else "no"
+    before = {change.name: change.before for change in entry.changed if change.before is not None}
+    after = {change.name: change.after for change in entry.changed if change.after is not None}
     return [
-        row["at"].astimezone(LONDON).isoformat(timespec="seconds"),
-        row["who"],
-        row["deed"],
-        row["about"],
-        row["plan"] or "",
-        " ".join(display.columns),
-        row["why"],
-        json.dumps(row["before"]) if row["before"] else "",
-        json.dumps(row["after"]) if row["after"] else "",
-        row["credential"],
+        entry.at.isoformat(timespec="seconds"),
+        entry.who,
+        entry.action,
+        entry.about,
+        entry.plan or "",
+        " ".join(entry.columns),
+        entry.why,
+        json.dumps(before) if before else "",
+        json.dumps(after) if after else "",
+        entry.credential,
         self_declared,
-        row["display_name"],
-        row["outcome"],
+        entry.display_name,
+        entry.outcome,
+        entry.people,
     ]
 
 

@@ -6,7 +6,7 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number, run_own_action
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_reason, parse_number
 from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
@@ -45,7 +45,8 @@ async def decide(context: PageRequest) -> Response:
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)
     operation = (UNACKNOWLEDGE_ISSUE if context.form.get("undo") else ACKNOWLEDGE_ISSUE).at(context.vpd)
     try:
-        async with run_own_action(context, operation, what=what), context.site.work.engine.begin() as connection:
+        begin_own_action(context, operation, what=what)
+        async with context.site.work.engine.begin() as connection:
             if context.form.get("undo"):
                 await acknowledgements.withdraw(connection, context.vpd, what, code, who, why)
             else:

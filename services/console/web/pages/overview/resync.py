@@ -9,9 +9,9 @@ from services.console.peers import SERVICES
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
+    begin_own_action,
     fetch_optional,
     form_reason,
-    record_action,
 )
 from shared.contracts.administration import common
 from shared.contracts.administration.console import START_FULL_RESYNC
@@ -31,16 +31,14 @@ async def start_resync(context: PageRequest) -> Response:
     why = form_reason(context)
     if not why:
         return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
-    operation = START_FULL_RESYNC.at(context.vpd)
+    begin_own_action(context, START_FULL_RESYNC.at(context.vpd))
     try:
         for service in SERVICES:
             await context.site.client.call(
                 common.START_RESYNC.on(service).at(context.vpd), who=context.caller.who, why=why
             )
     except ServiceError as error:
-        await record_action(context, operation, {"why": why}, "no answer")
         raise PageError(503, f"The {error.service} service did not respond. It is safe to try again.") from None
-    await record_action(context, operation, {"why": why}, "done")
     return RedirectResponse(context.path("retelling", done="yes"), 303)
 
 

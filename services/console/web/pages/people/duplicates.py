@@ -15,9 +15,9 @@ from services.console.web.page_helpers import (
     fetch,
     form_field,
     form_reason,
-    load_person_hasher,
     read_confirmation,
 )
+from shared.audit.scope import declare_view, note_people
 from shared.common.person_numbers import refer_to
 from shared.contracts.rights import Right
 from shared.contracts.staff import people
@@ -90,10 +90,8 @@ async def reveal(context: PageRequest) -> Response:
     if not why:
         problem = ("reveal-why", "Enter why you need to see the values")
         return _render_pair(context, pair, 422, problem=problem, field=field)
-    hash_person = await load_person_hasher(context)
-    for person in pair.people:
-        subject, who = hash_person(person.person_id), context.caller.who
-        await context.site.sessions.record_audit(context.vpd, who, "revealed", subject=subject, column=field, why=why)
+    declare_view("revealed", why=why, columns=[field])
+    note_people(person.person_id for person in pair.people)
     revealed = await _fetch_pair(context, reveal=True)
     return _render_pair(context, pair, field=field, shown=[getattr(person, field) for person in revealed.people])
 

@@ -14,7 +14,6 @@ from services.console.web.page_helpers import (
     form_field,
     load_person_hasher,
     parse_number,
-    record_action,
 )
 from services.console.web.pages.people.training import fetch_profile
 from shared.common.person_numbers import refer_to
@@ -89,7 +88,6 @@ async def _render(context: PageRequest, person_id: str | None, status: int, **va
         )
     except RefusedError as error:
         raise PageError(409, _describe_refusal(error)) from None
-    await record_action(context, operation, {"person_id": person_id}, "done")
     return context.page(
         "people/exemptions.html",
         status,

@@ -5,7 +5,8 @@ from typing import Final
 from starlette.responses import Response
 
 from services.console.web.context import PageRequest
-from services.console.web.page_helpers import fetch, form_field, load_person_hasher, record_action
+from services.console.web.page_helpers import fetch, form_field, load_person_hasher
+from shared.audit.scope import declare_view, note_outcome
 from shared.contracts.staff import people
 
 MAX_RESULTS: Final = 30
@@ -33,7 +34,9 @@ async def find_people(context: PageRequest, text: str) -> people.PersonMatches:
     operation = people.FIND_PEOPLE.at(context.vpd)
     context.require(operation.right)
     matches = await fetch(context, operation, text=text, within=format_scope(context), limit=MAX_RESULTS)
-    await record_action(context, operation, {}, "done")
+    declare_view("searched for people")
+    if not matches.people:
+        note_outcome("nothing found")
     return matches
 
 

@@ -7,7 +7,7 @@ from typing import Final
 from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import fetch, fetch_optional, load_person_hasher, record_action
+from services.console.web.page_helpers import fetch, fetch_optional, load_person_hasher
 from services.console.web.pages.people import search
 from services.console.web.pages.people.failed_records import load_failed_records
 from services.console.web.pages.people.login import Login, explain_login
@@ -96,7 +96,6 @@ async def _fetch_found(context: PageRequest, found: OnePerson) -> PersonProfile:
             raise PageError(404, _NOT_FOUND) from None
         raise
     note_people(found.person_ids)
-    await record_action(context, operation.at(found.person_id), {}, "done")
     return person
 
 

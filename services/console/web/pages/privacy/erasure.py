@@ -12,11 +12,10 @@ from services.console.erasure.requests import ErasureRequests
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
+    begin_own_action,
     form_field,
     form_reason,
     load_person_hasher,
-    record_action,
-    run_own_action,
 )
 from services.console.web.pages.people import search
 from services.console.web.person_choice import choose_person, look_up
@@ -111,6 +110,7 @@ async def erase(context: PageRequest) -> Response:
     progress_url = await _build_progress_url(context, report.person_ids[0])
     if report.erased_on:  # the form was sent twice
         return RedirectResponse(progress_url, 303)
+    begin_own_action(context, contract.ERASE_PERSON.at(context.vpd))
     problem = _check_confirmation(context, preview)
     if problem:
         return _render_preview(context, preview, 422, problem)
@@ -121,14 +121,11 @@ async def erase(context: PageRequest) -> Response:
         force=bool(form_field(context, "force")),
         checksum=form_field(context, "checksum") or "missing",
     )
-    operation = contract.ERASE_PERSON.at(context.vpd)
     try:
         await _open_requests(context).erase(context.vpd, request)
     except DecisionError as error:
-        await record_action(context, operation, dict(request), "refused")
         return _render_preview(context, preview, 409, ("why", error.sentence))
     except ServiceError as error:
-        await record_action(context, operation, dict(request), "no answer")
         raise _unavailable_error(error) from None
     return RedirectResponse(progress_url, 303)
 
@@ -165,8 +162,9 @@ async def readmit(context: PageRequest) -> Response:
     if not person_id or not form_reason(context):
         return await show_progress(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     try:
-        async with run_own_action(context, operation, person_id=person_id):
-            await requests.readmit(context.vpd, person_id)
+        begin_own_action(context, operation)
+        note_people([person_id])
+        await requests.readmit(context.vpd, person_id)
     except DecisionError as error:
         raise PageError(409, error.sentence) from None
     return RedirectResponse(context.path("erasure", done="readmitted"), 303)
@@ -193,11 +191,10 @@ def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | Non
 async def _load_preview(context: PageRequest) -> Preview | Response:
     """Return the preview for the form's person, and audit it. If it is not clear who that is, return a choice."""
     operation = contract.PREVIEW_ERASURE.at(context.vpd)
-    context.require(operation.right)
+    begin_own_action(context, operation, why="")
     not_found = PageError(404, "No data is stored about this person. Go back and search by name.")
 
     async def refuse(_: str) -> Response:
-        await record_action(context, operation, {}, "refused")
         raise not_found
 
     chosen = await choose_person(context, "person", refuse)
@@ -209,11 +206,10 @@ async def _load_preview(context: PageRequest) -> Preview | Response:
         person = await _fetch_profile(context, report.person_ids[0])
         has_namesake = person is not None and await _has_namesake(context, person)
     except DecisionError:
-        await record_action(context, operation, {"person_id": person_id}, "refused")
         raise not_found from None
     except ServiceError as error:
         raise _unavailable_error(error) from None
-    await record_action(context, operation, {"person_id": person_id}, "done")
+    note_people(report.person_ids)
     return Preview(report, person, has_namesake)
 
 

@@ -5,7 +5,7 @@ from typing import Final, TypedDict
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_field, form_reason, run_own_action
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_field, form_reason
 from shared.contracts.staff import erasure as contract
 from shared.errors import DecisionError
 from shared.settings import leaver_periods
@@ -47,11 +47,9 @@ async def save(context: PageRequest) -> Response:
         return await show(context, 422, NO_ANSWER)
     if not form_reason(context):
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    begin_own_action(context, contract.SET_LEAVERS_PERIOD.at(context.vpd), **answer)
     try:
-        async with (
-            run_own_action(context, contract.SET_LEAVERS_PERIOD.at(context.vpd), **answer),
-            context.site.work.engine.begin() as connection,
-        ):
+        async with context.site.work.engine.begin() as connection:
             await leaver_periods.save(connection, context.trust, answer["leavers_days"])
     except DecisionError as error:
         return await show(context, 409, (NO_ANSWER[0], error.sentence))

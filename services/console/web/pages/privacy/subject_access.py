@@ -6,11 +6,9 @@ from starlette.responses import Response
 
 from services.console import subject_access
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import (
-    load_person_hasher,
-)
 from services.console.web.pages.privacy.export_files import MEDIA_TYPES, SERVICE_TITLES, create_download, display_export
 from services.console.web.person_choice import choose_person
+from shared.audit.scope import declare_view, note_outcome
 from shared.contracts.rights import Right
 
 _NO_DATA: Final = "No data is stored about this person"
@@ -23,16 +21,19 @@ async def show_form(context: PageRequest) -> Response:
 
 async def find(context: PageRequest) -> Response:
     """Show the data held about a person, masked. Their name or number is posted, so that it appears in no URL."""
+    declare_view("looked up a person")
     export = await _load_export(context, "number")
     if isinstance(export, Response):
         return export
-    await _record_audit(context, "looked up a person", export["person_id"])
     return _render(context, export=export)
 
 
 async def reveal(context: PageRequest) -> Response:
     """Show or download the full export, after auditing who requested it and why."""
     why = context.form.get("why", "").strip()[:1000]
+    form = context.form.get("as", "page")
+    action = f"downloaded a person's file ({form})" if form in MEDIA_TYPES else "revealed a person's file"
+    declare_view(action, why=why)
     export = await _load_export(context, "person")
     if isinstance(export, Response):
         return export
@@ -40,9 +41,6 @@ async def reveal(context: PageRequest) -> Response:
         return _render(
             context, 422, export=export, problem=("why", "Enter why you need this data, for example a request number")
         )
-    form = context.form.get("as", "page")
-    action = f"downloaded a person's file ({form})" if form in MEDIA_TYPES else "revealed a person's file"
-    await _record_audit(context, action, export["person_id"], why)
     if form in MEDIA_TYPES:
         return create_download(export, form, context.trust, context.site.templates)
     return _render(context, export=export, shown=True)
@@ -58,7 +56,10 @@ async def _load_export(context: PageRequest, field: str) -> dict[str, Any] | Res
     if isinstance(person, Response):
         return person
     export = await _build_export(context, person.person_id)
-    return export if export["services"] else await refuse(_NO_DATA)
+    if not export["services"]:
+        note_outcome("nothing found")
+        return await refuse(_NO_DATA)
+    return export
 
 
 async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
@@ -74,11 +75,6 @@ def _unavailable_error(service: str) -> PageError:
     return PageError(
         503, f"The {service} service did not respond, so the export would be incomplete. Try again in a moment."
     )
-
-
-async def _record_audit(context: PageRequest, action: str, person_id: str, why: str = "") -> None:
-    subject = (await load_person_hasher(context))(person_id)
-    await context.site.sessions.record_audit(context.vpd, context.caller.who, action, subject=subject, why=why)
 
 
 def _render(

@@ -10,7 +10,6 @@ from services.console.web.context import Page, PageError, PageHandler, PageReque
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    audit_as,
     call_action,
     fetch,
     fetch_optional,
@@ -161,9 +160,13 @@ async def _run_action(
     if not why:
         raise FormError(f"{action}-why", REASON_REQUIRED_MESSAGE)
     try:
-        audited = audit_as(operation.at(context.vpd), f"requirements: {action}", f"version {version}")
         await call_action(
-            context, audited, who=context.caller.who, why=why, checksum=form_field(context, "seen"), **fields
+            context,
+            operation.at(context.vpd),
+            who=context.caller.who,
+            why=why,
+            checksum=form_field(context, "seen"),
+            **fields,
         )
     except RefusedError as error:
         raise FormError(f"{action}-why", error.sentence[:1].upper() + error.sentence[1:], 409) from None

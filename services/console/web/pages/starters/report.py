@@ -10,7 +10,9 @@ from services.console.starters_api import collect_starters
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
-from services.console.web.page_helpers import audit_as, load_person_hasher, parse_number, record_action
+from services.console.web.page_helpers import load_person_hasher, parse_number
+from shared.audit.people import find_people
+from shared.audit.scope import declare_view
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.reporting import starters as contract
 from shared.contracts.reporting.starters import StartersQuery, StartersReport, resolve_period
@@ -52,7 +54,6 @@ async def show(context: PageRequest) -> Response:
         listed = await _fetch(
             context, period, Right.NAMED_LISTS, (page - 1) * PAGE_SIZE, MAX_UNDATED, attention_first=True
         )
-        await _audit(context, "revealed names of starters", period)
     # A manager who is also a viewer has the whole trust's figures, but only their own organisations' names.
     is_same_scope = listed is not None and context.organisations == context.organisations_for(Right.NAMED_LISTS)
     report = listed if listed and is_same_scope else await _fetch(context, period, Right.REPORTS, 0, 0)
@@ -82,7 +83,8 @@ async def download(context: PageRequest) -> Response:
     has_people = context.may(Right.NAMED_LISTS)
     if has_people:
         report = await _fetch(context, period, Right.NAMED_LISTS, 0, MAX_COMPLIANCE_ROWS)
-        await _audit(context, "downloaded names of starters", period)
+        if find_people(report, context.vpd):
+            declare_view("downloaded names of starters", f"{period[0]} to {period[1]}")
     else:
         report = await _fetch(context, period, Right.REPORTS, 0, 0)
     return table_response(
@@ -129,11 +131,6 @@ async def _fetch(
         raise PageError(404, f"The {error.service} service could not find this for the trust.") from None
     except ServiceError as error:
         raise PageError(503, f"The {error.service} service did not respond. Try again in a moment.") from None
-
-
-async def _audit(context: PageRequest, action: str, period: Period) -> None:
-    operation = audit_as(contract.GET_NAMED_STARTERS, action, "{first} to {last}").at(context.vpd)
-    await record_action(context, operation, {"first": period[0], "last": period[1]}, "done")
 
 
 def _month_start(today: date, offset: int) -> date:

@@ -11,10 +11,10 @@ from services.console.web.downloads import table_response
 from services.console.web.formatting import capitalise_first
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
+    begin_own_action,
     form_reason,
     load_person_hasher,
     parse_number,
-    run_own_action,
 )
 from services.console.web.pages.tasks.rows import add_labels, build_rows, find_task, read_tasks
 from shared.contracts.attention.declaration import Owner
@@ -82,7 +82,8 @@ async def set_aside(context: PageRequest) -> Response:
     request = SetAsideRequest(who=context.caller.who, why=why, key=task.key, undo=bool(context.form.get("undo")))
     operation = SET_TASK_ASIDE.at(context.vpd)
     try:
-        async with run_own_action(context, operation, key=task.key), context.site.work.engine.begin() as connection:
+        begin_own_action(context, operation, key=task.key)
+        async with context.site.work.engine.begin() as connection:
             await store.set_task_aside(connection, context.vpd, [task], request, context.site.clock.now())
     except DecisionError as error:
         return await show_task(context, 409, ("why", capitalise_first(error.sentence)))

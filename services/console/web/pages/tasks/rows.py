@@ -7,10 +7,10 @@ from typing import Final
 from services.console.tasks.collection import TaskReport, collect_tasks
 from services.console.tasks.labels import label_tasks
 from services.console.web.context import PageError, PageRequest
-from services.console.web.page_helpers import load_person_hasher, may_reveal, record_action
+from services.console.web.page_helpers import load_person_hasher, may_reveal
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.task_wording import list_item_lines
-from shared.contracts.attention.tasks import LIST_TASKS, OperatorTask
+from shared.contracts.attention.tasks import OperatorTask
 from shared.contracts.personal import withhold_people
 from shared.platform.task_causes import MAX_ITEMS
 
@@ -48,13 +48,11 @@ async def find_task(context: PageRequest, key: str) -> OperatorTask:
 async def add_labels(
     context: PageRequest, tasks: Sequence[OperatorTask], max_items: int = MAX_ITEMS
 ) -> list[OperatorTask]:
-    """Add names and values if the user has the right to them. That is audited."""
+    """Add names and values if the user has the right to them."""
     site = context.site
     labelled = await label_tasks(
         site.client, site.work, context.vpd, tasks, reveal=may_reveal(context), max_items=max_items
     )
-    if any(task.name or any(item.name or item.value for item in task.items) for task in labelled):
-        await record_action(context, LIST_TASKS.at(context.vpd), {"reveal": True}, "done")
     return withhold_people(labelled)
 
 

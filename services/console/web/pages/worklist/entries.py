@@ -23,7 +23,7 @@ async def show_worklist(context: PageRequest, status: int = 200, problem: tuple[
         status,
         trust=context.trust,
         entries=entries[start:end],
-        people=await fetch_people(context, [entry.person_id for entry in entries[start:end]], "worklist"),
+        people=await fetch_people(context, [entry.person_id for entry in entries[start:end]]),
         start=start,
         next_start=str(end) if end < len(entries) else "",
         problem=problem,

@@ -1,5 +1,7 @@
 """Dead-letter rules that need no database: stages, halting, approval, hashes and format checks."""
 
+import secrets
+
 import msgspec
 import pytest
 from hypothesis import given
@@ -26,8 +28,9 @@ from services.console.domain import (
     next_stage,
     should_halt,
 )
-from services.console.search_hashes import compute_search_hashes, generate_key, hash_staff_number
+from services.console.search_hashes import compute_search_hashes
 from shared import events, records
+from shared.audit.hashes import hash_person_id
 from shared.common.person_numbers import Number, NumberKind, hash_number
 from shared.messaging.message import Message
 from tests.support.trust_settings import build_bridge_config
@@ -129,38 +132,38 @@ def test_approval_thresholds_differ_between_replays_and_discards() -> None:
 
 @given(st.text(min_size=1, max_size=30))
 def test_staff_number_hash_ignores_whitespace_and_depends_on_the_key(number: str) -> None:
-    key = generate_key()
-    digest = hash_staff_number(key, "991", number)
-    assert digest == hash_staff_number(key, "991", f" {number} ")
-    assert digest != hash_staff_number(generate_key(), "991", number)
+    key = secrets.token_bytes(32)
+    digest = hash_person_id(key, "991", number)
+    assert digest == hash_person_id(key, "991", f" {number} ")
+    assert digest != hash_person_id(secrets.token_bytes(32), "991", number)
     assert len(digest) == 32
 
 
 def test_staff_numbers_are_found_in_records_and_within_events() -> None:
-    key = generate_key()
+    key = secrets.token_bytes(32)
     hashes = compute_search_hashes(
         key, message({**VALID_PERSON, "employee_number": "E1"}), ("person_id", "effective_start")
     )
     assert set(hashes.staff) == {
-        hash_staff_number(key, "991", "1"),
+        hash_person_id(key, "991", "1"),
         hash_number(key, "991", Number(NumberKind.EMPLOYEE, "E1")),
     }
-    assert hash_staff_number(key, "991", "E1") not in hashes.staff
+    assert hash_person_id(key, "991", "E1") not in hashes.staff
     nested = msgspec.structs.replace(message({}), body=msgspec.json.encode({"person": {"person_id": "7"}, "more": [1]}))
-    assert compute_search_hashes(key, nested).staff == (hash_staff_number(key, "991", "7"),)
+    assert compute_search_hashes(key, nested).staff == (hash_person_id(key, "991", "7"),)
     assert compute_search_hashes(key, msgspec.structs.replace(nested, body=b"\xff")).staff == ()
 
 
 def test_a_completion_of_an_account_is_found_by_the_person_id_alone() -> None:
-    key = generate_key()
+    key = secrets.token_bytes(32)
     hashes = compute_search_hashes(
         key, message({"user_idnumber": "991-77", "reference": "r"}, "completion.upsert", "lms")
     )
-    assert hashes.staff == (hash_staff_number(key, "991", "77"),)
+    assert hashes.staff == (hash_person_id(key, "991", "77"),)
 
 
 def test_two_letters_about_the_same_record_have_the_same_subject() -> None:
-    key, key_fields = generate_key(), ("person_id", "effective_start")
+    key, key_fields = secrets.token_bytes(32), ("person_id", "effective_start")
     subject = compute_search_hashes(key, message(VALID_PERSON), key_fields).subject
     assert subject
     assert subject == compute_search_hashes(key, message({**VALID_PERSON, "last_name": "Other"}), key_fields).subject
