@@ -15,7 +15,9 @@ from zipfile import BadZipFile, ZipFile
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.training.employee_numbers import store as report_numbers
 from services.people.posts import numbers
+from shared.common.number_references import hash_number
 from shared.esr.reports.numbers import fold_number
 from shared.events.terms import NON_STAFF_PREFIX
 from shared.platform.erasure import history, register
@@ -45,6 +47,7 @@ class ErasedMentions:
     person_digests: frozenset[str]
     """These include the erasures that a restored database knows only from their record."""
     number_digests: frozenset[str]
+    """Those that ``people`` keeps for staff lists, and ``competency`` for the LMS's reports."""
 
     @classmethod
     async def load(cls, connection: AsyncConnection, vpd: str) -> Self:
@@ -52,7 +55,9 @@ class ErasedMentions:
         person_ids = frozenset(person_id.lower() for person_id in await register.list_erased(connection, vpd))
         query = select(ERASURES.c.digest).where(ERASURES.c.vpd == vpd, ERASURES.c.state.in_(("erased", "restored")))
         digests = frozenset(await connection.scalars(query))
-        return cls(vpd, person_ids, digests, frozenset(await numbers.list_erased_digests(connection, vpd)))
+        for_lists = await numbers.list_erased_digests(connection, vpd)
+        for_reports = await report_numbers.list_erased_hashes(connection, vpd)
+        return cls(vpd, person_ids, digests, frozenset((*for_lists, *for_reports)))
 
     def may_be_in(self, path: Path, *, is_non_staff_list: bool) -> bool:
         """Whether a file mentions one of them, or cannot be searched. Raises OSError."""
@@ -80,7 +85,7 @@ class ErasedMentions:
             if word.isalpha():
                 continue
             folded = fold_number(word)
-            if numbers.make_digest(self.vpd, folded) in self.number_digests:
+            if not self.number_digests.isdisjoint((numbers.make_digest(self.vpd, folded), hash_number(folded))):
                 return True
             if history.make_digest(self.vpd, folded) in self.person_digests:
                 return True

@@ -32,4 +32,9 @@ def hide_number(idnumber: str) -> str:
     trust, _, number = idnumber.partition(PREFIX)
     if not number or HASHED_PREFIX in idnumber:
         return idnumber
-    return f"{trust}{HASHED_PREFIX}{hashlib.md5(number.encode(), usedforsecurity=False).hexdigest()}"
+    return f"{trust}{HASHED_PREFIX}{hash_number(number)}"
+
+
+def hash_number(number: str) -> str:
+    """Return the hash of a number that has no leading zeros."""
+    return hashlib.md5(number.encode(), usedforsecurity=False).hexdigest()

@@ -31,6 +31,8 @@ def test_a_handover_leaves_out_the_files_of_erased_people_and_says_which_are_nee
     put_file(folder, 2, [feed.person(STAYS, title="Dr")])
     (folder / VPD / "from-trust").mkdir()
     (folder / VPD / "from-trust/list.csv").write_text(VOLUNTEER.format("V-1", "2025-12-31"))
+    (folder / VPD / "from-lms").mkdir(exist_ok=True)
+    (folder / VPD / "from-lms/report.csv").write_text("Employee number,Course\n27700001,Fire\n")
     run_cli("once", folder, *NOW, code=None)
     for person in (MANAGER, "N-V-1"):
         run_cli("people", "erase", folder, person, "--yes", *WHY, *NOW)
@@ -43,7 +45,10 @@ def test_a_handover_leaves_out_the_files_of_erased_people_and_says_which_are_nee
         manifest = json.loads(bundle.read("manifest.json"))
     assert [value for value in (*IDENTITY.values(), "27700001", "Vantongeren") if value in content] == []
     left_out = {entry["name"]: entry["is_needed"] for entry in manifest["left_out"]}
-    assert (left_out, manifest["raw_files"]) == ({full: False, "list.csv": False, f"from-esr/{unread}": True}, 1)
+    assert (left_out, manifest["raw_files"]) == (
+        {full: False, "list.csv": False, "report.csv": False, f"from-esr/{unread}": True},
+        1,
+    )
     assert f"{unread} has records that are not loaded yet" in output
 
     home.mkdir()
@@ -51,5 +56,5 @@ def test_a_handover_leaves_out_the_files_of_erased_people_and_says_which_are_nee
     assert unread in run_cli("admin", "import", VPD, file, "--folder", home, "--yes", *WHY).stdout
     put_file(home, 3, [leaver, feed.person(STAYS, title="Prof")])
     status = json.loads(run_cli("once", home, "--json", *NOW, code=None).stdout)["trusts"][VPD]
-    assert {entry["status"] for entry in status["files"]} == {"complete"}
+    assert {entry["status"] for entry in status["files"] if entry["name"] != "report.csv"} == {"complete"}
     assert "file-lost" not in [issue["what"] for issue in status["needs_somebody"]]

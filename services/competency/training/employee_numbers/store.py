@@ -4,10 +4,10 @@ from collections.abc import Collection, Iterable
 from datetime import date
 from typing import Final
 
-from sqlalchemy import delete, text
+from sqlalchemy import delete, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import AWAITS_HOLDER, DECISIONS, FACTS, NUMBER_HASH, PEOPLE
+from services.competency.schema import AWAITS_HOLDER, DECISIONS, FACTS, FORMER_NUMBERS, NUMBER_HASH, PEOPLE
 from services.competency.training.store.people import PersonKey
 from shared.common.number_references import HASHED_PREFIX, PREFIX
 from shared.contracts.feeds.failed_lines import FailedLine
@@ -24,6 +24,11 @@ async def remember_changes(connection: AsyncConnection, received: Iterable[Perso
     """Keep the numbers of anyone who has had several. Call it before their details are stored."""
     rows = {(event.vpd, event.person.person_id, event.person.employee_number) for event in received}
     await execute_bulk(connection, _REMEMBER, ("vpd", "person_id", "employee_number"), sorted(rows))
+
+
+async def list_erased_hashes(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Return the hashes of a trust's erased numbers."""
+    return list(await connection.scalars(select(FORMER_NUMBERS.c.digest).filter_by(vpd=vpd, person_id=ERASED)))
 
 
 async def mark_erased(connection: AsyncConnection, subject: DataSubject) -> None:
