@@ -109,8 +109,9 @@ ERASURE_TASKS: Final = Table(
     Column("person_id", Text, primary_key=True),
     Column("service", Text, primary_key=True),
     Column("repeat_at", DateTime(timezone=True), comment="null until the first pass is done"),
+    Column("details", JSONB, nullable=False, server_default="[]", comment="until the first pass is done"),
 )
-"""The erasures that each service has not finished."""
+"""The erasures that each service has not finished. ``details`` finds the person in typed text."""
 
 ERASURES: Final = Table(
     "erasures",

@@ -9,6 +9,7 @@ import pytest
 from esrbridge.local_client import create_local_client
 from shared.contracts.administration import console, dead_letters
 from shared.contracts.lms import approvals
+from shared.contracts.reporting import exemptions
 from shared.contracts.staff import erasure, people
 from shared.messaging.topology import EVENTS, RECORDS
 from shared.network.service_client import RefusedError, ServiceClient, ServiceError
@@ -193,6 +194,37 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
 
     active = "SELECT person_id FROM outbound.accounts WHERE seen->>'suspended' = 'false'"
     assert {str(RECENT), "N-v-1"} <= set(await trust.query(active))
+
+
+async def test_a_name_does_not_outlive_its_erasure_in_text_that_is_filed_elsewhere(trust):
+    client, values = trust.client, [*VALUES, "QUILLFEATHER", "QQ 98 71 23 C", "17/05/1971"]
+    await trust.deliver([feed.person(STAYS, first_name="Sam", last_name="Mockley", last_update="2026-03-02")])
+    text = "Zebedee QUILLFEATHER's case (QQ 98 71 23 C, born 17/05/1971, zq@trust.example), says Sam Mockley"
+    typed = {"who": "a test", "why": text}
+    [other] = await trust.query("SELECT id FROM console.dead_letters WHERE type = 'assignment.upsert'")
+    await client.call(dead_letters.EDIT_LETTER.at(VPD, other), columns={"effective_start": "2002-02-02"}, **typed)
+    await client.call(dead_letters.LINK_TICKET.at(VPD), ids=[other], ticket="INC1 Quillfeather", **typed)
+    await client.call(console.ACKNOWLEDGE_ISSUE.at(VPD), what="dead-letters", **typed)
+    await client.call(console.RUN_STEP_EVERYWHERE.at(VPD, "purge", "2026-03-02"), **typed)
+    await client.call(console.START_FULL_RESYNC.at(VPD), **typed)
+    await client.call(people.DECIDE_DUPLICATE.at(VPD, RECENT, FAILED), decision="different", **typed)
+    exemption = {"person_id": str(STAYS), "subject": "fire_safety", "ends_on": "2026-12-31"}
+    await client.call(exemptions.ADD_EXEMPTION.at(VPD), **exemption, who="a test", reason=text)
+    for why in ("Zebedee Quillfeather's request", "for quillfeather.", "NI qq 98 71 23 c", "number 27700002"):
+        with pytest.raises(RefusedError, match="name out of it"):
+            await client.call(erasure.ERASE_PERSON.at(VPD), person_id=str(MANAGER), who="a test", why=why)
+    with pytest.raises(RefusedError, match="works for the trust"):
+        await client.call(erasure.ERASE_PERSON.at(VPD), person_id=str(STAYS), **typed)
+    with_text = (await search_tables(trust.url, ["QUILLFEATHER's case"])).keys()
+    assert {"settings.audit", "console.edits", "console.acknowledgements", "competency.exemptions"} <= with_text
+
+    await trust.erase(MANAGER)
+    await trust.bridge.until_idle()
+
+    assert await search_tables(trust.url, values) == {}
+    redacted = "[erased]'s case ([erased], born [erased], [erased]), says Sam Mockley"
+    assert await trust.query("SELECT why FROM console.edits") == [redacted]
+    assert "INC1 [erased]" in await trust.query("SELECT ticket FROM console.dead_letters")
 
 
 async def test_an_interrupted_erasure_can_be_requested_again(trust, monkeypatch):

@@ -42,7 +42,7 @@ UNAUDITED_POSTS = {
 }
 """Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
 UNAUDITED_POSTS |= {"recalls.LIST_SENT", "recalls.LIST_COPIES", "recalls.LIST_FILE_NUMBERS"}  # reads between services
-UNAUDITED_POSTS |= {"stored_records.LIST_STORED_RECORDS"}
+UNAUDITED_POSTS |= {"stored_records.LIST_STORED_RECORDS", "erasure.CHECK_REASON"}
 
 
 def test_every_action_and_reveal_declares_its_audit():

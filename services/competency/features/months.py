@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.competency.reporting import cause_store, issue_store
-from services.competency.schema import MONTH_PEOPLE
+from services.competency.schema import FIGURE_IMPORTS, MONTH_PEOPLE
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, NightlyStep
@@ -61,6 +61,7 @@ FEATURE: Final = Feature(
     ),
     task_causes=cause_store.MONTHS,
     add_routes=_add_routes,
+    typed_text=(FIGURE_IMPORTS.c.months,),
     personal_data=(
         PersonalDataTable(
             MONTH_PEOPLE,

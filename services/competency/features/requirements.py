@@ -43,6 +43,7 @@ FEATURE: Final = Feature(
     ),
     task_causes=(cause_store.REQUIREMENT_FINDINGS,),
     add_routes=_add_routes,
+    typed_text=(EXEMPTIONS.c.reason,),
     personal_data=(
         PersonalDataTable(
             LMS_ASSIGNMENTS,

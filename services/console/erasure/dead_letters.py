@@ -22,13 +22,25 @@ from shared.db.ledger import OutcomeLedger
 from shared.messaging.message import Message
 from shared.platform.bundles.bundle import BUNDLE_SUFFIX, decode_bundle, encode_bundle, unbundle
 from shared.platform.erasure import register, rules
+from shared.platform.erasure.mentions import Details, select_details
 from shared.platform.erasure.screening import ERASED_OUTCOME, apply_result, judge, read_message
 from shared.platform.subject_access import DataSubject
 
-"""Replaces an operator's free text. The triggers of the audit tables allow no other change."""
 ALLOW_ERASING: Final = text("SELECT set_config('esrbridge.erasing', 'on', true)")
 
 _LEDGER: Final = OutcomeLedger(SCHEMA)
+
+
+def list_details(letters: Sequence[store.AnyRow], subject: DataSubject) -> dict[str, list[Details]]:
+    """Return the details in these people's dead letters, which may be the only records that have their names."""
+    details: dict[str, list[Details]] = {}
+    for message in (message for row in letters for message in list_versions(row)):
+        fields = rules.read_fields(message)
+        owner = rules.get_owner(subject.vpd, message.type, fields)
+        # A mistyped person ID is someone else's, so it is not a detail of theirs.
+        person_id = owner if owner in subject.person_ids else subject.person_ids[0]
+        details.setdefault(person_id, []).append(select_details(fields) | {"person_id": person_id})
+    return details
 
 
 async def delete_letters(connection: AsyncConnection, vpd: str, letter_ids: Collection[str]) -> None:

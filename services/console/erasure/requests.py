@@ -105,8 +105,9 @@ class ErasureRequests:
             raise DecisionError(
                 f"not erased: {'; '.join(report.waits)}. Try again later, or use --force to leave that undone"
             )
-        if any(number in request.why for number in _list_other_numbers(person) if len(number) > 4):
-            raise DecisionError("the reason stays in the audit trail, so leave the person's numbers out of it")
+        reason = await self._client.call(contract.CHECK_REASON.at(vpd), person_ids=report.person_ids, text=request.why)
+        if reason.mentions_person:
+            raise DecisionError("the reason stays in the audit trail, so leave the person's details and name out of it")
         action = contract.FORCED_ERASE_ACTION if report.waits else contract.ERASE_ACTION
         await self.register(vpd, [person], request.who, action, request.why)
         return report.model_copy(update=dict(await self.get_progress(vpd, report.person_ids[0])))
@@ -168,6 +169,7 @@ class ErasureRequests:
         async with self._work.engine.begin() as connection:
             await register.add(connection, vpd, tombstones, storage=self._is_embedded)
             letters = await owners.find_letters(connection, vpd, [person.numbers for person in people])
+            await register.add_details(connection, vpd, dead_letters.list_details(letters, subject))
             await dead_letters.delete_letters(connection, vpd, [row.id for row in letters])
             await record(connection, Entry(vpd=vpd, who=who, action=action, why=why, person_ids=subject.person_ids))
 
@@ -189,10 +191,6 @@ class ErasureRequests:
             return ErasureProgress(erased_on=None, unfinished=unfinished)
         finished_on = None if unfinished else tombstone.finished_on
         return ErasureProgress(erased_on=finished_on or tombstone.erased_on, unfinished=unfinished)
-
-
-def _list_other_numbers(person: PersonRecords) -> list[str]:
-    return [*person.numbers.employee_numbers, *person.numbers.applicant_numbers, *person.numbers.assignment_numbers]
 
 
 def _to_subject(vpd: str, people: Sequence[PersonRecords]) -> DataSubject:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import issue_store, store
+from services.console.schema import LETTERS, OPERATIONS
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
@@ -185,4 +186,5 @@ FEATURE: Final = Feature(
     task_causes=(_find_causes,),
     status=(StatusPart(_list_letters, store.HAS_OPEN_LETTERS, {"dead_letters": {}, "dead_letter_list": []}),),
     add_routes=_add_routes,
+    typed_text=(LETTERS.c.ticket, OPERATIONS.c.selection),
 )

@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.console.erasure import attention as erasure_issues
+from shared.audit.schema import AUDIT
 from shared.config import TrustConfig
 from shared.config.retention import PERIODS
 from shared.platform.erasure.history import HAS_RESTORED
@@ -99,6 +100,7 @@ FEATURE: Final = Feature(
         IssueCheck(erasure_issues.find_unanswered),
     ),
     add_routes=_add_routes,
+    typed_text=(AUDIT.c.why, AUDIT.c.before, AUDIT.c.after, AUDIT.c.details),
     build_erasure=_build_erasure,
     build_lookup=_build_lookup,
 )

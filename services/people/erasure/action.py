@@ -7,6 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.deriver import PersonDeriver
 from services.people.erasure import records
+from services.people.erasure.details import add_namesakes, load_details
 from services.people.erasure.status import StoredRecord
 from services.people.posts.erasure import block_numbers, forget_manager_posts
 from services.people.schema import FACTS, LINKS
@@ -40,6 +41,8 @@ async def erase_people(
     erased = (await records.load_records(connection, vpd, subject.person_ids)).values()
     if deriver.has_post_source(vpd):
         await block_numbers(connection, subject)
+    details = await load_details(connection, vpd, subject.person_ids)
+    await register.add_details(connection, vpd, await add_namesakes(connection, vpd, details))
     await delete_rows(subject)
     linked = _list_linked(subject, erased) | await forget_manager_posts(connection, subject)
     await connection.execute(

@@ -4,10 +4,12 @@ from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.people.erasure import records
+from services.people.erasure.details import load_details
 from services.people.store import count_by_state
 from shared.common.clock import Clock
 from shared.contracts.staff import erasure as contract
 from shared.db.engine import TrustReader
+from shared.platform.erasure.mentions import Mentions
 from shared.platform.service.routing import Vpd, handle
 
 
@@ -19,6 +21,15 @@ def add_erasure_routes(router: APIRouter, reader: TrustReader, engine: AsyncEngi
         """List all of a person's records in the trust, and say whether they have ended."""
         async with reader.trust(vpd) as connection:
             return (await records.load_people(connection, vpd, [query.person_id], clock.today()))[query.person_id]
+
+    @handle(router, contract.CHECK_REASON, tags=["erasure"])
+    async def check_reason(vpd: Vpd, body: contract.ReasonQuery) -> contract.ReasonCheck:
+        """Say whether the reason for an erasure mentions its person. It is a POST, so that no name is in a URL."""
+        async with reader.trust(vpd) as connection:
+            details = await load_details(connection, vpd, body.person_ids)
+        # A script may well quote the person ID. The erasure removes it from the reason.
+        mentions = Mentions({**record, "person_id": ""} for stored in details.values() for record in stored)
+        return contract.ReasonCheck(mentions_person=mentions.redact(body.text) != body.text)
 
     @handle(router, contract.LIST_EXPIRED, tags=["erasure"])
     async def list_expired(vpd: Vpd, query: contract.ExpiredQuery) -> contract.ExpiredPeople:

@@ -43,6 +43,18 @@ class PeopleQuery(RequestModel):
     )
 
 
+class ReasonQuery(PeopleQuery):
+    """The reason that someone gives for erasing these records."""
+
+    text: str = Field(max_length=1000)
+
+
+class ReasonCheck(ResponseModel):
+    """Whether a reason has a name, address, number or date of birth of the person."""
+
+    mentions_person: bool
+
+
 class ServiceCheck(ResponseModel):
     """The rows that a service would delete, by table.
 
@@ -207,6 +219,7 @@ class RetentionReport(ResponseModel):
 
 CHECK_ERASURE: Final = Operation("", "GET", f"{TRUST}/erasure/check", PeopleQuery, ServiceCheck, slow=True)
 GET_RECORDS: Final = Operation("people", "GET", f"{TRUST}/erasure/records", PersonQuery, PersonRecords)
+CHECK_REASON: Final = Operation("people", "POST", f"{TRUST}/erasure/reason", ReasonQuery, ReasonCheck)
 LIST_EXPIRED: Final = Operation("people", "GET", f"{TRUST}/erasure/expired", ExpiredQuery, ExpiredPeople, slow=True)
 LIST_RESTORED: Final = Operation("people", "GET", f"{TRUST}/erasure/restored", RestoredQuery, RestoredPeople, slow=True)
 PREVIEW_ERASURE: Final = Operation(

@@ -2,11 +2,11 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 import structlog
-from sqlalchemy import delete, literal, select, text
+from sqlalchemy import Column, delete, literal, select, text
 
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import TransientError
@@ -33,10 +33,17 @@ class ErasurePostponedError(TransientError):
 class Eraser:
     """Works through a service's erasure tasks. Each is done in the transaction that deletes the rows."""
 
-    def __init__(self, work: UnitOfWorkFactory, tables: Sequence[PersonalDataTable], *actions: EraseAction) -> None:
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        tables: Sequence[PersonalDataTable],
+        *actions: EraseAction,
+        typed_text: Sequence[Column[Any]] = (),
+    ) -> None:
         self._work = work
         self._tables = [source for source in tables if not source.is_shared]
         self._actions = actions
+        self._typed_text = typed_text
         self.has_tasks = register.has_tasks(work.service)
 
     async def run(self) -> int:
@@ -66,6 +73,7 @@ class Eraser:
             subject = DataSubject(vpd, tuple(claimed))
             await self._require_published(uow, subject)
             await self._run_actions(uow, self._actions, subject)
+            await self._redact_typed_text(uow, subject)
             await register.finish(uow.connection, self._work.service, vpd, claimed, self._work.clock.today())
         log.info("people erased", vpd=vpd, count=len(claimed))
         return len(claimed)
@@ -84,6 +92,13 @@ class Eraser:
             for source in self._tables
         ]
         await uow.connection.execute(select(literal(1)).add_cte(*deletions))
+
+    async def _redact_typed_text(self, uow: UnitOfWork, subject: DataSubject) -> None:
+        from shared.platform.erasure.typed_text import redact_typed_text  # noqa: PLC0415 - most nights erase nobody
+
+        service, vpd = self._work.service, subject.vpd
+        details = await register.list_details(uow.connection, service, vpd, subject.person_ids)
+        await redact_typed_text(uow.connection, service, self._typed_text, vpd, details)
 
     async def _require_published(self, uow: UnitOfWork, subject: DataSubject) -> None:
         """Wait for the outbox to empty. Deleting a message instead would leave its file incomplete for ever."""

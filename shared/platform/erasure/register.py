@@ -5,7 +5,7 @@ One transaction therefore hides a person from every service, and one lets them b
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Final
 
@@ -20,6 +20,7 @@ from shared.settings.schema import ERASED_PEOPLE
 from shared.settings.schema import ERASURE_TASKS as TASKS
 
 if TYPE_CHECKING:
+    from shared.platform.erasure.mentions import Details
     from shared.platform.erasure.rules import Tombstone
 
 FIRST_SERVICE: Final = "people"
@@ -45,6 +46,21 @@ async def add(connection: AsyncConnection, vpd: str, tombstones: Iterable[Tombst
         [{"vpd": vpd, "person_id": key, "service": service} for key in people for service in services],
     )
     await history.record_erased(connection, vpd, people)
+
+
+async def add_details(connection: AsyncConnection, vpd: str, details: Mapping[str, Sequence[Details]]) -> None:
+    """Tell the services that have yet to erase these people by which details typed text can mention them."""
+    for person_id, records in sorted(details.items()):
+        tasks = update(TASKS).where(TASKS.c.vpd == vpd, TASKS.c.person_id == person_id, _IS_UNFINISHED)
+        await connection.execute(tasks.values(details=TASKS.c.details.concat(list(records))))
+
+
+async def list_details(
+    connection: AsyncConnection, service: str, vpd: str, person_ids: Collection[str]
+) -> list[list[Details]]:
+    """Return the details that a service's tasks have of each of these people."""
+    query = select(TASKS.c.details).where(TASKS.c.vpd == vpd, TASKS.c.service == service)
+    return list(filter(None, await connection.scalars(query.where(one_of(TASKS.c.person_id, person_ids)))))
 
 
 async def remove(connection: AsyncConnection, vpd: str, person_ids: Collection[str], file_no: int | None) -> None:
@@ -123,7 +139,9 @@ async def finish(connection: AsyncConnection, service: str, vpd: str, person_ids
     """Record a pass: schedule the second after the first, and delete the task after the second."""
     own = (TASKS.c.vpd == vpd, TASKS.c.service == service, one_of(TASKS.c.person_id, person_ids))
     await connection.execute(delete(TASKS).where(*own, (TASKS.c.repeat_at <= func.now()) | ~_IS_ERASED))
-    first = update(TASKS).where(*own, TASKS.c.repeat_at.is_(None)).values(repeat_at=func.now() + REPEAT_AFTER)
+    first = (
+        update(TASKS).where(*own, TASKS.c.repeat_at.is_(None)).values(repeat_at=func.now() + REPEAT_AFTER, details=[])
+    )
     await history.record_finished(
         connection, vpd, list(await connection.scalars(first.returning(TASKS.c.person_id))), day
     )

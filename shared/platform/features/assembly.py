@@ -81,7 +81,7 @@ def _build_lookup(context: Context) -> PersonLookup:
 def _build_eraser(context: Context) -> erasing.Eraser:
     service = context.share(_load_own_service)
     actions = [partial(_erase, context, build) for build in service.erasure_builders]
-    return erasing.Eraser(context.work, service.personal_data, *actions)
+    return erasing.Eraser(context.work, service.personal_data, *actions, typed_text=service.typed_text)
 
 
 async def _erase(

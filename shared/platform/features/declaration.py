@@ -10,9 +10,9 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from importlib import import_module
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from sqlalchemy import MetaData
+from sqlalchemy import Column, MetaData
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.feature_lists import SERVICE_NAMES, read_feature_list
@@ -118,6 +118,8 @@ class Feature:
     """The (method, path) of each route that accepts a sender token and is served on the public port."""
     personal_data: tuple[PersonalDataTable, ...] = ()
     """The tables that a subject access export reads, and from which an erasure deletes."""
+    typed_text: tuple[Column[Any], ...] = ()
+    """The columns with typed text from which an erasure removes a person, besides its service's columns ``why``."""
     build_erasure: Callable[[Context], Erasure] | None = None
     build_lookup: Callable[[Context], PersonLookup] | None = None
     """Replaces the service's usual way to look a person up, which is to ask ``people`` and then its own tables."""
@@ -165,6 +167,11 @@ class Service:
     def personal_data(self) -> tuple[PersonalDataTable, ...]:
         """The personal data of all its features."""
         return tuple(table for feature in self.features for table in feature.personal_data)
+
+    @property
+    def typed_text(self) -> tuple[Column[Any], ...]:
+        """The typed text of all its features."""
+        return tuple(column for feature in self.features for column in feature.typed_text)
 
     @property
     def erasure_builders(self) -> tuple[Callable[[Context], Erasure], ...]:

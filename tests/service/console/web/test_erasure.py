@@ -26,6 +26,7 @@ class Leaver:
         self.site, self.id = site, str(next(_PERSON_IDS))
         site.responses |= {f"{service}/erasure/check": {"rows": {"facts": 2}} for service in SERVICES}
         site.responses["people/erasure/records"] = {"file_numbers": {self.id: 1}, "status": "leaver"}
+        site.responses["POST people/erasure/reason"] = {"mentions_person": False}
         self.match = {"person_id": self.id, "name": "Siân O'Brien-Testley"}
         site.responses[f"people/people/{self.id}/profile"] = self.match | {"person_ids": [self.id]}
         site.responses["POST people/people/search"] = {"people": [self.match]}
@@ -86,10 +87,11 @@ async def test_slips_in_the_form_erase_nobody(leaver: Leaver) -> None:
         ({"name": "Testley"}, "The name you entered"),
         ({"name": leaver.id}, "The name you entered"),
         ({"why": " "}, "Enter a reason"),
-        ({"why": "asked for by Ms Testley"}, "name out of it"),
         ({"checksum": ""}, "changed since the preview"),
     ):
         assert message in (await leaver.confirm(form | slip)).text
+    leaver.site.responses["POST people/erasure/reason"] = {"mentions_person": True}
+    assert "name out of it" in (await leaver.confirm(form | {"why": "asked for by Ms Testley"})).text
     assert not await leaver.is_erased()
 
 

@@ -183,8 +183,6 @@ def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | Non
         return "force", "Select the box to erase without waiting, or come back later"
     if not form_reason(context):
         return "why", REASON_REQUIRED_MESSAGE
-    if name and name[-1] in split_name(form_reason(context)):
-        return "why", "The reason stays in the audit trail, so leave the person's name out of it"
     return None
 
 
