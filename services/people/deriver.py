@@ -171,6 +171,7 @@ class PersonDeriver:
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
         people = {row.key: (stored[row.key].person, row.person) for row in rows}
         await store.record_endings(uow.connection, people, day)
+        await store.record_former_numbers(uow.connection, people)
         await audit.record_changes(uow, people, self._work.clock.now())
         await self.update_people(uow, rules, await self._join_waiting_posts(uow, locked, derived))
 

@@ -3,7 +3,7 @@
 from typing import Final
 
 from sqlalchemy import BigInteger, Boolean, Column, Date, DateTime, Index, MetaData, Table, Text, false, text
-from sqlalchemy.dialects.postgresql import JSONB
+from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 from shared.db import tables
 
@@ -34,6 +34,7 @@ PEOPLE: Final = Table(
     Column("ended_on", Date, comment="when it became inactive"),
     Column("ended_as", Text, comment="its state before that"),
     Column("needs_details", Boolean, nullable=False, server_default=text("false"), comment="minimised, but in scope"),
+    Column("former_numbers", ARRAY(Text), comment="employee numbers that ESR has replaced"),
     Index("people_by_due", "due"),
     Index("people_by_state", "vpd", "state"),
     Index("people_by_employee_number", "vpd", "employee_number", postgresql_where=text("employee_number <> ''")),

@@ -5,7 +5,7 @@ from datetime import date
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import func, select, text
+from sqlalchemy import func, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.schema import METADATA, PEOPLE, REDERIVE_QUEUE, SCHEMA
@@ -78,6 +78,21 @@ async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) ->
             "needs_details": [row.needs_details for row in rows],
         },
     )
+
+
+async def record_former_numbers(
+    connection: AsyncConnection, changes: Mapping[PersonKey, tuple[Person, Person]]
+) -> None:
+    """Keep each employee number that is replaced, because ESR's correction overwrites the fact that had it.
+
+    Someone who is left without a number, as minimisation does, loses the former ones too.
+    """
+    for (vpd, person_id), (before, after) in sorted(changes.items()):
+        if before.employee_number in ("", after.employee_number):
+            continue
+        others = func.array_remove(PEOPLE.c.former_numbers, before.employee_number)
+        numbers = func.array_append(others, before.employee_number) if after.employee_number else None
+        await connection.execute(update(PEOPLE).filter_by(vpd=vpd, person_id=person_id).values(former_numbers=numbers))
 
 
 async def record_endings(

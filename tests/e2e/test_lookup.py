@@ -123,6 +123,35 @@ async def test_her_export_search_and_erasure_have_her_failed_records_and_no_stra
     )
 
 
+async def test_a_replaced_employee_number_is_still_hers_until_someone_else_has_it(tmp_path):
+    with reuse_database(write_settings(tmp_path, {VPD: {}})):
+        async with open_folder(tmp_path, now="2026-03-02T06:00") as bridge:
+            trust = await load(bridge)
+
+            async def list_numbers():
+                records = await trust.client.call(erasure.GET_RECORDS.at(VPD), person_id="id:9000723")
+                return records.numbers.employee_numbers
+
+            for number in ("777", "778"):
+                await trust.deliver([feed.person(9000723, employee_number=number)])
+            assert (await identify(trust.client, "0777"), await list_numbers()) == (
+                "9000723",
+                [str(CLASH), "777", "778"],
+            )
+            await trust.deliver([feed.person(9000724, employee_number="777")])
+            assert await identify(trust.client, "employee:777") == ["9000723", "9000724"]
+            assert await list_numbers() == [str(CLASH), "778"]
+
+
+async def test_a_deleted_assignment_whose_id_is_her_person_id_is_not_hers(tmp_path):
+    with reuse_database(write_settings(tmp_path, {VPD: {}})):
+        async with open_folder(tmp_path, now="2026-03-02T06:00") as bridge:
+            trust = await load(bridge)
+            await trust.deliver([("ASD", {"assignment_id": str(MYRTLE)})])
+            export = await trust.client.call(console.EXPORT_PERSON.at(VPD), person_id=str(MYRTLE), **REASON)
+            assert "deletions" not in [section.name for service in export.services for section in service.sections]
+
+
 async def test_an_erased_person_is_reached_by_their_id(tmp_path):
     with reuse_database(write_settings(tmp_path, {VPD: {}})):
         async with open_folder(tmp_path, now="2026-03-02T06:00") as bridge:

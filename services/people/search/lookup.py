@@ -64,7 +64,7 @@ class _TrustLookup:
         if _may_be_name(query.text, matches):
             matches = await self._match_whole_names(query.text) | matches
         matches = await self._keep_in_scope(matches, query.within)
-        if not matches and query.shows_names and not read_qualified(query.text):
+        if not matches and query.shows_names and _may_be_name(query.text, {}):
             return LookupResult(found=await self._suggest(query), unmatched=unmatched)
         return LookupResult(found=await self._decide(matches, query), unmatched=unmatched)
 
@@ -136,9 +136,9 @@ def _may_be_number(text: str) -> bool:
 
 
 def _may_be_name(text: str, matches: Matches) -> bool:
-    """Whether the names need searching. Their index is slow to build, and a number that someone has needs none."""
+    """Whether the names need searching. Their index is slow to build, and most numbers need none."""
     is_number = bool(matches) and any(map(str.isdigit, text))
-    return not (is_number or read_qualified(text))
+    return any(map(str.isalpha, text)) and not (is_number or read_qualified(text))
 
 
 def _describe(person_id: PersonId, kind: NumberKind | None, person: Person | None) -> Candidate:

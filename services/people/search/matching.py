@@ -80,6 +80,8 @@ def _list_words(name: str) -> Iterable[str]:
 
 def is_whole_name(text: str, person: Person) -> bool:
     """Whether a text is all of a first and a last name of the person, in either order."""
+    if set(filter(str.isdigit, text)) - set(f"{person.first_name}{person.last_name}"):
+        return False  # a number beside the name may be someone else's
     typed = _split_text(text)
     given_names = (person.first_name, person.preferred_name, f"{person.first_name} {person.middle_names}")
     for given, family in product(given_names, (person.last_name, person.previous_last_name)):

@@ -2,9 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
-from sqlalchemy import ColumnElement, func, select
+from sqlalchemy import ColumnElement, Select, func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.schema import FACTS, PEOPLE
@@ -30,7 +30,13 @@ async def find_holders(connection: AsyncConnection, vpd: str, number: Number) ->
         return []
     has_number = _fold(FACTS.c.data[_FIELDS[number.kind]].astext) == number.folded
     query = select(FACTS.c.owner).distinct().where(FACTS.c.vpd == vpd, _HAS_OWN_NUMBERS, has_number)
-    return sorted(await connection.scalars(query))
+    holders = set(await connection.scalars(query))
+    if number.kind is NumberKind.EMPLOYEE:
+        former = _select_former(vpd).subquery()
+        holders.update(
+            await connection.scalars(select(former.c.person_id).where(_fold(former.c.number) == number.folded))
+        )
+    return sorted(holders)
 
 
 async def find_by_hash(connection: AsyncConnection, vpd: str, key: bytes, person_hash: str) -> list[PersonId]:
@@ -46,14 +52,20 @@ async def _find_person_id(connection: AsyncConnection, vpd: str, number: Number)
     return exact or sorted(await connection.scalars(in_trust.where(_fold(PEOPLE.c.person_id) == number.folded)))
 
 
+def _select_former(vpd: str) -> Select[Any]:
+    number = func.unnest(PEOPLE.c.former_numbers).label("number")
+    return select(PEOPLE.c.person_id, number).where(PEOPLE.c.vpd == vpd, PEOPLE.c.former_numbers.is_not(None))
+
+
 def _fold(column: ColumnElement[str]) -> ColumnElement[str]:
     return func.ltrim(func.lower(func.replace(column, " ", "")), "0")
 
 
 async def load_numbers(connection: AsyncConnection, vpd: str, groups: Sequence[Sequence[str]]) -> list[PersonNumbers]:
     """Return the numbers of each group of merged records. Deleted records count, because their traces remain."""
+    person_ids = {person_id for group in groups for person_id in group}
     query = select(FACTS.c.owner, FACTS.c.entity, FACTS.c.data).where(
-        FACTS.c.vpd == vpd, one_of(FACTS.c.owner, {person_id for group in groups for person_id in group})
+        FACTS.c.vpd == vpd, one_of(FACTS.c.owner, person_ids)
     )
     oldest_first = query.order_by(FACTS.c.data["effective_start"].astext, FACTS.c.file_no)
     numbers: dict[str, set[Number]] = defaultdict(set)
@@ -63,6 +75,8 @@ async def load_numbers(connection: AsyncConnection, vpd: str, groups: Sequence[S
             identities[owner] = identity
         if entity != "non_staff":
             numbers[owner].update(Number(kind, data[name]) for kind, name in _FIELDS.items() if data.get(name))
+    for owner, former in await connection.execute(_select_former(vpd).where(one_of(PEOPLE.c.person_id, person_ids))):
+        numbers[owner].add(Number(NumberKind.EMPLOYEE, former))
     holders = await _load_current_holders(connection, vpd, {number for own in numbers.values() for number in own})
     described = []
     for group in groups:

@@ -57,4 +57,5 @@ def test_any_current_assignment_puts_a_person_in_an_organisation() -> None:
 def test_a_whole_name_has_all_of_a_first_and_a_last_name() -> None:
     whole = ["Elizabeth Testley-Jones", "testley jones, BUFFY", "Maidenly Elizabeth", "Mrs Elizabeth Testleyjones"]
     partial = ["Elizabeth Jones", "Testley Jones", "Liz Testley-Jones", "E Maidenly", "Elizabeth Ann Maidenly", ""]
+    partial.append("Elizabeth Maidenly 123")
     assert [text for text in whole + partial if is_whole_name(text, PEOPLE[1])] == whole
