@@ -26,7 +26,7 @@ from shared.messaging.message import Message
 from tests.service.conftest import Serve
 from tests.service.harness import RunningService
 
-OWN_TRUST, OTHER_TRUST, EMPTY_TRUST = "/v1/trusts/991", "/v1/trusts/992", "/v1/trusts/993"
+OWN_TRUST, OTHER_TRUST, UNKNOWN_TRUST = "/v1/trusts/991", "/v1/trusts/992", "/v1/trusts/993"
 NOON = datetime(2026, 3, 3, 12, tzinfo=UTC)
 FILE = "CS_991_CST_CSF_20260302_00000001.DAT"
 
@@ -84,7 +84,7 @@ async def test_ingest_lists_a_trusts_files_with_their_outcome_counts(serve: Serv
     async with serve("ingest") as running:
         [own] = await get_json(running, f"{OWN_TRUST}/files")
         [other] = await get_json(running, f"{OTHER_TRUST}/files")
-        assert await get_json(running, f"{EMPTY_TRUST}/files") == []
+        await get_json(running, f"{UNKNOWN_TRUST}/files", 404)
     assert (own["vpd"], own["name"], other["name"]) == ("991", FILE, "theirs.DAT")
     assert own["adds_up"]
     assert own["accounted"] == {
@@ -163,11 +163,11 @@ async def test_ingest_full_file_request_is_idempotent(serve: Serve) -> None:
     async with serve("ingest") as running:
         first = await running.client.post(f"{OWN_TRUST}/snapshot-requests", json=DECISION)
         again = await running.client.post(f"{OWN_TRUST}/snapshot-requests", json=DECISION)
-        unknown = await running.client.post(f"{EMPTY_TRUST}/snapshot-requests", json=DECISION)
+        unknown = await running.client.post(f"{UNKNOWN_TRUST}/snapshot-requests", json=DECISION)
         [request] = await get_json(running, f"{OWN_TRUST}/snapshot-requests")
     assert (first.status_code, first.json()) == (again.status_code, again.json())
     assert request["as_at"] == first.json()["as_at"]
-    assert unknown.status_code == 409
+    assert unknown.status_code == 404
 
 
 async def test_ingest_lists_absent_people_and_alarms_to_their_own_trust(serve: Serve, rows: OpenTransaction) -> None:
@@ -205,11 +205,11 @@ async def test_people_with_the_same_id_in_two_trusts_are_separate(serve: Serve, 
     async with serve("people") as running:
         assert await get_json(running, f"{OWN_TRUST}/people/summary") == {"employee": 1, "leaver": 1}
         assert await get_json(running, f"{OTHER_TRUST}/people/summary") == {"applicant": 1, "employee": 1}
-        assert await get_json(running, f"{EMPTY_TRUST}/people/summary") == {}
+        await get_json(running, f"{UNKNOWN_TRUST}/people/summary", 404)
         assert (await get_json(running, f"{OWN_TRUST}/people/7?reveal=true"))["last_name"] == "Invented-991"
         assert (await get_json(running, f"{OTHER_TRUST}/people/7?reveal=true"))["last_name"] == "Invented-992"
         await get_json(running, f"{OWN_TRUST}/people/9", 404)
-        await get_json(running, f"{EMPTY_TRUST}/people/7", 404)
+        await get_json(running, f"{UNKNOWN_TRUST}/people/7", 404)
 
 
 # --- competency -------------------------------------------------------------------------------------------------
@@ -247,7 +247,7 @@ async def test_competency_counts_verdicts_and_lists_what_is_parked(serve: Serve,
         assert (waiting["file"], waiting["line"], waiting["waits_for"]) == (FILE, 4, "NHS|CSTF|Fire Safety|")
         [waiting] = await get_json(running, f"{OTHER_TRUST}/parked")
         assert waiting["waits_for"] == "7"
-        assert await get_json(running, f"{EMPTY_TRUST}/parked") == []
+        await get_json(running, f"{UNKNOWN_TRUST}/parked", 404)
 
 
 # --- outbound ---------------------------------------------------------------------------------------------------
@@ -308,7 +308,7 @@ async def test_outbound_writes_no_file_when_idle_or_for_an_unknown_trust(
     async with serve("outbound") as running:
         response = await running.client.post(f"{OTHER_TRUST}/completion-files")
         assert (response.status_code, response.json()) == (201, {"completions": 0})
-        assert (await running.client.post(f"{EMPTY_TRUST}/completion-files")).status_code == 404
+        assert (await running.client.post(f"{UNKNOWN_TRUST}/completion-files")).status_code == 404
         assert (await running.client.get(f"{OTHER_TRUST}/completion-files")).status_code == 405
 
 
@@ -343,7 +343,7 @@ async def test_confirmations_lists_what_was_sent_by_state(serve: Serve, rows: Op
             entry["sent"]["key"] for entry in await get_json(running, f"{OWN_TRUST}/completions?after=CMP1.DAT~1")
         ] == ["k2"]
         assert await get_json(running, f"{OWN_TRUST}/completions?state=rejected") == []
-        assert await get_json(running, f"{EMPTY_TRUST}/completions") == []
+        await get_json(running, f"{UNKNOWN_TRUST}/completions", 404)
         await get_json(running, f"{OWN_TRUST}/completions?state=odd", 422)
         await get_json(running, f"{OWN_TRUST}/completions?after=odd", 422)
 
@@ -389,7 +389,7 @@ async def test_console_lists_dead_letters_by_state_and_code_and_shows_no_values(
         assert [entry["id"] for entry in await get_json(running, f"{path}?code=R202")] == ["list-2"]
         assert await get_json(running, f"{path}?state=discarded") == []
         assert [entry["vpd"] for entry in await get_json(running, f"{OTHER_TRUST}/dead-letters")] == ["992"]
-        assert await get_json(running, f"{EMPTY_TRUST}/dead-letters") == []
+        await get_json(running, f"{UNKNOWN_TRUST}/dead-letters", 404)
         await get_json(running, f"{path}?state=odd", 422)
         shown = await get_json(running, f"{path}/list-1")
         assert shown["columns"] == {"person_id": "***", "last_name": "***"}

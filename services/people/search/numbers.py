@@ -32,6 +32,8 @@ async def find_holders(connection: AsyncConnection, vpd: str, number: Number) ->
     query = select(FACTS.c.owner).distinct().where(FACTS.c.vpd == vpd, _HAS_OWN_NUMBERS, has_number)
     holders = set(await connection.scalars(query))
     if number.kind is NumberKind.EMPLOYEE:
+        is_current = (PEOPLE.c.vpd == vpd) & (_fold(PEOPLE.c.employee_number) == number.folded)
+        holders.update(await connection.scalars(select(PEOPLE.c.person_id).where(is_current)))
         former = _select_former(vpd).subquery()
         holders.update(
             await connection.scalars(select(former.c.person_id).where(_fold(former.c.number) == number.folded))

@@ -89,6 +89,8 @@ class PersonResolver:
         scope, stated = _SCOPE.get(), read_person_id(text)
         if scope is None:
             return stated or PersonId(text)
+        if len(text) > MAX_PERSON_LENGTH or "\0" in text:
+            return self._refuse(422, "that is too long for a name or number, or has a character that none has")
         if stated and not checks_ids:
             return self._accept(scope, _describe_stated(stated))
         try:
@@ -119,8 +121,6 @@ class PersonResolver:
             raise self._refusal
 
     async def _find(self, scope: _Scope, text: str) -> Answer:
-        if len(text) > MAX_PERSON_LENGTH or "\0" in text:
-            return Nobody(answer="nobody")
         shows_names = _MAY_SEE_NAMES.get() or get_credential() in (FOLDER, SHARED_TOKEN)
         query = LookupQuery(text=text, within=self._within, shows_names=shows_names)
         lookup = scope.build_lookup()

@@ -130,8 +130,8 @@ def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
 
 
 def test_unknown_person_is_refused_with_a_message(folder: Path) -> None:
-    assert "no account found for this person" in run("accounts", "show", folder, "nobody", code=2)
-    assert "this person is not known" in run("accounts", "new", folder, "nobody", *WHY, code=2)
+    assert "NO_SUCH_PERSON" in run("accounts", "show", folder, "nobody", code=1)
+    assert "NO_SUCH_PERSON" in run("accounts", "new", folder, "nobody", *WHY, code=1)
 
 
 async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
@@ -146,12 +146,13 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
         assert (await service.client.get(f"{path}/matches")).json() == []
         assert (await service.client.get(f"{path}/accounts")).json() == []
         assert (await service.client.get(f"{path}/guards")).json() == []
-        assert (await service.client.get(f"{path}/accounts/1")).status_code == 404
+        assert (await service.client.get(f"{path}/accounts/1")).status_code == 503  # people is not running
+        assert (await service.client.get(f"{path}/accounts/id:1")).status_code == 404
         site = (await service.client.get(f"{path}/site")).json()
         assert site == {"waits": False, "code": "", "failures": 0, "findings": []}
         assert (await service.client.get("/v1/trusts/998/site")).status_code == 404
         attribution = {"who": "a.nother", "why": "agreed"}
-        link = await service.relayed.post(f"{path}/matches/1/decision", json={**attribution, "decision": "new"})
+        link = await service.relayed.post(f"{path}/matches/id:1/decision", json={**attribution, "decision": "new"})
         assert (link.status_code, "this person is not known" in link.json()["detail"]) == (409, True)
         for verdict in ("approve", "reject"):
             decision = attribution | {"checksum": "0123456789abcdef"}

@@ -58,7 +58,7 @@ def test_people_from_a_non_staff_list_are_shown_masked(folder: Path) -> None:
     (revealed,) = run("show", folder, "N-V1", "--reveal")
     assert (shown["first_name"], revealed["first_name"]) == ("***", "Orla")
     assert (revealed["birth_date"], revealed["facts"][0]["columns"]["last_name"]) == ("1990-01-01", "Mockford")
-    assert "no one in this trust" in run("show", folder, "7", code=2)
+    assert "nobody in this trust" in run("show", folder, "7", code=1)
 
 
 def test_duplicates_are_listed_masked_decided_and_undone(folder: Path) -> None:
@@ -73,7 +73,7 @@ def test_duplicates_are_listed_masked_decided_and_undone(folder: Path) -> None:
     assert run("duplicates", folder, "--state", "same")[0]["why"] == "asked her"
     assert run("undo", folder, "N-V1", "N-V2", "--why", "twins after all")["state"] == "open"
     assert run("different", folder, "N-V1", "N-V2", "--why", "twins")["state"] == "different"
-    assert "DECISION" in run("same", folder, "N-V1", "nobody", "--why", "x", code=2)
+    assert "NO_SUCH_PERSON" in run("same", folder, "N-V1", "nobody", "--why", "x", code=1)
 
 
 def test_a_restriction_is_shown_and_applied(folder: Path) -> None:
@@ -166,7 +166,7 @@ def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> N
     run("file", folder, "N-V1", "--why", "request 12", "--format", "csv", "--output", tmp_path / "file.csv", code=None)
     assert not (tmp_path / "file.csv").stat().st_mode & 0o007
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
-    assert "no data found for that person ID" in run("file", folder, "N-V9", "--why", "request 12", code=2)
+    assert "NO_SUCH_PERSON" in run("file", folder, "N-V9", "--why", "request 12", code=1)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)
     result = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json")
     assert {entry["what"] for entry in json.loads(result.stdout)["trusts"][VPD]["needs_somebody"]} <= {

@@ -110,7 +110,11 @@ def run(monkeypatch, tmp_path):
             assert operation.url
             return operation.parse(build_example(operation.response, is_empty=is_empty))
 
+        async def download(_client, operation, **_fields):
+            return json.dumps(build_example(operation.response, is_empty=is_empty)).encode()
+
         monkeypatch.setattr(ServiceClient, "call", call)
+        monkeypatch.setattr(ServiceClient, "download", download)
         for module in (files, options, people):
             monkeypatch.setattr(module, "is_terminal", lambda: is_terminal)
         words = [*name.split(), "http://127.0.0.1", "--trust", "999", *ARGUMENTS.get(name, ()), *extra]

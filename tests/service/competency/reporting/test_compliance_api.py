@@ -1,5 +1,6 @@
 """Compliance over HTTP and from the command line: JSON, CSV and XLSX, with the same results either way."""
 
+import codecs
 import csv
 import io
 import json
@@ -94,7 +95,8 @@ async def test_people_are_listed_with_names_only_on_request(serve: Serve) -> Non
         assert (response.json()["total"], len(response.json()["rows"])) == (11, 3)
         assert "Mockford" not in response.text
         shown = await service.client.get(f"{BASE}/people?status=never&reveal=true&format=csv&subject=fire_safety")
-        assert [(row["person_id"], row["name"]) for row in csv.DictReader(io.StringIO(shown.text))] == [
+        assert shown.content.startswith(codecs.BOM_UTF8)
+        assert [(row["person_id"], row["name"]) for row in csv.DictReader(io.StringIO(shown.text[1:]))] == [
             ("1", "'@Mockford"),
             ("2", "'@Mockford"),
         ]

@@ -17,6 +17,7 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
 from shared import events
 from shared.common.clock import FixedClock
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import approvals
 from shared.contracts.lms import reconciliation as contract
 from shared.db.engine import TrustReader, make_engine
@@ -129,7 +130,7 @@ class Outbound:
     async def decide_repairs(self, operation, *only: str) -> int:
         """Approve or reject the repairs on hold, and return their number."""
         hold = await self.client.call(approvals.GET_HOLD.at(VPD, "repairs"))
-        decision = WHO | {"checksum": hold.checksum, "only": list(only)}
+        decision = WHO | {"checksum": hold.checksum, "only": [refer_to(person_id) for person_id in only]}
         return (await self.client.call(operation.at(VPD, "repairs"), **decision)).decided
 
     async def finish_latest(self) -> contract.ReconciliationRun:

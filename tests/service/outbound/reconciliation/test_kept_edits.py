@@ -2,6 +2,7 @@
 
 import pytest
 
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import reconciliation as contract
 from tests.service.outbound.decisions import decide
 from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER
@@ -47,7 +48,7 @@ async def test_undo_does_not_cover_a_later_edit(start):
     await outbound.receive(outbound.person())
     outbound.site.edit_account(IDNUMBER, first_name="Known-As")
     await outbound.next_night()
-    await undo(outbound, only=FERN)
+    await undo(outbound, only=refer_to(FERN))
 
     outbound.site.edit_account(IDNUMBER, first_name="Mistyped")
     await outbound.next_night()

@@ -5,6 +5,7 @@ from datetime import date
 import pytest
 
 from shared import events
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import reconciliation as contract
 from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER, OWNS_IDNUMBERS
 
@@ -74,7 +75,7 @@ async def test_undo_of_a_day_puts_back_its_last_edit(start, names):
     await overwrite(outbound, first_name="Earliest", last_name="Edited")
     for name in names:
         await overwrite(outbound, first_name=name)
-    await undo(outbound, only=FERN, expected=3)
+    await undo(outbound, only=refer_to(FERN), expected=3)
     account = outbound.site.account(IDNUMBER)
     assert (account.first_name, account.last_name) == (names[-1], "Edited")
 
@@ -97,7 +98,7 @@ async def test_undone_job_title_outlasts_a_return_to_the_same_job(start):
     await outbound.receive(outbound.person(jobs=jobs))
     outbound.site.edit_job(IDNUMBER, "999-41", name="Head porter")
     await outbound.reconcile()
-    await undo(outbound, only=FERN)
+    await undo(outbound, only=refer_to(FERN))
     for news in (outbound.person(state="leaver", termination_date="2026-01-01"), outbound.person(jobs=jobs)):
         await outbound.receive(news)
         await outbound.next_night()
@@ -113,7 +114,7 @@ async def test_undone_idnumber_is_settled_in_an_account_that_was_created_again(s
     outbound.site.delete_account(IDNUMBER)
     await outbound.reconcile()
     await outbound.receive(outbound.person())
-    await undo(outbound, only=FERN)
+    await undo(outbound, only=refer_to(FERN))
     assert (outbound.site.account("typed").first_name, await outbound.issues()) == ("Fern", set())
 
 
@@ -123,7 +124,7 @@ async def test_undo_of_a_job_title_leaves_a_later_edit_of_its_dates(start):
     outbound.site.edit_job(IDNUMBER, "999-41", name="Head porter")
     await outbound.reconcile()
     outbound.site.edit_job(IDNUMBER, "999-41", start=date(2019, 1, 1))
-    await undo(outbound, only=FERN)
+    await undo(outbound, only=refer_to(FERN))
     await outbound.next_night()
     assert [(job.name, job.start) for job in outbound.site.jobs(IDNUMBER)] == [("Head porter", date(2019, 1, 1))]
     assert (await list_overwritten(outbound), await outbound.issues()) == ([], {("repairs", 1, "")})

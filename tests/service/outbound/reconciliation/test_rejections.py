@@ -3,6 +3,7 @@
 import pytest
 
 from shared import events
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import reconciliation as contract
 from shared.errors import DecisionError
 from tests.service.outbound.decisions import decide
@@ -59,7 +60,7 @@ async def test_changed_idnumbers_are_limited_and_can_be_put_back(start, changed,
     overwritten = await outbound.call(contract.LIST_OVERWRITTEN)
     assert [value.before for value in overwritten] == [f"idnumber: HR{person}" for person in STAFF[:changed]]
 
-    await outbound.finish((await outbound.call(contract.UNDO_REPAIRS, only=STAFF[0], expected=1)).run)
+    await outbound.finish((await outbound.call(contract.UNDO_REPAIRS, only=refer_to(STAFF[0]), expected=1)).run)
     await outbound.receive(outbound.person(first_name="Iris"))
     assert site.account("HR9000001").first_name == "Iris"  # the undo's check has linked every account
 

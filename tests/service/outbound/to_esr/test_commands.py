@@ -209,7 +209,6 @@ def test_cli_commands_work_on_a_folder(tmp_path: Path) -> None:
     assert "cut-off" in run("write", *why, "--day", "2026-03-05", "--now", "2026-03-04T09:00", code=2)
     assert "the completion was not found" in run("withdraw", *why, "--reference", FIRST, code=2)
     assert "there is nothing to resend" in run("resend", *why, "--code", "B201", code=2)
-    assert "no matching completion has been abandoned" in run(
-        "settle", *why, "--undo", "--person", "1", "--key", "k", code=2
-    )
+    assert "no matching completion has been abandoned" in run("settle", *why, "--undo", "--reference", FIRST, code=2)
+    assert "NO_SUCH_PERSON" in run("settle", *why, "--undo", "--person", "1", "--key", "k", code=1)
     assert "give either 'reference', or 'person_id' and 'key'" in run("settle", *why, code=2)
