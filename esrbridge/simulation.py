@@ -28,6 +28,7 @@ def trust_section(vpd: str, name: str) -> dict[str, Any]:
         "name": name,
         "format": FORMAT,
         "mode": "live",
+        "retention": {"keep_leavers": True},
         "profile": "esr-cstf",
         "mappings": default_mappings(),
     }

@@ -5,6 +5,7 @@ trusts:
     name: 999 Example Hospital
     format: 2
     mode: live
+    retention: {keep_leavers: true}
     profile: esr-cstf
     lms:
       driver: sandbox

@@ -109,6 +109,7 @@ class DrillTrust:
             "name": f"Drill Hospital {self.vpd}",
             "format": FORMAT,
             "mode": "live",
+            "retention": {"keep_leavers": True},
             "lms": {"driver": "sandbox", "url": IN_PROCESS + self.lms.name},
             "mappings": [{"competence": COMPETENCE, "certification": CERTIFICATION}],
         }

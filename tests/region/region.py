@@ -75,7 +75,7 @@ class Region:
             for hospital in self._hospitals:
                 self._bridge.go_live(hospital.vpd)
         else:
-            self._bridge.configure(self._hospitals, mode="live")
+            self._bridge.configure(self._hospitals, mode="live", retention={"keep_leavers": True})
             self._bridge.run_night()
         self._run_crons()
         for hospital in self._hospitals:

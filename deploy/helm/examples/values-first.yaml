@@ -10,6 +10,7 @@ config:
           name: 999 Example Hospital
           format: 2
           mode: live
+          retention: {keep_leavers: true}
           lms: {driver: files}
 
 database:
