@@ -13,6 +13,7 @@ from esrbridge import last_run
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, NOW, STATE, clock_at, log_file
 from esrbridge.folder_lock import lock_folder
+from esrbridge.folder_settings import record_settings
 from esrbridge.lms import embedded_site
 from esrbridge.progress import progress_bars
 from esrbridge.reports.report import HAS_ISSUE_HISTORY, collect_report
@@ -90,4 +91,5 @@ async def with_bridge(
     verify_secrets(config)
     with lock_folder(folder), log_file(folder):
         async with open_bridge(config, folder, clock, site=embedded_site, counts_events=counts_events) as bridge:
+            await record_settings(bridge.database, folder)
             return await work(bridge)

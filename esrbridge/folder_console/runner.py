@@ -15,6 +15,7 @@ from esrbridge.folder import CONFIG, STATE, log_file
 from esrbridge.folder_console.gate import PageGate
 from esrbridge.folder_database import apply_go_lives
 from esrbridge.folder_lock import is_command_waiting, try_lock_for_console
+from esrbridge.folder_settings import record_settings
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notifier
 from services.console.attention import SettingsErrors
@@ -73,6 +74,7 @@ class FolderRunner:
             bridge = await stack.enter_async_context(
                 open_bridge(self._config, self._folder, self._clock, site=embedded_site, settle_seconds=SETTLE_SECONDS)
             )
+            await record_settings(bridge.database, self._folder)
             notifier = create_notifier(bridge)
             stack.push_async_callback(notifier.close)
             await stack.enter_async_context(self.gate.serve(self._create_pages(bridge, lambda: self._faults)))

@@ -7,7 +7,7 @@ from typing import Any, Final, Literal, get_args
 
 Outcome = Literal["done", "nothing found", "refused", "no answer", "failed"]
 
-HistoryName = Literal["letters", "mappings", "requirements", "restriction", "records", "decisions"]
+HistoryName = Literal["letters", "mappings", "requirements", "restriction", "records", "decisions", "settings"]
 
 STATE_HISTORIES: Final = tuple(name for name in get_args(HistoryName) if name != "letters")
 """The histories that belong to a trust's state: they outlast ``audit_days``, and an import replaces them."""

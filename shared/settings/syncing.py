@@ -8,6 +8,7 @@ import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.settings import merging, store
+from shared.settings.changes import record_changes
 from shared.settings.merging import StoredPart, Value
 from shared.settings.parts import Parts
 
@@ -78,6 +79,8 @@ class ConfigSynchroniser:
             if changes:
                 await store.add_revisions(connection, changes, LEAD_POLLS * self._poll_seconds if stored else 0.0)
                 stored = await store.lock_parts(connection)
+            if changes or self._parts is None:
+                await record_changes(connection, {name: part.value for name, part in stored.items()})
             faults = {**merging.attribute_faults(parts, stored), **self._service_faults}
             fixed = self._faults.keys() - faults.keys()
             await store.save_faults(connection, faults, fixed, prune=self._trusts_leases())

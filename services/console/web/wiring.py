@@ -24,7 +24,7 @@ def build_api_guard(context: Context) -> tuple[Guard, tuple[str, ...]]:
     """Return the API's authorisation check and the console's tokens."""
     console = context.config.console
     clients = load_api_clients(console, [trust.vpd for trust in context.config.trusts])
-    guard = api_guard(context.api_token, clients)
+    guard = api_guard(context.api_token, clients, context.work.engine)
     return guard, tuple(client.token for client in clients)
 
 

@@ -1,16 +1,19 @@
 """Authorises API requests by the rights that their operations declare. Tokens have the same roles as pages' users."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
 from fastapi import HTTPException, Request
+from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.console.api_caller import use_rights
 from services.console.web.access.oidc import read_client_secret
 from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Caller, create_caller, grants_right
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.common.credentials import CONSOLE_TOKEN, SHARED_TOKEN, use_credential
 from shared.config.console import EVERY_TRUST, ConsoleSettings, ServiceToken, TokenGrant
 from shared.config.secret_file import MIN_TOKEN_CHARACTERS
@@ -104,7 +107,7 @@ def _read_token(entry: ServiceToken) -> str:
     return token
 
 
-def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
+def api_guard(bridge_token: str, clients: Sequence[ApiClient], engine: AsyncEngine) -> Guard:
     """Return the authorisation dependency for every API route.
 
     ``bridge_token`` is shared by the services. Its holder can claim to act for anyone, so it is limited to
@@ -129,7 +132,8 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
             if client is not None and not vpd:
                 supplied |= _check_without_trust(client, right, operation)
             elif caller is not None:
-                supplied |= _check_caller(caller, vpd, right, operation, fields)
+                async with _record_refusal(engine, caller, vpd, operation):
+                    supplied |= _check_caller(caller, vpd, right, operation, fields)
             elif right not in SHARED_TOKEN_RIGHTS:
                 raise _create_forbidden_error(right)
         if caller is None and operation.is_decision:
@@ -148,6 +152,22 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
             yield
 
     return check
+
+
+@asynccontextmanager
+async def _record_refusal(
+    engine: AsyncEngine, caller: Caller, vpd: str, operation: AnyOperation
+) -> AsyncIterator[None]:
+    """Record an audited operation that is refused to one of the trust's own tokens. Its fields are not validated."""
+    try:
+        yield
+    except HTTPException:
+        if operation.audit and vpd in caller.roles:
+            action = operation.audit.action.partition("{")[0].rstrip(": (")
+            with use_credential(CONSOLE_TOKEN + caller.who):
+                async with engine.begin() as connection:
+                    await record(connection, Entry(vpd=vpd, who=caller.who, action=action, outcome="refused"))
+        raise
 
 
 def _check_without_trust(client: ApiClient, right: Right, operation: AnyOperation) -> dict[str, str]:

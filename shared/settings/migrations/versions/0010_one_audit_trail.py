@@ -208,7 +208,8 @@ CREATE POLICY one_trust ON settings.audit
     USING ((SELECT has_table_privilege('settings.audit', 'INSERT')) OR vpd = current_setting('esrbridge.vpd', true));
 
 CREATE POLICY one_trust ON settings.staff_keys
-    USING ((SELECT has_table_privilege('settings.staff_keys', 'INSERT')) OR vpd = current_setting('esrbridge.vpd', true))
+    USING ((SELECT has_table_privilege('settings.staff_keys', 'INSERT'))
+        OR vpd = current_setting('esrbridge.vpd', true))
 """
 
 

@@ -1,7 +1,6 @@
 """Shows a trust's settings from ``bridge.yaml`` and the defaults. Secrets are in files, which are not read."""
 
 import asyncio
-import re
 from typing import Any, Final
 
 from starlette.responses import Response
@@ -9,15 +8,13 @@ from starlette.responses import Response
 from services.console.notifications.health import list_failing_recipients
 from services.console.notifications.recipients import list_hosting_channels, list_trust_channels
 from services.console.web.context import Page, PageRequest
+from shared.config.hiding import LISTS_OF_PEOPLE, SECRET_KEY, URL_SECRET
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
 from shared.esr.profile import load_profile
 
 HIDDEN: Final = "hidden"
 NOT_SET: Final = "not set"
-_SECRET: Final = re.compile(r"(password|secret|token|passphrase|credential|private_key)(?!.*_file$)")
-_LOGIN: Final = re.compile(r"(?<=://)[^/@\s]+@")
-_LISTS_OF_PEOPLE: Final = ("assignment_numbers",)
 
 Row = tuple[str, str]
 
@@ -60,7 +57,7 @@ async def show(context: PageRequest) -> Response:
 
 def _hide_people(row: Row) -> Row:
     path, _ = row
-    return (path, HIDDEN) if path.endswith(_LISTS_OF_PEOPLE) else row
+    return (path, HIDDEN) if path.endswith(LISTS_OF_PEOPLE) else row
 
 
 async def _file_kinds(context: PageRequest) -> list[tuple[str, str, str]]:
@@ -103,13 +100,13 @@ def _flatten(path: str, value: Any) -> list[Row]:  # noqa: ANN401 - JSON
 def _format_value(name: str, value: Any) -> str:  # noqa: ANN401 - JSON
     if value in (None, "", [], {}):
         return NOT_SET
-    if _SECRET.search(name):
+    if SECRET_KEY.search(name):
         return HIDDEN
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, list):
         return ", ".join(str(item) for item in value)
-    return _LOGIN.sub("", str(value))
+    return URL_SECRET.sub("", str(value))
 
 
 PAGES: Final = {
