@@ -31,7 +31,7 @@ DECLARED = {command.name: command for command in catalogue.list_commands()}
 
 WITHOUT_A_RESULT = {
     *("demo", "init", "console", "admin serve", "admin migrate", "admin simulate", "admin samples"),
-    "admin schema",
+    *("admin schema", "admin secrets"),
 }
 """These run or create something, or print a document."""
 
