@@ -8,6 +8,7 @@ from fastapi import APIRouter, Depends, HTTPException, Request, Response
 from fastapi.responses import JSONResponse
 
 from services.console.peers import SERVICES
+from shared.audit.scope import get_scope
 from shared.catalogue import list_operations
 from shared.contracts.base import NoParameters, RequestModel
 from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
@@ -40,6 +41,7 @@ def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callabl
         fields = await refer_to_fields(fields) if fields else None
         values = fields.model_dump(mode="json", exclude_unset=True, by_alias=True) if fields else {}
         content = await _read_upload(request) if operation.has_raw_body else None
+        get_scope().is_passed_on = True
         try:
             forwarded = operation.at(*refer_to_path(request.path_params))
             response = await client.send(forwarded, values, content, is_parsed=is_counts_only())

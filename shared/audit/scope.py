@@ -6,12 +6,20 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from shared.audit.entry import Entry, Outcome
+from shared.audit.people import find_people, is_empty
 from shared.contracts.operation import AnyOperation
 
 _PATH_PARAMETER: Final = re.compile(r"/\{[^}]*\}")
+
+
+class Fetched(NamedTuple):
+    """A service's answer, with the entry that its operation declares if it reveals personal values."""
+
+    response: object
+    reveal: Entry | None
 
 
 @dataclass(slots=True)
@@ -25,17 +33,23 @@ class AuditScope:
     declared: Entry | None = None
     """What the request is for. It is recorded whatever comes of it."""
     is_action: bool = False
-    revealed: Entry | None = None
+    is_passed_on: bool = False
+    """Whether another service has taken the request over, and records it."""
     outcome: Outcome | None = None
     """Set where the response's status does not tell."""
     person_ids: set[str] = field(default_factory=set)
     hashes: set[str] = field(default_factory=set)
-    responses: list[object] = field(default_factory=list)
+    responses: list[Fetched] = field(default_factory=list)
     """What other services have answered. A page may show less of it."""
     recorded: list[Entry] = field(default_factory=list)
     """What the handler has recorded in the caller's name, in its own transactions."""
     unanswered: list[Entry] = field(default_factory=list)
     """Actions that were passed on to a service, which may or may not have carried them out."""
+
+    @property
+    def records_action(self) -> bool:
+        """Whether the request is an action that is recorded here, so that the calls which it makes are not."""
+        return self.is_action and not self.is_passed_on
 
     def declare(self, operation: AnyOperation, values: Mapping[str, object]) -> None:
         """Name the request after an operation, given its path parameters and fields."""
@@ -43,29 +57,34 @@ class AuditScope:
         self.is_action = not operation.is_view
 
     def add_response(self, operation: AnyOperation, values: Mapping[str, object], response: object) -> None:
-        """Keep a service's answer. The first that reveals personal values gives the view its name."""
-        self.responses.append(response)
-        if not self.revealed and operation.is_view:
-            self.revealed = describe_call(operation, {**values, **operation.path_parameters}, self.vpd, self.who)
+        """Keep a service's answer."""
+        values = {**values, **operation.path_parameters}
+        reveal = describe_call(operation, values, self.vpd, self.who) if operation.is_view else None
+        self.responses.append(Fetched(response, reveal))
 
     def list_entries(self, outcome: Outcome, shown: Collection[str]) -> list[Entry]:
         """Return what is still to be recorded, given the people in the response."""
-        outcome = self.outcome or outcome
-        if outcome == "nothing found" and self.is_action:
-            outcome = "refused"
+        entry = None if self.is_passed_on else self._build_entry(self.outcome or outcome, shown)
+        return [*self.unanswered, entry] if entry else self.unanswered
+
+    def _build_entry(self, outcome: Outcome, shown: Collection[str]) -> Entry | None:
         person_ids = self.person_ids.union(shown)
         if self.declared and not (self.recorded and outcome == "done"):
-            entry = replace(self.declared, outcome=outcome, person_ids=person_ids, hashes=self.hashes)
-            return [*self.unanswered, entry]
+            if outcome == "nothing found" and self.is_action:
+                outcome = "refused"
+            return replace(self.declared, outcome=outcome, person_ids=person_ids, hashes=self.hashes)
+        if self.is_action and not shown:
+            return None
         person_ids = person_ids.difference(*(entry.person_ids for entry in self.recorded))
         hashes = self.hashes.difference(*(entry.hashes for entry in self.recorded))
-        if not (person_ids or hashes) or (self.is_action and not shown):
-            return self.unanswered
-        view = self.revealed or Entry(vpd=self.vpd, who=self.who, action=self.view)
-        return [
-            *self.unanswered,
-            replace(view, outcome="done" if shown else outcome, person_ids=person_ids, hashes=hashes),
-        ]
+        reveals = [fetched for fetched in self.responses if fetched.reveal and not is_empty(fetched.response)]
+        # Such as LMS accounts that belong to nobody yet.
+        shows_strangers = any(not find_people(fetched.response, self.vpd) for fetched in reveals)
+        if not (person_ids or hashes or shows_strangers):
+            return None
+        view = (reveals[0].reveal if reveals else None) or Entry(vpd=self.vpd, who=self.who, action=self.view)
+        outcome = "done" if shown or shows_strangers else outcome
+        return replace(view, outcome=outcome, person_ids=person_ids, hashes=hashes)
 
 
 _SCOPE: Final[ContextVar[AuditScope | None]] = ContextVar("audit scope", default=None)

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.audit.entry import Entry, HistoryName
 from shared.audit.hashes import get_or_create_staff_key, hash_person_id
 from shared.audit.schema import AUDIT
-from shared.audit.scope import note_recorded
+from shared.audit.scope import get_scope, note_recorded
 from shared.common.credentials import get_credential, get_display_name
 
 MAX_NAME_LENGTH: Final = 300
@@ -24,7 +24,10 @@ async def record(connection: AsyncConnection, *entries: Entry) -> None:
     vpds = sorted({entry.vpd for entry in entries if entry.person_ids})
     keys = {vpd: await get_or_create_staff_key(connection, vpd) for vpd in vpds}
     rows = [_build_row(entry, keys.get(entry.vpd, b"")) for entry in entries]
-    values = {"rows": msgspec.json.encode(rows).decode(), "at": datetime.now(UTC), "credential": get_credential()}
+    values = {
+        "rows": msgspec.json.encode(rows).decode(),
+        "at": datetime.now(UTC),
+    }
     await connection.execute(_INSERT, values)
     note_recorded(entries)
 
@@ -41,6 +44,8 @@ def _build_row(entry: Entry, key: bytes) -> dict[str, Any]:
         "vpd": entry.vpd,
         "who": _clean(entry.who),
         "display_name": _clean(get_display_name(entry.who)),
+        # What a rule decides during someone's request is not done with their credential.
+        "credential": get_credential() if get_scope().who in ("", entry.who) else "",
         "action": _clean(entry.action),
         "outcome": entry.outcome,
         "subject": _clean(entry.subject),
@@ -64,10 +69,10 @@ def _clean(value: str, max_length: int = MAX_NAME_LENGTH) -> str:
 
 _COLUMNS: Final = (
     "vpd, who, display_name, action, outcome, subject, why, people, columns, before, after, history, key, verb, "
-    "decided_at, details"
+    "decided_at, details, credential"
 )
 _INSERT: Final = text(f"""
-INSERT INTO settings.audit (at, credential, {_COLUMNS}) SELECT :at, :credential, {_COLUMNS}
+INSERT INTO settings.audit (at, {_COLUMNS}) SELECT :at, {_COLUMNS}
 FROM jsonb_populate_recordset(CAST(NULL AS settings.audit), CAST(CAST(:rows AS text) AS jsonb)) WITH ORDINALITY
 ORDER BY ordinality
 """)  # noqa: S608 - only constants

@@ -144,13 +144,13 @@ class ServiceClient:
         if self._relay_key is None:
             return {WHO_HEADER: quote(self._who)} if self._who else {}
         # Data leaves where it is shown, and an action that spans several services is one entry.
-        is_audited_here = is_parsed if operation.is_view else get_scope().is_action
+        is_audited_here = is_parsed if operation.is_view else get_scope().records_action
         return get_relay_headers(self._relay_key) | ({AUDITED_HEADER: "yes"} if is_audited_here else {})
 
 
 def _note_no_answer(operation: AnyOperation, values: Mapping[str, object]) -> None:
     scope = get_scope()
-    if operation.is_view or scope.is_action:
+    if operation.is_view or scope.records_action:
         return
     values = {"service": operation.service, **values, **operation.path_parameters}
     if entry := describe_call(operation, values, scope.vpd, scope.who):

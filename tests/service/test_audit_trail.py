@@ -24,6 +24,7 @@ from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts
 from shared.contracts.staff import people
 from shared.network.service_client import ServiceError
+from tests.e2e import feed
 from tests.service.console.web.rig import NOON
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
@@ -88,7 +89,7 @@ async def test_calls_to_services_appear_once_even_if_the_process_ends_first(tmp_
             await client.call(ingest.REQUEST_FULL_FILE.at("991"), **REASON)
             await client.call(people.LIST_DUPLICATES.at("991"))
             await client.call(people.LIST_DUPLICATES.at("991"), reveal=True)
-            await client.call(common.GET_PERSONAL_DATA.on("people").at("991", "1000001"))
+            await client.call(common.GET_PERSONAL_DATA.on("people").at("991", "id:1000001"))
             with pytest.raises(ServiceError):
                 await client.call(common.RUN_STEP.on("people").at("991", "no-step", "2026-03-04"), **REASON)
             await client.call(accounts.RETRY_LMS.at("991"), **REASON)
@@ -151,16 +152,23 @@ def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_
         return [entry["action"] for entry in json.loads(run("--json", *options).stdout)["entries"]]
 
     with reuse_database(tmp_path):
-        run_cli("people", "same", tmp_path, "1000001", "1000002", "--trust", "991", "--why", "one\ntwo", code=2)
+        inbox = tmp_path / "991" / "from-esr"
+        inbox.mkdir(parents=True)
+        day = NOON.date()
+        (inbox / feed.name("991", day, 1)).write_bytes(
+            feed.feed("991", day, 1, feed.staff([1000001, 1000002, 1000003]))
+        )
+        run_cli("once", tmp_path, code=None)
+        run_cli("people", "undo", tmp_path, "1000001", "1000002", "--trust", "991", "--why", "one\ntwo", code=2)
         run_cli("files", "request", tmp_path, "--trust", "992", "--why", "another trust's reason")
         run_cli("files", "request", tmp_path, "--trust", "991", "--why", "ticket 7")
-        request, merge = "files: request", "duplicates: same (refused)"
+        request, merge = "files: request", "duplicates: undo (refused)"
 
-        newest, oldest = run().stdout.splitlines()
+        newest, oldest, *_ = run().stdout.splitlines()
         assert newest.endswith('(folder, self-declared)  files: request  full file  "ticket 7"')
-        assert re.search(r'\(refused\)  [0-9a-f]{32} [0-9a-f]{32}  "one two"$', oldest)
+        assert re.search(r'\(refused\)  [0-9a-f]{32} [0-9a-f]{32}  2 people  "one two"$', oldest)
         page = json.loads(run("--json", "--limit", "1").stdout)
-        assert list_actions("--after", page["next"]) == [merge]
+        assert list_actions("--after", page["next"], "--limit", "1") == [merge]
         assert list_actions("--person", "1000001") == list_actions("--person", "1000002") == [merge]
         assert list_actions("--action", "FILES") == list_actions("--about", "full file") == [request]
         who, day = page["entries"][0]["who"], page["entries"][0]["at"][:10]

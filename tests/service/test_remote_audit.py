@@ -9,7 +9,6 @@ from services.people.schema import PEOPLE
 from shared.audit.schema import AUDIT
 from shared.db.engine import make_engine
 from tests.service.harness import listening
-from tests.support.waiting import eventually
 
 PERSON = {"person_id": "1", "state": "employee", "ni_number": "QQ123456C"}
 
@@ -21,7 +20,7 @@ async def engine(module_database):
     await engine.dispose()
 
 
-async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkeypatch):
+async def test_people_show_is_audited_as_a_view_or_a_reveal(serve, engine, monkeypatch):
     async with engine.begin() as connection:
         row = {"vpd": "991", "person_id": "1", "state": "employee", "revision": 1, "file_no": 1, "person": PERSON}
         await connection.execute(insert(PEOPLE), row)
@@ -30,10 +29,10 @@ async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkey
         async with engine.connect() as connection:
             return [(entry.vpd, entry.who, entry.action) for entry in await connection.execute(select(AUDIT))]
 
-    async with serve("console"), serve("people") as people, listening(people) as address:
+    async with serve("people") as people, listening(people) as address:
         monkeypatch.setenv("LOGNAME", "kim")
         (masked,) = json.loads(await address.run("people show", "1", "--trust", "991"))
         monkeypatch.setenv("LOGNAME", "sam")
         (revealed,) = json.loads(await address.run("people show", "1", "--trust", "991", "--reveal"))
         assert (masked["ni_number"], revealed["ni_number"]) == ("***", "QQ123456C")
-        assert await eventually(read_audit, bool) == [("991", "sam", "revealed a person")]
+        assert await read_audit() == [("991", "kim", "viewed people"), ("991", "sam", "revealed a person")]

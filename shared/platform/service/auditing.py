@@ -82,7 +82,5 @@ def _open_scope(call: _Call, operation: AnyOperation, arguments: Mapping[str, ob
     values |= call.path_parameters
     who = get_token_name() or values.get("who") or get_actor().who
     scope = AuditScope(str(values.get("vpd", "")), str(who or UNKNOWN_ACTOR), f"viewed {name_route(operation.path)}")
-    # A forwarded call is recorded by the service that carries it out.
-    if operation.service in ("", call.component.name):
-        scope.declare(operation, values)
+    scope.declare(operation, values)
     return scope

@@ -19,7 +19,7 @@ from tests.support.databases import copied_database, execute_sql
 from tests.support.tables import TABLES, sample_row
 
 MOVES, STAYS = "991", "992"
-COMPARED = [table.fullname for _, table in TABLES if table.name not in (*OMITTED_TABLES, "deeds", "retellings")]
+COMPARED = [table.fullname for _, table in TABLES if table.name not in (*OMITTED_TABLES, "retellings")]
 ADD_SETTINGS = "INSERT INTO settings.revisions (part, said, starts_at) VALUES ('991', '{}', now())"
 ODD_TEXT = "a \\ \"b\"\t\x01\n\\.\n''é"
 
@@ -118,7 +118,7 @@ def test_existing_trust_is_shown_first_and_kept(old, new, tmp_path):
     new.load(tmp_path / "kept.zip", "--yes", "--keep", tmp_path / "again.zip")
     assert new.read_rows(MOVES) == before[0]
     actions = [deed.split()[0] for deed in new.query("SELECT action FROM settings.audit ORDER BY id")]
-    assert actions == ["x", "exported", "imported", "exported", "imported"]
+    assert actions == ["exported", "imported", "exported", "imported"]
 
 
 def test_every_kind_of_decision_is_listed_and_no_reading_is():
@@ -126,9 +126,7 @@ def test_every_kind_of_decision_is_listed_and_no_reading_is():
         if operation.audit:
             action = operation.audit.action.format_map(defaultdict(lambda: "accept"))
             assert is_decision(action) == operation.is_decision, action
-            assert not is_decision(f"{action} (refused)")
     assert is_decision("people: erase by force")
-    assert is_decision("approvals: reject (no answer)")
 
 
 def test_a_restore_keeps_a_rollback_of_completions_and_a_move_back_keeps_nothing(new, tmp_path):

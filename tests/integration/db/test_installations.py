@@ -17,8 +17,8 @@ from tests.support.manual import create_owned_database, read_commands, run_shell
 
 pytestmark = pytest.mark.sweep(3)
 
-ADD_ROW = "INSERT INTO console.staff_keys VALUES ('{vpd}', '')"
-LIST_ROWS = "SELECT vpd FROM console.staff_keys ORDER BY vpd"
+ADD_ROW = "INSERT INTO console.letter_staff VALUES ('{vpd}', '', '')"
+LIST_ROWS = "SELECT vpd FROM console.letter_staff ORDER BY vpd"
 
 
 def change_url(url, **parts):

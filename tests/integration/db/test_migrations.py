@@ -102,13 +102,12 @@ async def test_two_hosts_may_migrate_an_empty_database_at_once(
 
 
 async def test_failed_migration_does_not_block_the_next(empty_database: str, passwords: Mapping[str, str]) -> None:
-    services = ["confirmations", "people"]
     async with engine_of(empty_database) as engine:
         incomplete = {service: password for service, password in passwords.items() if service != "people"}
         with pytest.raises(KeyError):
-            await migrate(engine, incomplete, services)
+            await migrate(engine, incomplete)
         async with engine_of(empty_database) as next_engine:
-            await asyncio.wait_for(migrate(next_engine, passwords, services), 60)
+            await asyncio.wait_for(migrate(next_engine, passwords), 60)
 
 
 async def test_password_may_contain_any_character(database: str, passwords: Mapping[str, str]) -> None:

@@ -52,11 +52,16 @@ FROM information_schema.columns JOIN information_schema.tables USING (table_sche
 WHERE table_schema = ANY($1) AND table_name <> 'alembic_version' AND table_type = 'BASE TABLE' GROUP BY 1 ORDER BY 1
 """
 
+AUDIT_TABLES = (
+    "console.deeds", "console.actions", "ingest.actions", "people.actions", "competency.mapping_actions",
+    "competency.requirement_actions", "outbound.decisions",
+)  # fmt: skip
 DROPPED = {
     "competency.upgrade_queue", "console.nights", "console.sessions.roles", "outbound.held_surges",
     "outbound.suspected_echoes", "outbound.suspension_approvals", "outbound.hold_lists.created_at",
     "outbound.hold_lists.is_decided", "outbound.policies.fingerprint", "outbound.policies.link_rules",
     "outbound.reconciliations.repaired_on", "outbound.reconciliations.unapproved",
+    *AUDIT_TABLES, "console.staff_keys",
 }  # fmt: skip
 """Tables and columns whose content a migration moves or resets. Their services' tests of migrations follow it."""
 UNCHANGED_PARTS = {
@@ -81,6 +86,10 @@ async def build_queries(url: str) -> dict[str, str]:
     return queries
 
 
+async def list_trails(url: str) -> list[str]:
+    return [table for table, _ in await rows_of(url, _TABLES) if table in AUDIT_TABLES]
+
+
 async def read_rows(url: str, queries: Mapping[str, str]) -> dict[str, Counter[str]]:
     connection = await asyncpg.connect(url)
     try:
@@ -96,6 +105,10 @@ async def test_released_database_migrates_and_keeps_its_rows(
     await load(empty_database, release)
     queries = await build_queries(empty_database)
     before = await read_rows(empty_database, queries)
+    acts = {
+        table: await rows_of(empty_database, f"SELECT vpd, who, why FROM {table}")
+        for table in await list_trails(empty_database)
+    }
     old, new = make_engine(empty_database, name="test"), make_engine(database, name="test")
     await migrate(old, passwords)
     assert await every_catalogue(old) == await every_catalogue(new)
@@ -103,6 +116,8 @@ async def test_released_database_migrates_and_keeps_its_rows(
     await new.dispose()
     after = await read_rows(empty_database, queries)
     assert {name: lost for name, rows in before.items() if (lost := rows - after[name])} == {}
+    trail = {tuple(row) for row in await rows_of(empty_database, "SELECT vpd, who, why FROM settings.audit")}
+    assert {table: lost for table, rows in acts.items() if (lost := set(map(tuple, rows)) - trail)} == {}
     for name in ("people.facts", "outbound.items"):
         assert after[name].total() == before[name].total() > 0
 

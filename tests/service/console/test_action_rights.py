@@ -120,9 +120,9 @@ async def test_a_managers_token_sees_only_their_organisations(site):
 async def test_a_managers_grant_supplies_the_organisations(site, fields, monkeypatch):
     received, audit_call = [], routing.audit_call
 
-    def record_scope(audit, arguments):
+    def record_scope(operation, arguments, run):
         received.extend(value.within for value in arguments.values() if hasattr(value, "within"))
-        return audit_call(audit, arguments)
+        return audit_call(operation, arguments, run)
 
     monkeypatch.setattr(routing, "audit_call", record_scope)
     for name, operation in OFFERED.items():
@@ -237,6 +237,9 @@ WITHOUT_A_PAGE = {
 }
 
 
+VIEWS = ("viewed", "revealed names", "revealed matches", "approvals: reveal", "exemptions: reveal")
+
+
 async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
     actions = {name for name, operation in OFFERED.items() if operation.method == "POST"}
     assert actions == {*FORMS, *FORMS_ABOUT_A_PERSON, *WITHOUT_A_PAGE}
@@ -253,7 +256,9 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
                 assert (response.status_code == 403) == (role != allowed), (name, role)
         if name in FORMS:
             entries = await site.list_audit_entries()
-            added = [entry for entry in entries if entry not in before and "reveal" not in entry["deed"]]
+            added = [entry for entry in entries if entry not in before and not entry["deed"].startswith(VIEWS)]
+            assert {entry["outcome"] for entry in added if entry["who"] != get_holder(allowed)} <= {"refused"}, name
+            added = [entry for entry in added if entry["who"] == get_holder(allowed)]
             assert [(entry["who"], entry["credential"]) for entry in added] == [(get_holder(allowed), "sign-in")], name
             assert added[0]["deed"].startswith(operation.audit.action.partition("{")[0]), name
             before = entries
@@ -321,14 +326,13 @@ async def test_a_command_needs_the_same_right_and_is_audited_under_the_tokens_na
             arguments = make_arguments(name, actions[name], address.url, tmp_path)
             return await asyncio.to_thread(run_cli, *arguments, code=None, env={"ESRBRIDGE_API_TOKEN": get_token(role)})
 
-        before = await site.list_audit_entries()
         for name in actions:
             role = roles.get(name, "learning manager" if name.startswith(("mappings", "requirements")) else "operator")
             refused = await run(name, "viewer")
             assert (refused.exit_code, "HTTP 403" in refused.stderr) == (2, True), (name, refused.stderr)
+            before = await site.list_audit_entries()
             result, entries = await run(name, role), await site.list_audit_entries()
             # The console's own steps, such as finishing a replay, have no credential.
             added = [(row["who"], row["credential"]) for row in entries if row not in before and row["credential"]]
             assert set(added) == {(get_holder(role), f"token:{get_holder(role)}")}, (name, result.stderr)
             assert len(added) == 1 or name.startswith("dead "), name  # these add an entry for each record
-            before = entries

@@ -59,6 +59,8 @@ async def test_dead_letters_are_indexed_again_by_kind_of_number(database):
         database,
         "console",
         "0020_hash_kinds",
+        "CREATE TABLE console.staff_keys (LIKE settings.staff_keys INCLUDING ALL)",
+        "INSERT INTO console.staff_keys TABLE settings.staff_keys",
         "DELETE FROM console.letter_staff",
         f"INSERT INTO console.letter_staff SELECT vpd, '{mixed}', id FROM console.dead_letters",
         f"UPDATE console.dead_letters SET staff = '{{{mixed}}}'",

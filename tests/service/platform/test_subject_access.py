@@ -15,6 +15,7 @@ from services.console.schema import METADATA as CONSOLE
 from services.console.subject_access import flatten
 from services.ingest.schema import METADATA as INGEST
 from services.outbound.store.schema import METADATA as OUTBOUND
+from services.people.schema import DUPLICATES
 from services.people.schema import METADATA as PEOPLE
 from shared.db.engine import TrustReader, make_engine
 from shared.platform.features.declaration import load_service
@@ -34,10 +35,10 @@ IMPERSONAL_TABLES: Final = {
     "people": {"hierarchy", "restrictions", "told"},
     "competency": {
         "open_months", "month_entries", "source_marks", "lms_checks",
-        "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
+        "mapping_versions", "mapping_state", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
         "competence_states", "catalogue_checks",
-        "requirement_versions", "requirement_state", "requirement_actions", "lms_assignment_reads",
+        "requirement_versions", "requirement_state", "lms_assignment_reads",
         "org_unit_names", "full_files", "requirement_watch", "requirement_findings",
     },
     "outbound": {
@@ -73,9 +74,9 @@ def test_every_table_is_classified_as_personal_or_not(service: str) -> None:
 
 
 def test_every_table_of_the_console_is_erased_or_has_no_data_about_staff() -> None:
-    erased = {"dead_letters", "edits", "letter_staff", "actions", "deeds"}  # by services.console.erasure
+    erased = {"dead_letters", "edits", "letter_staff"}  # by services.console.erasure
     impersonal = COMMON_TABLES | {
-        "operations", "operation_letters", "staff_keys", "matters", "night_issues", "task_marks", "failing_files",
+        "operations", "operation_letters", "matters", "night_issues", "task_marks", "failing_files",
         "acknowledgements", "told",
         "comparisons",
         "notices", "failing_recipients", "sessions", "sign_ins", "attempts", "scheduled_steps",
@@ -152,22 +153,14 @@ async def test_export_omits_candidate_accounts_of_other_people(database: str, pa
     rows = {entry["name"]: entry["rows"][0] for entry in export["sections"]}
     assert rows["matches"]["reason"] == "x"
     assert not {"candidates", "excluded"} & rows["matches"].keys()
-    assert "details" not in rows["decisions"]
 
 
 async def test_duplicate_pair_is_in_the_export_of_both_people(database: str, passwords: Mapping[str, str]) -> None:
-    pairs = [entry for entry in load_service("people").personal_data if entry.table.name in ("duplicates", "actions")]
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
-        for entry in pairs:
-            values = row_about(entry.table, "1") | (
-                {"other_person_id": "2"} if entry.table.name == "duplicates" else {}
-            )
-            await connection.execute(
-                insert(entry.table).values(values | ({"subject": "1 2"} if "subject" in values else {}))
-            )
+        await connection.execute(insert(DUPLICATES).values(row_about(DUPLICATES, "1") | {"other_person_id": "2"}))
     await engine.dispose()
-    for person, number in (("1", 2), ("2", 2), ("12", 0), ("1 2", 0)):
+    for person, number in (("1", 1), ("2", 1), ("12", 0), ("1 2", 0)):
         export = await fetch_export(database, passwords["people"], "people", "991", person)
         assert (person, len(export["sections"])) == (person, number)
 

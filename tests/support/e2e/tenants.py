@@ -129,7 +129,7 @@ def list_api_endpoints(bridge: Bridge) -> list[Endpoint]:
     endpoints = []
     for name, component in bridge.components.items():
         app = FastAPI()
-        check = api_guard("", [ApiClient("a robot's token", CALLER)])
+        check = api_guard("", [ApiClient("a robot's token", CALLER)], None)
         app.include_router(component.router, dependencies=[Depends(check)] if name == "console" else [])
         client = httpx2.AsyncClient(
             transport=httpx2.ASGITransport(app), base_url=f"http://{name}", headers=bearer("a robot's token")

@@ -346,13 +346,15 @@ async def test_bulk_assign_link_and_note_are_audited_for_each_letter(rig: DeadLe
 async def test_audit_rows_can_be_neither_changed_nor_deleted(rig: DeadLetterRig) -> None:
     [letter] = await rig.create_letters("A!")
     await rig.first_replica.operator().edit(VPD, letter, {"last_name": "B"}, "typing error")
-    for table in ("actions", "edits"):
-        with pytest.raises(DBAPIError, match="what was written down is not changed"):
-            await _execute(rig, f"UPDATE console.{table} SET who = 'nobody'")
-        with pytest.raises(DBAPIError, match="what was written down is not changed"):
-            await _execute(rig, f"DELETE FROM console.{table}")
+    for table, refusal in (
+        ("settings.audit", "append-only"),
+        ("console.edits", "what was written down is not changed"),
+    ):
+        for statement in (f"UPDATE {table} SET who = 'nobody'", f"DELETE FROM {table}"):
+            with pytest.raises(DBAPIError, match=refusal):
+                await _execute(rig, statement)
         with pytest.raises(DBAPIError, match="permission denied"):
-            await _execute(rig, f"TRUNCATE console.{table}")
+            await _execute(rig, f"TRUNCATE {table}")
 
 
 async def _execute(rig: DeadLetterRig, statement: str) -> None:

@@ -101,11 +101,11 @@ async def test_pagination_has_no_gaps_or_repeats_within_one_timestamp(site: Cons
     audit_filter, seen, cursor = AuditFilter(who="busy"), [], None
     for _ in range(5):
         async with site.site.reader.trust("991") as connection:
-            rows = await audit_trail.list_entries(connection, "991", audit_filter, before=cursor, limit=50)
-        if not rows:
+            page = await audit_trail.list_entries(connection, "991", audit_filter, before=cursor, limit=50)
+        seen += [entry.number for entry in page.entries]
+        if not page.next:
             break
-        seen += [(row["source"], row["number"]) for row in rows]
-        cursor = AuditCursor.parse(str(audit_trail.make_cursor(rows[-1])))
+        cursor = AuditCursor.parse(page.next)
     assert (len(seen), len(set(seen))) == (120, 120)
     first = await get_page(site, "?who=busy")
     assert ("Older activity" in first, "Latest activity" in first) == (True, False)

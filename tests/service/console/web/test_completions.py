@@ -221,13 +221,12 @@ async def test_unsent_case_links_to_the_person_instead_of_a_history(site: Consol
 
 
 @pytest.mark.parametrize("decision", ["resend", "withdraw", "settle"])
-async def test_decision_is_sent_to_outbound_in_the_users_name_and_audited(site: ConsoleRig, decision: str) -> None:
+async def test_decision_is_sent_to_outbound_in_the_users_name(site: ConsoleRig, decision: str) -> None:
     fields = {"decision": decision, "why": "a test", "reference": REFERENCE, "place": "life-1"}
     response = await site.form(HISTORY_PAGE, f"{COMPLETIONS_PAGE}/decide", **fields)
     assert (response.status_code, response.headers["location"]) == (303, f"{HISTORY_PAGE}?done={decision}")
     expected_body = {"who": "person-1", "why": "a test", "decision": decision, "reference": REFERENCE}
     assert site.posted == [("outbound/completion-decisions", expected_body)]
-    assert await last_audit_event(site) == ("person-1", f"completions: {decision}", "a test")
     assert "Done" in await get_page(site, f"{HISTORY_PAGE}?done={decision}")
 
 
@@ -250,7 +249,6 @@ async def test_decisions_by_code_file_or_person_return_to_their_page(site: Conso
 
 
 async def test_refused_decision_shows_the_services_message_on_the_form_page(site: ConsoleRig) -> None:
-    before = len(await site.audit_events())
     site.responses["POST outbound/completion-decisions"] = "nothing is to be sent again: ESR loaded it"
     for selector in (
         {"reference": REFERENCE},
@@ -263,9 +261,6 @@ async def test_refused_decision_shows_the_services_message_on_the_form_page(site
         )
         assert (selector, response.status_code) == (selector, 409)
         assert "Nothing is to be sent again: ESR loaded it" in response.text
-    actions = [event[2] for event in (await site.audit_events())[before:]]
-    assert "completions: resend (refused)" in actions
-    assert "completions: resend" not in actions
 
 
 async def test_form_without_a_reason_or_choice_calls_no_service(site: ConsoleRig) -> None:
@@ -285,12 +280,12 @@ async def test_form_without_a_reason_or_choice_calls_no_service(site: ConsoleRig
 
 
 async def test_unanswered_action_is_reported_as_possibly_completed(site: ConsoleRig) -> None:
-    site.responses["POST outbound/completion-decisions"] = 503
+    site.responses["POST outbound/completion-decisions"] = 504
     response = await site.form(
         HISTORY_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="a test", reference=REFERENCE
     )
     assert (response.status_code, "The action may have been completed, so check before" in response.text) == (503, True)
-    assert await last_audit_event(site) == ("person-1", "completions: resend (no answer)", "a test")
+    assert ("991", "person-1", "completions: resend (no answer)", "", "a test") in await site.audit_events()
 
 
 async def test_a_file_is_written_now_or_for_a_day_that_missed_it(site: ConsoleRig) -> None:

@@ -163,8 +163,8 @@ async def test_names_are_shown_and_downloaded_without_a_reason_and_audited(site:
     assert (row["Name"], row["Person ID"], row["Status"]) == (NAME, "1000001", "Valid, expires within 30 days")
     assert list(row.values())[-5:] == ["2026-03-20", "Yes", "z@trust.example", "'=Boss", "boss@trust.example"]
     assert await name_audit_events(site) == [
-        ("manages-learning", "revealed names of compliance", ""),
-        ("manages-learning", "downloaded names of compliance", ""),
+        ("manages-learning", "revealed names in a compliance list", ""),
+        ("manages-learning", "downloaded names in a compliance list", ""),
     ]
 
 
@@ -176,7 +176,7 @@ async def test_audit_records_filters_only_if_they_match_someone(site: ConsoleRig
         subjects = await connection.scalars(
             text("SELECT subject FROM settings.audit WHERE action LIKE '%names%' ORDER BY id")
         )
-        assert list(subjects) == ["due, Estates", "due"]
+        assert list(subjects) == ["due, Estates"]
 
 
 async def test_other_roles_can_neither_list_people_nor_follow_a_link_to_them(site: ConsoleRig) -> None:

@@ -4,15 +4,14 @@ from collections.abc import AsyncIterator, Mapping
 from typing import Any
 
 import pytest
-from sqlalchemy import select
 
 from services.people import views
 from services.people.schema import SCHEMA
-from shared.audit.schema import AUDIT
 from shared.db.facts import FactStore
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.people.rig import VPD, PeopleRig, application, people_rigs, person
+from tests.support.audit import read_entries
 from tests.support.console.completions import get_page, use_real_services
 from tests.support.console.duplicates import (
     DECIDED,
@@ -71,11 +70,10 @@ async def test_pair_is_shown_masked_side_by_side_with_esr_guidance(site: Console
 
 
 async def test_revealing_a_field_needs_a_reason_and_is_audited_for_both(site: ConsoleRig) -> None:
-    before = len(await site.audit_events())
     for fields in ({"field": "last_name", "why": " "}, {"field": "nothing", "why": "a test"}, {"why": "a test"}):
         response = await site.form(PAGE, f"{PAGE}/reveal", **PAIR_FORM, **fields)
         assert (response.status_code, "Placeholder" in response.text) == (422, False)
-    assert len(await site.audit_events()) == before
+    assert "revealed" not in [event[2] for event in await site.audit_events()]
     response = await site.form(PAGE, f"{PAGE}/reveal", **PAIR_FORM, field="last_name", why="compares the names")
     assert ("Placeholder" in response.text, "Different" in response.text, "Fern" in response.text) == (
         True,
@@ -83,16 +81,13 @@ async def test_revealing_a_field_needs_a_reason_and_is_audited_for_both(site: Co
         False,
     )
     assert response.text.count(">hidden<") == 6
-    assert (await site.audit_events())[before:] == [
-        ("991", "person-1", "revealed", "last_name", "compares the names")
-    ] * 2
-    async with site.site.work.engine.connect() as connection:
-        subjects = list(await connection.scalars(select(AUDIT.c.subject).order_by(AUDIT.c.id.desc()).limit(2)))
-    assert (len(set(subjects)), any(FIRST_ID in subject or SECOND_ID in subject for subject in subjects)) == (2, False)
+    entry = (await read_entries(site.site.work.engine))[-1]
+    assert (entry.action, entry.columns, entry.why) == ("revealed", ["last_name"], "compares the names")
+    assert (len(entry.people), FIRST_ID in str(entry), SECOND_ID in str(entry)) == (2, False, False)
 
 
 @pytest.mark.parametrize("decision", ["same", "different"])
-async def test_decision_is_sent_as_the_signed_in_user_and_audited(site: ConsoleRig, decision: str) -> None:
+async def test_decision_is_sent_as_the_signed_in_user(site: ConsoleRig, decision: str) -> None:
     for fields in ({"decision": "", "why": "a test"}, {"decision": "undo", "why": "a test"}, {"decision": decision}):
         assert (await site.form(PAGE, f"{PAGE}/decide", **PAIR_FORM, **fields)).status_code == 422
     assert site.posted == []
@@ -100,7 +95,6 @@ async def test_decision_is_sent_as_the_signed_in_user_and_audited(site: ConsoleR
     assert (response.status_code, response.headers["location"]) == (303, f"{PAGE}?done={decision}")
     fields = {"who": "person-1", "decision": decision, "why": "asked her"}
     assert site.posted == [(f"people/duplicates/{FIRST_ID}/{SECOND_ID}", fields)]
-    assert (await site.audit_events())[-1] == ("991", "person-1", f"duplicates: {decision}", "", "asked her")
     assert "Done" in await get_page(site, f"{PAGE}?done={decision}")
 
 

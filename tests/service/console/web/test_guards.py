@@ -118,7 +118,6 @@ async def test_hold_is_shown_and_decided_by_the_checksum_of_its_list(site: Conso
         response = await site.form(PAGE, action, decision=decision, why="agreed", checksum="shown")
         sent = {"who": "person-1", "why": "agreed", "checksum": "shown"}
         assert site.posted.pop() == (f"outbound/approvals/{hold_id}/{decision}", sent)
-        assert (await site.audit_events())[-1] == ("991", "person-1", f"approvals: {decision}", "", "agreed")
         assert "Your decision has been saved" in await get_page(site, response.headers["location"])
 
 
@@ -134,7 +133,6 @@ async def test_held_file_is_released_or_discarded_by_checksum(site: ConsoleRig, 
     assert response.headers["location"] == f"{PAGE}?done=file-{decision}"
     fields = {"who": "person-1", "why": "agreed", "sha256": "ab" * 32}
     assert site.posted == [(f"ingest/files/{FILE}/{decision}", fields)]
-    assert (await site.audit_events())[-1][2] == f"files: {decision}"
 
 
 async def test_a_held_file_that_only_waits_for_another_is_not_offered_for_release(site: ConsoleRig) -> None:
@@ -206,11 +204,10 @@ async def test_upcoming_days_and_their_people_are_shown(site: ConsoleRig) -> Non
         ("revoke", "guards/upcoming-suspensions", {"day": "2026-08-05"}),
     ],
 )
-async def test_decision_on_an_upcoming_day_is_sent_and_audited(site: ConsoleRig, decision, route, more) -> None:
+async def test_decision_on_an_upcoming_day_is_sent(site: ConsoleRig, decision, route, more) -> None:
     assert f'name="checksum" value="{CHECKSUM}"' in await get_page(site, DAY_PAGE)
     for fields in ({"why": "agreed"}, {"decision": decision}, {"decision": "reject", "why": "agreed"}):
         assert (await site.form(DAY_PAGE, DAY_PAGE, checksum=CHECKSUM, **fields)).status_code == 422
     response = await site.form(DAY_PAGE, DAY_PAGE, decision=decision, why="agreed", checksum=CHECKSUM)
     assert response.headers["location"] == f"{DAY_PAGE}?done={decision}"
     assert site.posted == [(f"outbound/{route}/{decision}", {"who": "person-1", "why": "agreed"} | more)]
-    assert f": {decision}" in (await site.audit_events())[-1][2]

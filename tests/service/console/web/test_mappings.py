@@ -185,7 +185,6 @@ async def test_adding_editing_or_removing_a_mapping_keeps_the_others(site: Conso
     assert posted_draft(site) == CONTENT | {"mappings": [added, SGA]}
     await site.form(LINE, f"{LINE}/remove", why="twice", seen=seen)
     assert posted_draft(site) == CONTENT | {"mappings": [SGA]}
-    assert [event[2] for event in (await site.audit_events())[-3:]] == ["mappings: draft"] * 3
     assert "3100002" in await get_page(site, f"{DRAFT}/lines/new?competence_id=3100002")
     for invalid in ("0", "3", "x", "²"):
         await get_page(site, f"{DRAFT}/lines/{invalid}", 404)
@@ -330,7 +329,6 @@ async def test_viewed_draft_is_applied_today_or_on_a_given_date(site: ConsoleRig
         assert response.headers["location"] == f"{MAPPINGS_PAGE}?done=apply"
         payload = {"who": "person-1", "why": "agreed", "day": expected_day, "checksum": "c1"}
         assert site.posted[-1] == ("competency/mappings/apply", payload)
-    assert (await site.audit_events())[-1] == ("991", "person-1", "mappings: apply", "", "agreed")
     post_count = len(site.posted)
     for wrong, status in (({"why": ""}, 422), ({"day": "soon"}, 422)):
         response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", **({"why": "agreed", "seen": seen} | wrong))
@@ -482,4 +480,3 @@ async def test_change_of_the_catalogue_is_settled_in_one_form(site: ConsoleRig) 
     response = await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/settle", why="new year", **answers)
     assert response.headers["location"] == f"{MAPPINGS_PAGE}/preview"
     assert [(sent["entry"], sent["answer"]) for _, sent in site.posted] == [("A 1", "replaces"), ("B", "not-for-esr")]
-    assert "mappings: settle" in str(await site.audit_events())

@@ -239,7 +239,7 @@ async def test_values_are_masked_and_revealed_one_at_a_time(site: ConsoleRig) ->
     assert FIELDS["last_name"] not in await get_text(site, LETTER_PAGE)
     event = ("991", "person-1", "revealed", "last_name", "a caller asks about the name")
     assert event in await site.audit_events()
-    assert "viewed (last_name)" in await get_text(site, LETTER_PAGE)
+    assert "revealed (last_name)" in await get_text(site, LETTER_PAGE)
 
 
 async def test_reveal_needs_a_reason_a_column_and_permission(site: ConsoleRig) -> None:

@@ -9,14 +9,15 @@ from typing import Any
 
 import httpx2
 import pytest
-from fastapi import FastAPI
-from sqlalchemy import select
+from fastapi import Depends, FastAPI
 
 from services.console.all_services_api import make_person_router
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.subject_access import SERVICES
-from shared.audit.schema import AUDIT
+from shared.platform.service.auditing import create_audit_dependency
+from shared.platform.service.component import Component
 from tests.service.console.web.rig import FIELDS, ConsoleRig, open_console_rig
+from tests.support.audit import read_entries
 
 PAGE = "/trusts/991/person"
 ID = FIELDS["person_id"]
@@ -74,12 +75,11 @@ async def test_reveal_with_a_reason_is_uncached_and_audited(site: ConsoleRig) ->
     assert (response.status_code, NAME in response.text, "E77" in response.text) == (200, True, True)
     assert response.headers["cache-control"] == "no-store"
     assert (await person_audit_events(site))[-1] == ("reveals", "revealed a person's file", "", "request 12")
-    async with site.site.work.engine.connect() as connection:
-        subject = await connection.scalar(select(AUDIT.c.subject).order_by(AUDIT.c.id.desc()).limit(1))
-    assert subject not in ("", ID)
+    entry = (await read_entries(site.site.work.engine))[-1]
+    assert (len(entry.people), ID in str(entry)) == (1, False)
 
 
-async def test_without_a_reason_nothing_is_shown_downloaded_or_audited(site: ConsoleRig) -> None:
+async def test_without_a_reason_nothing_is_shown_and_one_refusal_is_audited(site: ConsoleRig) -> None:
     before = await person_audit_events(site)
     for form in ("page", "json", "csv", "html"):
         response = await site.form(PAGE, f"{PAGE}/file", person=ID, why=" ", **{"as": form})
@@ -88,7 +88,9 @@ async def test_without_a_reason_nothing_is_shown_downloaded_or_audited(site: Con
             False,
             True,
         )
-    assert await person_audit_events(site) == before
+    added = [action for _, action, *_ in (await person_audit_events(site))[len(before) :]]
+    downloads = [f"downloaded a person's file ({form}) (refused)" for form in ("json", "csv", "html")]
+    assert added == ["revealed a person's file (refused)", *downloads]
 
 
 async def test_export_downloads_as_json_csv_and_html(site: ConsoleRig) -> None:
@@ -159,7 +161,7 @@ async def test_ambiguous_number_asks_the_user_to_choose(site: ConsoleRig) -> Non
     assert "What ESR said" in chosen.text
 
 
-async def test_unknown_person_returns_no_data_and_is_not_audited(site: ConsoleRig) -> None:
+async def test_unknown_person_returns_no_data_and_the_trail_says_so(site: ConsoleRig) -> None:
     before = await person_audit_events(site)
     stub_sections(site, "none")
     for path, payload in ((PAGE, {"number": "none"}), (f"{PAGE}/file", {"person": "none", "why": "x"})):
@@ -167,7 +169,11 @@ async def test_unknown_person_returns_no_data_and_is_not_audited(site: ConsoleRi
         assert (response.status_code, "No data is stored about this person" in response.text) == (422, True)
     for path in (PAGE, f"{PAGE}/file"):
         assert (await site.form(PAGE, path, number=" ", person="")).status_code == 422
-    assert await person_audit_events(site) == before
+    assert [action for _, action, *_ in (await person_audit_events(site))[len(before) :]] == [
+        f"{action} ({outcome})"
+        for outcome in ("nothing found", "refused")
+        for action in ("looked up a person", "revealed a person's file")
+    ]
 
 
 async def test_logs_and_urls_contain_no_personal_data(site: ConsoleRig, caplog: pytest.LogCaptureFixture) -> None:
@@ -189,8 +195,11 @@ async def test_pages_need_the_reveal_permission(site: ConsoleRig) -> None:
 
 
 async def test_api_export_needs_a_reason_and_is_never_partial(site: ConsoleRig) -> None:
-    app = FastAPI()
-    app.include_router(make_person_router(site.site.config, site.site.reader, site.site.work, site.site.client))
+    app, audit = FastAPI(), create_audit_dependency(Component("console", site.site.work), is_in_process=False)
+    app.include_router(
+        make_person_router(site.site.config, site.site.reader, site.site.work, site.site.client),
+        dependencies=[Depends(audit)],
+    )
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://x") as machine:
         payload = {"who": "robot", "why": "request 13", "person_id": ID}
         response = await machine.post("/v1/trusts/991/people/file", json=payload)
@@ -200,4 +209,5 @@ async def test_api_export_needs_a_reason_and_is_never_partial(site: ConsoleRig) 
         assert (await machine.post("/v1/trusts/991/people/file", json=payload | {"why": ""})).status_code == 422
         site.responses[f"ingest/people/{ID}/file"] = 503
         assert (await machine.post("/v1/trusts/991/people/file", json=payload)).status_code == 503
-    assert await person_audit_events(site) == before
+    failed = ("robot", "downloaded a person's file (json) (no answer)", "", "request 13")
+    assert await person_audit_events(site) == [*before, failed]

@@ -103,14 +103,13 @@ async def test_an_outdated_plan_is_replaced_before_it_can_be_applied(site):
         ("rollback", {"stage": "accounts"}, "rollback"),
     ],
 )
-async def test_action_needs_a_reason_a_stage_and_a_role_and_is_audited(site, form, fields, route):
+async def test_action_needs_a_reason_a_stage_and_a_role(site, form, fields, route):
     assert (await site.form(PAGE, f"{PAGE}/{form}", **fields)).status_code == 422
     assert (await site.form(PAGE, f"{PAGE}/{form}", why="agreed", **fields | {"stage": "all"})).status_code == 422
     assert (await site.form(PAGE, f"{PAGE}/{form}", why="agreed", **fields)).status_code == 303
     await site.sign_in("learning manager")
     assert (await site.form(PAGE, f"{PAGE}/{form}", why="agreed", **fields)).status_code == 403
     assert site.posted == [(f"outbound/plan/{route}", fields | {"who": "person-1", "why": "agreed"})]
-    assert any(action.startswith("plan: ") for _, _, action, _, _ in await site.audit_events())
 
 
 async def test_workbook_has_personal_values_only_for_a_reason(site):

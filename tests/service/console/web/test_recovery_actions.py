@@ -113,4 +113,3 @@ async def test_upload_is_forwarded_unchanged_with_its_name(site: ConsoleRig) -> 
         assert (await upload(content, **fields)).status_code == 422
     assert (await upload(b"")).status_code == 422
     assert len(site.uploads) == 1
-    assert ("991", "person-1", "files: hand in", "", "by mail") in await site.audit_events()

@@ -68,9 +68,6 @@ async def test_rule_takes_effect_when_applied_follows_a_reorganisation_and_is_ro
 
     await submit(site, PAGE, f"{PAGE}/undo", why="too soon")
     assert await needs(rig, "1") == [ESR_FIRE]
-    assert [event[2] for event in await site.audit_events()][1:] == [
-        f"requirements: {action}" for action in ("draft", "draft", "apply", "undo")
-    ]
     _, text = await submit(site, f"{PAGE}/versions/1")
     assert "Organisations: Medicine" in text
     _, text = await submit(

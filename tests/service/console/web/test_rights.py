@@ -79,7 +79,7 @@ async def test_unlisted_route_is_forbidden_even_with_the_shared_token() -> None:
         return vpd
 
     guarded_app = FastAPI()
-    guarded_app.include_router(app.router, dependencies=[Depends(api_guard("a bridge's token", []))])
+    guarded_app.include_router(app.router, dependencies=[Depends(api_guard("a bridge's token", [], None))])
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(guarded_app), base_url="http://x") as client:
         assert (await client.get("/v1/trusts/991/new", headers=bearer("a bridge's token"))).status_code == 403
 
@@ -251,7 +251,7 @@ def robot_client(site: ConsoleRig, roles: Mapping[str, RoleName] | None = None) 
         for trust, role in (roles or {"991": "operator", "992": "viewer"}).items()
     ]
     caller = create_caller("robot", "A robot", grants, ["991", "992"])
-    check = api_guard("", [ApiClient("a robot's token", caller, grants)])
+    check = api_guard("", [ApiClient("a robot's token", caller, grants)], None)
     app.include_router(component.router, dependencies=[Depends(check)])
     return httpx2.AsyncClient(
         transport=httpx2.ASGITransport(app), base_url="http://x", headers=bearer("a robot's token")

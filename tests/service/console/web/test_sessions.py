@@ -245,7 +245,7 @@ async def test_cookies_are_secure_host_only_and_http_only(site: ConsoleRig) -> N
 async def test_audit_log_is_append_only(site: ConsoleRig) -> None:
     await add_entry(site.site.work.engine, "991", "a-person", "tried", why="a test")
     for statement in (update(AUDIT).values(who="another"), delete(AUDIT)):
-        with pytest.raises(DBAPIError, match="added to only"):
+        with pytest.raises(DBAPIError, match="append-only"):
             async with site.site.work.engine.begin() as connection:
                 await connection.execute(statement)
     with pytest.raises(DBAPIError, match="permission denied"):

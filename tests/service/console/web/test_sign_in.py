@@ -114,4 +114,4 @@ async def test_too_many_groups_shows_guidance_and_logs_no_identity(
         assert entry["code"] == "SIGN_IN_GROUPS"
         assert "person-1" not in str(logs)
         assert "A Person" not in str(logs)
-        assert (await console.audit_events())[-1][2:] == ("sign-in refused", "", entry["error"])
+        assert (await console.audit_events())[-1][2:] == ("sign-in (refused)", "", entry["error"])

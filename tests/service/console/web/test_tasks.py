@@ -30,7 +30,7 @@ async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, 
         assert "All (3)" in await get_page(site, PAGE)
         assert "has a password" in await get_page(site, f"{PAGE}?view=aside")
         audited = str(await site.audit_events())
-        assert ("revealed tasks" in audited, "tasks: set aside" in audited) == (True, True)
+        assert ("viewed tasks" in audited, "tasks: set aside" in audited) == (True, True)
 
         await site.sign_in("viewer")
         site.responses["people/attention/causes"] = 503
@@ -93,7 +93,7 @@ async def test_each_task_opens_its_own_case(module_database, passwords):
 
         body = await get_page(site, differences)
         assert ("Ada" in body, "Fire safety" in body, "9000002" in body) == (True, True, False)
-        assert "revealed names" in str(await site.audit_events())
+        assert "viewed reconciliation" in str(await site.audit_events())
 
         await site.sign_in("viewer")
         for url in (several, differences):

@@ -103,8 +103,7 @@ async def _render_person(context: PageRequest, field: str, status: int = 200, **
     operation = confirmations.GET_LEDGER.at(context.vpd)
     page = await fetch(context, operation, person_id=refer_to(person.person_id), limit=MAX_COMPLETIONS)
     declare_view("looked up completions")
-    if not page.completions:
-        note_outcome("nothing found")
+    note_outcome("done" if page.completions else "nothing found")
     return await _render_completions(
         context, page.completions, status, by_person=True, staff=person.person_id, more=bool(page.next), **extra
     )
