@@ -22,6 +22,7 @@ from esrbridge.commands.options import (
     run_async,
 )
 from esrbridge.exit_codes import ATTENTION, FAILED, SUCCESS
+from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Each
 from shared.contracts.lms import reconciliation as contract
 from shared.formats.cstf import format_competence_name
@@ -151,15 +152,17 @@ def overwritten(
 
     async def work(session: "Session") -> list[dict[str, Any]]:
         values: list[dict[str, Any]] = []
-        while page := await session.fetch_json(
-            contract.LIST_OVERWRITTEN,
-            only=only,
-            day=day.date() if day else None,
-            reveal=reveal,
-            after=values[-1]["cursor"] if values else "",
-        ):
+        while True:
+            page = await session.fetch_json(
+                contract.LIST_OVERWRITTEN,
+                only=only,
+                day=day.date() if day else None,
+                reveal=reveal,
+                after=values[-1]["cursor"] if values else "",
+            )
             values += page
-        return values
+            if len(page) < MAX_ROWS:  # one more request would be recorded as a view that found nothing
+                return values
 
     values = run_async(create_target(target, trust, now).run_reads(work))
     print_result(values, _OVERWRITTEN_TEXT, as_json=json_, request={"only": only, "day": day and day.date()})

@@ -7,7 +7,7 @@ from typing import TypeVar
 from fastapi import APIRouter, Depends, HTTPException, Response
 
 from services.console.peers import SERVICES
-from services.console.subject_access import IncompleteExportError, build_export
+from services.console.subject_access import IncompleteExportError, build_export, note_managers
 from services.console.web.pages.privacy.export_files import create_download
 from services.console.web.templates import create_environment
 from shared.common.clock import Clock
@@ -114,7 +114,9 @@ def make_person_router(
             raise HTTPException(503, str(error)) from None
         if not export.services:
             raise HTTPException(404, str(NoSuchPersonError("no data is stored about this person")))
-        return create_download(export.to_json(), body.format, trust, create_environment())
+        content = export.to_json()
+        note_managers(content)
+        return create_download(content, body.format, trust, create_environment())
 
     return router
 

@@ -17,6 +17,7 @@ from services.console.dead_letters import views
 from services.console.dead_letters.owners import find_letters
 from shared.audit.hashes import get_staff_key, hash_person_id
 from shared.audit.schema import AUDIT
+from shared.audit.scope import note_people
 from shared.common.clock import Clock
 from shared.common.person_numbers import refer_to
 from shared.contracts.administration.common import GET_PERSONAL_DATA, PersonalData, PersonalDataSection
@@ -31,6 +32,7 @@ from shared.platform.subject_access_api import export_sections
 
 SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
 """The services to query, in the order in which they appear in the export."""
+_MANAGER_COLUMNS: Final = ("supervisor_person_id", "manager_person_id")
 
 NOT_INCLUDED: Final = (
     "Raw ESR and LMS files. They are not searched, and are deleted after the archive_days setting.",
@@ -75,6 +77,20 @@ async def build_export(
     return SubjectAccessExport(
         vpd=vpd, person_id=person_id, made_at=clock.now(), services=services, not_included=list(NOT_INCLUDED)
     )
+
+
+def note_managers(export: Mapping[str, object]) -> None:
+    """Add the managers whom an export's rows name to the audit entry of the request that hands it over."""
+    note_people(_iter_managers(export["services"]))
+
+
+def _iter_managers(value: object) -> Iterator[str]:
+    if isinstance(value, dict):
+        yield from (value[name] for name in _MANAGER_COLUMNS if isinstance(value.get(name), str))
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            yield from _iter_managers(item)
 
 
 async def _fetch_sections(

@@ -1,4 +1,4 @@
-"""Leaves the people out of a response that also has counts, for a caller who may not see rows about one person.
+"""Marks for the fields of responses that are about people, and their removal for a caller who may see only counts.
 
 An operation that is only a list of people needs no marks. It declares a right that such a caller lacks.
 """
@@ -11,9 +11,13 @@ from typing import Final, TypeVar, cast
 
 from pydantic import BaseModel
 
+from shared.common.person_numbers import NumberKind
+
 Result = TypeVar("Result")
 
 WITHHELD_NOTE: Final = "Your role sees the numbers, but not the people."
+UNCLEAR_PERSON: Final = "this could mean more than one person. Give a number, with id: or employee: before it"
+"""In place of a choice, whose candidates are rows about people."""
 
 _COUNTS_ONLY: Final = ContextVar("counts only", default=False)
 
@@ -27,6 +31,18 @@ class Personal:
 
 
 PERSONAL: Final = Personal()
+
+
+@dataclass(frozen=True, slots=True)
+class Identifies:
+    """Tells the audit trail that a field has people's numbers, where its name does not end in ``person_id``.
+
+    The field is one number, a list of them, or an object with them as its keys.
+    """
+
+    kind: NumberKind = NumberKind.PERSON_ID
+    column: str = ""
+    """The key that has the number, if the field is a list of rows."""
 
 
 @contextmanager

@@ -14,8 +14,8 @@ from pydantic_core import to_jsonable_python
 from shared.audit.scope import describe_call, get_scope
 from shared.common.credentials import AUDITED_HEADER, WHO_HEADER, get_relay_headers, list_shared_tokens
 from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
-from shared.contracts.personal import withhold_people
-from shared.errors import BridgeError
+from shared.contracts.personal import UNCLEAR_PERSON, is_counts_only, withhold_people
+from shared.errors import BridgeError, UnclearPersonError
 from shared.network.http_client import create_internal_client
 from shared.network.tls import describe_failure
 
@@ -174,6 +174,8 @@ def _create_error(service: str, response: httpx2.Response) -> ServiceError:
         detail = response.json()["detail"]
     except (ValueError, KeyError, TypeError):
         detail = None
+    if is_counts_only() and str(detail).startswith(f"{UnclearPersonError.code}: "):
+        detail = str(UnclearPersonError(UNCLEAR_PERSON))
     if status == 404:
         return NotFoundError(_describe_refusal(detail), service, status, detail)
     if status in _REFUSAL_STATUSES:

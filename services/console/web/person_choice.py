@@ -8,8 +8,10 @@ from starlette.responses import Response
 
 from services.console.person_lookup import create_lookup
 from services.console.web.context import PageError, PageRequest
+from services.console.web.formatting import capitalise_first
 from shared.audit.hashes import get_staff_key
 from shared.audit.scope import note_outcome, note_people
+from shared.contracts.personal import UNCLEAR_PERSON
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import MAX_PERSON_LENGTH, Answer, Choice, LookupQuery, Nobody, OnePerson
 from shared.network.service_client import ServiceError
@@ -36,6 +38,8 @@ async def choose_person(
         case OnePerson():
             note_people(answer.person_ids)
             return answer
+        case Choice() if context.is_counts_only:
+            return await refuse(capitalise_first(UNCLEAR_PERSON))
         case Choice():
             return _render_choice(context, field, answer)
         case Nobody():

@@ -193,8 +193,10 @@ async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncG
         if not accounts:
             return
         yield [
-            PlannedChange("accounts", "", "", "unmatched-account", f"account {item.lms_id}", _describe_candidate(item))
-            for item, _ in accounts
+            PlannedChange(
+                "accounts", leaver, "", "unmatched-account", f"account {item.lms_id}", _describe_candidate(item)
+            )
+            for item, leaver in accounts
         ]
         after = accounts[-1][0].lms_id
 

@@ -4,9 +4,11 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
+from shared.common.person_numbers import NumberKind
 from shared.contracts.base import STORABLE, TRUST, Identifier, NoParameters, Reason, RequestModel, ResponseModel
 from shared.contracts.feeds.ingest import FileSummary
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import Identifies
 from shared.contracts.rights import Right
 
 NO_SOURCE_MESSAGE: Final = (
@@ -50,6 +52,12 @@ class StaffListStatus(ResponseModel):
         return self.source == "staff-list" and bool(self.columns)
 
 
+_EMPLOYEES: Final = Identifies(NumberKind.EMPLOYEE, "employee_number")
+_ASSIGNMENTS: Final = Identifies(NumberKind.ASSIGNMENT, "assignment_number")
+_MANAGERS: Final = Identifies(NumberKind.EMPLOYEE, "manager_employee_number")
+_MANAGERS_ASSIGNMENTS: Final = Identifies(NumberKind.ASSIGNMENT, "manager_assignment_number")
+
+
 class ColumnPreview(ResponseModel):
     """A choice of columns, and a few rows of the newest list as it reads them. ``problems`` prevent saving it."""
 
@@ -57,7 +65,7 @@ class ColumnPreview(ResponseModel):
     is_saved: bool
     headings: list[str]
     choice: dict[str, str]
-    rows: list[dict[str, str]]
+    rows: Annotated[list[dict[str, str]], _EMPLOYEES, _ASSIGNMENTS, _MANAGERS, _MANAGERS_ASSIGNMENTS]
     problems: list[str]
     notes: list[str]
 

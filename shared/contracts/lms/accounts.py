@@ -24,7 +24,7 @@ from shared.contracts.base import (
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import REQUIRED, Argument, Command, Option, Table
 from shared.contracts.operation import Audit, Operation
-from shared.contracts.personal import PERSONAL
+from shared.contracts.personal import PERSONAL, Identifies
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import PERSON_HELP, Person
 
@@ -164,7 +164,7 @@ class CandidateAccount(ExistingAccount):
 class UnmatchedAccount(ExistingAccount):
     """An LMS account that matches nobody. ``possible_leaver`` is the ID of a leaver whose it may be, or empty."""
 
-    possible_leaver: str
+    possible_leaver: Annotated[str, Identifies()]
 
 
 class OpenMatch(PersonLabel):
@@ -253,7 +253,7 @@ class Account(ResponseModel):
     """Values that ESR cleared but the LMS still has, with the day on which each was cleared."""
     uses_account: str | None
     """The key of the account that the person uses, if another of their records holds it."""
-    may_be_same_as: str | None
+    may_be_same_as: Annotated[str | None, Identifies()]
     """A likely duplicate. No account is created until an operator has decided."""
 
 

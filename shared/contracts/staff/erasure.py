@@ -19,7 +19,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.command import Argument, Command
 from shared.contracts.operation import Audit, Operation
-from shared.contracts.personal import PERSONAL
+from shared.contracts.personal import PERSONAL, Identifies
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import Person, PersonNumbers
 
@@ -207,12 +207,12 @@ class RetentionReport(ResponseModel):
     days: dict[str, int | None]
     counts: Counts
     person_ids: Annotated[list[str], PERSONAL] = Field(default_factory=list)
-    postponed: Annotated[dict[str, str], PERSONAL] = Field(default_factory=dict)
-    unfinished: Annotated[dict[str, list[str]], PERSONAL] = Field(default_factory=dict)
-    coming: Annotated[dict[str, date], PERSONAL] = Field(default_factory=dict)
+    postponed: Annotated[dict[str, str], PERSONAL, Identifies()] = Field(default_factory=dict)
+    unfinished: Annotated[dict[str, list[str]], PERSONAL, Identifies()] = Field(default_factory=dict)
+    coming: Annotated[dict[str, date], PERSONAL, Identifies()] = Field(default_factory=dict)
     coming_count: int = 0
     held: int = 0
-    recorded: Annotated[dict[str, str], PERSONAL] = Field(default_factory=dict)
+    recorded: Annotated[dict[str, str], PERSONAL, Identifies()] = Field(default_factory=dict)
     unfinished_count: int = 0
     restored_count: int = 0
 

@@ -8,6 +8,7 @@ from pydantic import Field
 from shared.common.person_numbers import EmployeeNumber, Number, NumberKind, PersonId, read_owner
 from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
 from shared.contracts.operation import Operation
+from shared.contracts.personal import PERSONAL
 
 MAX_PERSON_LENGTH: Final = 255
 PERSON_HELP: Final = "A name or any of the person's numbers. id:NUMBER or employee:NUMBER says which kind it is."
@@ -93,7 +94,7 @@ class Choice(ResponseModel):
     """The text fits several people, or only resembles a name. ``total`` also counts those who are not listed."""
 
     answer: Literal["choice"]
-    candidates: list[Candidate]
+    candidates: Annotated[list[Candidate], PERSONAL] = Field(default_factory=list)
     total: int
 
 

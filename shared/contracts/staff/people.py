@@ -5,6 +5,7 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
 
+from shared.common.person_numbers import NumberKind
 from shared.contracts.base import (
     STORABLE,
     TRUST,
@@ -22,7 +23,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.command import Argument, Command, Details, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
-from shared.contracts.personal import PERSONAL
+from shared.contracts.personal import PERSONAL, Identifies
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import PERSON_HELP
 from shared.errors import ConfigurationError
@@ -108,7 +109,7 @@ class PersonSummary(ResponseModel):
     employee_number: str = ""
     hire_date: DayOrEmpty = ""
     termination_date: DayOrEmpty = ""
-    same_as: str = ""
+    same_as: Annotated[str, Identifies()] = ""
 
 
 class NamedPerson(ResponseModel):
@@ -164,7 +165,7 @@ class PersonProfile(NamedPerson):
     posts: list[Post]
     person_ids: list[str]
     numbers: list[str]
-    possible_duplicates: list[str]
+    possible_duplicates: Annotated[list[str], Identifies()]
 
 
 class JobAssignment(ResponseModel):
@@ -236,7 +237,7 @@ class PersonDetail(PersonSummary):
     kind: str = ""
     jobs: list[JobAssignment] = Field(default_factory=list)
     links: list[LinkedRecord] = Field(default_factory=list)
-    same_human: list[str]
+    same_human: Annotated[list[str], Identifies()]
     facts: list[SourceFact]
 
 
@@ -300,7 +301,7 @@ class Selection(ResponseModel):
     organisations: list[str] = Field(default_factory=list)
     staff_groups: list[str] = Field(default_factory=list)
     assignment_categories: list[str] = Field(default_factory=list)
-    assignment_numbers: Annotated[list[str], PERSONAL] = Field(default_factory=list)
+    assignment_numbers: Annotated[list[str], PERSONAL, Identifies(NumberKind.ASSIGNMENT)] = Field(default_factory=list)
 
 
 class RestrictionSettings(ResponseModel):

@@ -1,11 +1,13 @@
 """HTTP contract of ``people``: how well a staff list or GO feed covers the people in ESR's feed."""
 
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import Field
 
+from shared.common.person_numbers import NumberKind
 from shared.contracts.base import TRUST, ResponseModel
 from shared.contracts.operation import Operation
+from shared.contracts.personal import Identifies
 from shared.contracts.rights import Right
 from shared.contracts.staff.people import LimitQuery
 
@@ -15,7 +17,7 @@ class UnmatchedRow(ResponseModel):
 
     file: str
     line: int
-    employee_number: str
+    employee_number: Annotated[str, Identifies(NumberKind.EMPLOYEE)]
 
 
 class UnlistedPerson(ResponseModel):

@@ -13,6 +13,7 @@ from shared.common.credentials import FOLDER, SHARED_TOKEN, get_credential
 from shared.common.person_numbers import PersonId, read_person_id, refer_to
 from shared.contracts.base import RequestModel
 from shared.contracts.operation import AnyOperation
+from shared.contracts.personal import UNCLEAR_PERSON, is_counts_only
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import (
     MAX_PERSON_LENGTH,
@@ -78,7 +79,8 @@ def allow_names(*, is_allowed: bool) -> Iterator[None]:
 class PersonResolver:
     """Resolves the people of one request. A refusal waits for ``conclude``, so that it can be audited."""
 
-    def __init__(self, service: str, within: str = "") -> None:
+    def __init__(self, service: str, within: str = "", *, accepts_any_id: bool = False) -> None:
+        self._accepts_any_id = accepts_any_id
         self._service = service
         self._within = within
         self._person_ids: list[PersonId] = []
@@ -100,12 +102,16 @@ class PersonResolver:
             if stated and not self._within:
                 return self._accept(scope, _describe_stated(stated))
             return self._refuse(503, _PEOPLE_DOWN)
+        if stated and self._accepts_any_id and isinstance(answer, Nobody):
+            answer = _describe_stated(stated)
         return self._follow(scope, answer, if_nobody)
 
     def _follow(self, scope: _Scope, answer: Answer, if_nobody: str) -> PersonId:
         match answer:
             case OnePerson():
                 return self._accept(scope, answer)
+            case Choice() if is_counts_only():
+                return self._refuse(409, str(UnclearPersonError(UNCLEAR_PERSON)))
             case Choice():
                 offered = [candidate.person_id for candidate in answer.candidates]
                 return self._refuse(409, str(UnclearPersonError(describe_choice(answer))), offered)
@@ -141,7 +147,9 @@ class PersonResolver:
 async def resolve_arguments(operation: AnyOperation, arguments: dict[str, object]) -> PersonResolver:
     """Put person IDs in place of the names and numbers in a handler's arguments and in the request's path."""
     request = next((value for value in arguments.values() if isinstance(value, RequestModel)), None)
-    resolver = PersonResolver(operation.service, getattr(request, "within", ""))
+    # The audit trail outlives every other trace of a person.
+    accepts_any_id = operation.right is Right.AUDIT
+    resolver = PersonResolver(operation.service, getattr(request, "within", ""), accepts_any_id=accepts_any_id)
 
     async def resolve(text: str, is_listed: bool) -> str:
         # Services have looked up the IDs that they send, and the handler of a list checks it in one query.

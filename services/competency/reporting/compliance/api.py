@@ -14,7 +14,7 @@ from services.competency.reporting.compliance.figure_cache import FigureCache
 from services.competency.reporting.compliance.reports import ComplianceScope
 from services.competency.reporting.compliance.requirement_versions import load_settings
 from services.competency.reporting.compliance.trend import compute_trend
-from shared.audit.scope import note_people
+from shared.audit.scope import note_outcome, note_people
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
@@ -133,6 +133,8 @@ async def _render(report: _Report, file_format: Format, name: str) -> _Report | 
         note_people(
             filter(None, (person_id for row in report.rows for person_id in (row.person_id, row.manager_person_id)))
         )
+        if not report.rows:
+            note_outcome("nothing found")
     content = await asyncio.to_thread(export_report, report, file_format)
     headers = {"Content-Disposition": f'attachment; filename="{name}-{report.day}.{file_format}"'}
     return Response(content, media_type=MEDIA_TYPES[file_format], headers=headers)

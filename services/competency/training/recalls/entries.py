@@ -42,10 +42,12 @@ def choose_entries(entries: Sequence[RecallEntry], state: RecordState, only: Col
     names = set(only)
     if not names:
         return eligible
-    unknown = names - {entry.person_id for entry in eligible} - {entry.key for entry in eligible}
+    known = {entry.person_id for entry in eligible} | {entry.key for entry in eligible}
+    # A name has become a person ID by now, which an approver may not be told.
+    unknown = [str(place) for place, name in enumerate(only, 1) if name not in known]
     if unknown:
         raise DecisionError(
-            f"this recall has no {state} record for {', '.join(sorted(unknown))}, so nothing was "
-            "changed. Check them against its list"
+            f"this recall has no {state} record for entry {', '.join(unknown)} of the {len(only)} that you named, so "
+            "nothing was changed. Check them against its list"
         )
     return [entry for entry in eligible if entry.person_id in names or entry.key in names]

@@ -4,7 +4,6 @@ from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import fetch, form_reason
-from shared.audit.people import find_people
 from shared.audit.scope import declare_view, note_people
 from shared.contracts.completions import confirmations
 from shared.network.service_client import RefusedError
@@ -21,8 +20,9 @@ async def reveal(context: PageRequest) -> Response:
     if not why:
         return _render(context, answer, 422, problem=("reveal-why", "Enter why you need to see the text"))
     declare_view("revealed", f"{answer.file}:{answer.line}", why=why, columns=["message_text"])
-    note_people(find_people(answer, context.vpd))
-    return _render(context, await _fetch_text(context, reveal=True), is_revealed=True)
+    revealed = await _fetch_text(context, reveal=True)
+    note_people([revealed.person_id])
+    return _render(context, revealed, is_revealed=True)
 
 
 async def _fetch_text(context: PageRequest, *, reveal: bool = False) -> confirmations.AnswerText:

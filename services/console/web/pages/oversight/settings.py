@@ -8,6 +8,8 @@ from starlette.responses import Response
 from services.console.notifications.health import list_failing_recipients
 from services.console.notifications.recipients import list_hosting_channels, list_trust_channels
 from services.console.web.context import Page, PageRequest
+from shared.audit.scope import note_people
+from shared.common.person_numbers import Number, NumberKind
 from shared.config.hiding import LISTS_OF_PEOPLE, SECRET_KEY, URL_SECRET
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
@@ -43,6 +45,10 @@ async def show(context: PageRequest) -> Response:
         hosting = await list_failing_recipients(connection, list_hosting_channels(context.site.config.console))
     if context.is_counts_only:
         explicit = [(name, [_hide_people(row) for row in rows]) for name, rows in explicit]
+    else:
+        filters = filter(None, (context.trust.people.include, context.trust.people.exclude))
+        numbers = [number for listed in filters for number in listed.assignment_numbers]
+        note_people(Number(NumberKind.ASSIGNMENT, number).owner_id for number in numbers)
     return context.page(
         "oversight/settings.html",
         trust=context.trust,

@@ -140,6 +140,7 @@ async def show_progress(context: PageRequest, status: int = 200, problem: Proble
         return Response(headers={"HX-Refresh": "true"})  # htmx would ignore an error, and go on showing progress
     if not person_id:
         raise PageError(404, "This person is not erased. They may have been readmitted, or have come back to work.")
+    note_people([person_id])
     progress = await requests.get_progress(context.vpd, person_id)
     return context.page(
         "privacy/erasure_progress.html",

@@ -37,6 +37,7 @@ async def reveal(context: PageRequest) -> Response:
     export = await _load_export(context, "person")
     if isinstance(export, Response):
         return export
+    subject_access.note_managers(export)
     if not why:
         return _render(
             context, 422, export=export, problem=("why", "Enter why you need this data, for example a request number")
