@@ -43,7 +43,12 @@ UNAUDITED_POSTS = {
 }
 """Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
 UNAUDITED_POSTS |= {"recalls.LIST_SENT", "recalls.LIST_COPIES", "recalls.LIST_FILE_NUMBERS"}  # reads between services
-UNAUDITED_POSTS |= {"stored_records.LIST_STORED_RECORDS", "erasure.CHECK_REASON"}
+UNAUDITED_POSTS |= {
+    "stored_records.LIST_STORED_RECORDS",
+    "erasure.CHECK_REASON",
+    "lookup.LIST_HELD",
+    "lookup.LOOK_UP_PERSON",
+}
 
 
 def test_every_action_and_reveal_declares_its_audit():
@@ -155,10 +160,10 @@ def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_
         inbox = tmp_path / "991" / "from-esr"
         inbox.mkdir(parents=True)
         day = NOON.date()
-        (inbox / feed.name("991", day, 1)).write_bytes(
-            feed.feed("991", day, 1, feed.staff([1000001, 1000002, 1000003]))
+        (inbox / feed.name("991", day, 1, full=True)).write_bytes(
+            feed.feed("991", day, 1, feed.staff([1000001, 1000002, 1000003]), full=True)
         )
-        run_cli("once", tmp_path, code=None)
+        run_cli("once", tmp_path, "--now", f"{day}T12:00", code=0)
         run_cli("people", "undo", tmp_path, "1000001", "1000002", "--trust", "991", "--why", "one\ntwo", code=2)
         run_cli("files", "request", tmp_path, "--trust", "992", "--why", "another trust's reason")
         run_cli("files", "request", tmp_path, "--trust", "991", "--why", "ticket 7")

@@ -4,14 +4,11 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 
 import pytest
-from alembic import command
-from sqlalchemy import text
 
-from shared.db.migrate import build_alembic_config, migrate
 from shared.events import PersonEvent, RecordLink
 from tests.service.people.rig import VPD, PeopleRig, deletion, people_rigs, person
+from tests.support.migrations import run_migration
 from tests.support.people.duplicates import WHO, same_person
-from tests.support.tables import engine_of
 
 
 @pytest.fixture
@@ -84,18 +81,12 @@ async def test_undo_reaches_a_record_that_esr_has_deleted(rig: PeopleRig) -> Non
     assert published_links(rig) == {"1": [], "2": []}
 
 
-async def test_groups_confirmed_before_an_upgrade_publish_their_links(
-    rig: PeopleRig, database: str, passwords: Mapping[str, str]
-) -> None:
+async def test_groups_confirmed_before_an_upgrade_publish_their_links(rig: PeopleRig, database: str) -> None:
     await rig.process(person("1"), person("2"))
     await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
-    async with engine_of(database) as engine:
-        async with engine.begin() as connection:
-            await connection.execute(text("UPDATE people.people SET person = person - 'links'"))
-            await connection.run_sync(
-                lambda sync: command.downgrade(build_alembic_config("people", sync), "people_0008")
-            )
-        await migrate(engine, passwords, ["people"])
+    await run_migration(
+        database, "people", "0009_duplicate_links", "UPDATE people.people SET person = person - 'links'"
+    )
     rig.published.clear()
     await rig.work.engine.dispose()  # its prepared statements predate the migration
     await rig.run_until_idle()

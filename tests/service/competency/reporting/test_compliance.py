@@ -279,6 +279,8 @@ async def test_upgrade_backfills_known_people_and_their_holdings(database: str, 
         await rig.deliver_records(achieved("1", FIRE, "2026-01-01", "2028-01-01"), achieved("2", FIRE, "2026-01-01"))
         admin = make_engine(database, name="test")
         async with admin.begin() as connection:
+            for table in ("mapping_actions", "requirement_actions"):  # the shared schema's migration has taken them
+                await connection.exec_driver_sql(f"CREATE TABLE competency.{table} (credential text)")
             await connection.run_sync(
                 lambda sync_connection: command.downgrade(
                     build_alembic_config("competency", sync_connection), "competency_0002"

@@ -251,7 +251,7 @@ def robot_client(site: ConsoleRig, roles: Mapping[str, RoleName] | None = None) 
         for trust, role in (roles or {"991": "operator", "992": "viewer"}).items()
     ]
     caller = create_caller("robot", "A robot", grants, ["991", "992"])
-    check = api_guard("", [ApiClient("a robot's token", caller, grants)], None)
+    check = api_guard("", [ApiClient("a robot's token", caller, grants)], site.site.work.engine)
     app.include_router(component.router, dependencies=[Depends(check)])
     return httpx2.AsyncClient(
         transport=httpx2.ASGITransport(app), base_url="http://x", headers=bearer("a robot's token")
