@@ -907,6 +907,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the record of erasures could not be applied, so erased people may be stored again ({{ $value }} in total; {{ $labels.code }})"
           description: "Follow the runbook's advice for the code."
           runbook_url: docs/runbook.md#erasurerecord
+      - alert: RetentionUnset
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="retention-unset"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: nobody has said how long leavers are kept, so their data is never erased ({{ $value }} in total)"
+          description: "Ask your information governance team for the period. Then set it, or choose to keep leavers."
+          runbook_url: docs/runbook.md#retentionunset
       - alert: LmsUnhealthy
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="lms-unhealthy"}
