@@ -29,7 +29,7 @@ ACTOR: Final = "bridge.yaml"
 _DIGEST_BYTES: Final = 4
 
 
-async def record_changes(connection: AsyncConnection, parts: Mapping[str, Json | None]) -> None:
+async def record_changes(connection: AsyncConnection, parts: Mapping[str, Mapping[str, Any] | None]) -> None:
     """Record how each trust's part differs from the last that was recorded. None stands for a removed trust."""
     console = ConsoleSettings.model_validate(parts.get(CONSOLE) or {})
     for vpd, part in parts.items():
@@ -45,7 +45,7 @@ async def record_changes(connection: AsyncConnection, parts: Mapping[str, Json |
             await record(connection, entry)
 
 
-def _compare(vpd: str, old: Json, part: Json, console: ConsoleSettings, key: bytes) -> Entry | None:
+def _compare(vpd: str, old: Json, part: Mapping[str, Any], console: ConsoleSettings, key: bytes) -> Entry | None:
     new = dict(_flatten("", _describe(vpd, part, console, exclude_defaults=False), key))
     chosen = dict(_flatten("", _describe(vpd, part, console, exclude_defaults=True), key))
     before, after = {}, {}
@@ -67,7 +67,7 @@ def _build_entry(vpd: str, verb: str, before: Json, after: Json, values: Json) -
     )
 
 
-def _describe(vpd: str, part: Json, console: ConsoleSettings, *, exclude_defaults: bool) -> Json:
+def _describe(vpd: str, part: Mapping[str, Any], console: ConsoleSettings, *, exclude_defaults: bool) -> Json:
     """Return a trust's settings, with those of the console that decide who can see its data."""
     options: Json = {"mode": "json", "by_alias": True, "exclude_defaults": exclude_defaults}
     access = console.model_dump(include={"sign_in", "session"}, **options)

@@ -8,7 +8,7 @@ from services.console.tasks.collection import TaskReport, collect_tasks
 from services.console.tasks.labels import label_tasks
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import load_person_hasher, may_reveal
-from shared.audit.scope import get_scope
+from shared.audit.scope import Fetched, get_scope
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.task_wording import list_item_lines
 from shared.contracts.attention.tasks import OperatorTask
@@ -55,7 +55,7 @@ async def add_labels(
         site.client, site.work, context.vpd, tasks, reveal=may_reveal(context), max_items=max_items
     )
     shown = withhold_people(labelled)
-    get_scope().responses[:] = [shown]  # the services' causes are of all tasks, and lack the names
+    get_scope().responses[:] = [Fetched(shown, None)]  # the services' causes are of all tasks, and lack the names
     return shown
 
 
