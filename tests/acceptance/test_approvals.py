@@ -67,10 +67,12 @@ def test_mistakes_decide_nothing_and_the_printed_commands_work(trust):
         (("suspensions", "--checksum", ""), "checksum"),
         (("suspension", "--checksum", checksum), "no hold with this ID"),
         (("repairs", "--checksum", checksum), "no such checksum"),
-        (("suspensions", "--checksum", checksum, "--only", f"{people[0]},404"), "still waits for 404"),
+        (("suspensions", "--checksum", checksum, "--only", f"{people[0]},id:404"), "still waits for 404"),
         (("suspensions", "--checksum", checksum, "--only", ""), "not an empty value"),
     ):
         assert message in trust.run_for_text("approvals approve", *arguments, *WHY, code=2)
+    unknown = ("suspensions", "--checksum", checksum, "--only", f"{people[0]},404")
+    assert "NO_SUCH_PERSON" in trust.run_for_text("approvals approve", *unknown, *WHY, code=1)
     assert "no hold with this ID" in trust.run_for_text("approvals show", "suspension", code=2)
     trust.run_nights()
     assert list_suspended(trust, people) == []
@@ -120,7 +122,7 @@ def test_overwritten_edit_is_kept_and_can_be_put_back(trust):
     (value,) = trust.run("reconciliation overwritten", first, "--reveal")
     assert ("Edited" in value["before"], value["can_undo"]) == (True, True)
     assert "is 3, not 1" in trust.run_for_text("reconciliation undo", "--day", day, *WHY, code=2)
-    assert "give a person ID" in trust.run_for_text("reconciliation undo", *WHY, code=2)
+    assert "give a person, a key" in trust.run_for_text("reconciliation undo", *WHY, code=2)
 
     trust.run("reconciliation undo", first, *WHY)
     assert list_edited(trust, people) == [first]

@@ -183,7 +183,9 @@ def test_training_that_release_0_3_stored_is_recalled_and_mistakes_change_nothin
         shown = run("completions recall show FOLDER 1")
         assert {("copy", "origin"), ("origin", "copy")} <= {(row["in_esr"], row["in_lms"]) for row in shown["rows"]}
         assert "another checksum" in refuse("approvals approve", "recall-1", "--checksum", "0")
-        assert "nothing was" in refuse("approvals approve", "recall-1", "--checksum", shown["checksum"], "--only", "1")
+        assert "nothing was" in refuse(
+            "approvals approve", "recall-1", "--checksum", shown["checksum"], "--only", "id:1"
+        )
         assert "no approved" in refuse("completions recall undo", "1")
 
         run(f"approvals approve FOLDER recall-1 --checksum {shown['checksum']} --why checked")

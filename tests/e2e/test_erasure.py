@@ -319,7 +319,12 @@ async def test_mistyped_leaving_years_wait_30_days_and_then_for_approval_because
         await trust.bridge.until_idle()
         return everyone - await trust.list_people(), await list_held()
 
-    await trust.client.call(approvals.APPROVE_HOLD.at(VPD, "erasures"), checksum=checksum, only=[str(RECENT)], **REASON)
+    await trust.client.call(
+        approvals.APPROVE_HOLD.at(VPD, "erasures"),
+        checksum=checksum,
+        only=[feed.person(RECENT)[1]["employee_number"]],
+        **REASON,
+    )
     assert (await trust.client.call(erasure.PREVIEW_RETENTION.at(VPD))).held == 1
     assert await run_night() == ({str(RECENT)}, [1])
     assert await run_night() == ({str(RECENT)}, [1])  # the one who is left would be within the limit

@@ -11,7 +11,6 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HeldChange, Hold, HoldKind, Verdict
 from services.outbound.model.plans import ADVISORY_KINDS
-from services.outbound.rules.holds.admission import list_keys
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import plan_store, stage_store
@@ -84,7 +83,7 @@ async def _decide(
 ) -> contract.DecidedHold:
     if not hold_id.startswith(_STAGE_PREFIX):
         holds = TrustHolds(work, trust)
-        only = await resolve_among_keys(body.only, list_keys(await holds.show(hold_id))) if body.only else []
+        only = await resolve_among_keys(body.only, await holds.list_keys(hold_id)) if body.only else []
         decided, waiting = await holds.decide(hold_id, verdict, body, checksum=body.checksum, only=only)
         return contract.DecidedHold(id=hold_id, decision=verdict, decided=decided, waiting=waiting, plan=None)
     number, hold = await _get_stage_hold(work, trust, hold_id)

@@ -9,7 +9,7 @@ from services.outbound.holds.corrections import find_first_day
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.holds.open_hold import SOURCES, OpenHold
 from services.outbound.model.holds import SURGE_KINDS, UPDATE_KINDS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
-from services.outbound.rules.holds.admission import apply_verdict, choose_changes
+from services.outbound.rules.holds.admission import apply_verdict, choose_changes, list_keys
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.holds import hold_store, suspension_store
@@ -81,6 +81,11 @@ class TrustHolds:
             hold = await self._load(uow, hold_id, includes_new=includes_new)
             await hold_store.save_list(uow.connection, self._trust.vpd, hold)
         return hold
+
+    async def list_keys(self, hold_id: str) -> set[str]:
+        """Return all that a decision can name in a hold besides its people. Raises DecisionError."""
+        async with self._work.unit() as uow:
+            return list_keys(await self._load(uow, hold_id))
 
     async def show_all(self) -> list[Hold]:
         """Return the holds that have changes, with the coming days whose suspensions would be held or are rejected."""

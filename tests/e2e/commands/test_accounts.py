@@ -18,6 +18,7 @@ from tests.e2e.trusts import (
     write_settings,
 )
 from tests.service.harness import running
+from tests.support.cli import run_cli
 from tests.support.e2e.commands import run
 from tests.support.embedded import copied_bridge, keep_database_running
 from tests.support.trust_settings import build_trust_config
@@ -130,8 +131,8 @@ def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
 
 
 def test_unknown_person_is_refused_with_a_message(folder: Path) -> None:
-    assert "NO_SUCH_PERSON" in run("accounts", "show", folder, "nobody", code=1)
-    assert "NO_SUCH_PERSON" in run("accounts", "new", folder, "nobody", *WHY, code=1)
+    assert "NO_SUCH_PERSON" in run_cli("accounts", "show", folder, "nobody", code=1).stderr
+    assert "NO_SUCH_PERSON" in run_cli("accounts", "new", folder, "nobody", *WHY, code=1).stderr
 
 
 async def test_api_returns_the_same_data_and_refuses_invalid_decisions(

@@ -56,7 +56,7 @@ async def test_empty_draft_is_applied_and_undone_for_its_own_trust_only(serve: S
         assert (await service.client.get(base)).json()["version"] == 1
         undone = await service.relayed.post(f"{base}/undo", json=REASON)
         assert (undone.status_code, undone.json()) == (202, {"undone": 1, "version": 2, "people": 0, "questions": []})
-        assert (await service.client.get("/v1/trusts/992/mappings/history")).json() == []
+        assert (await service.client.get("/v1/trusts/993/mappings/history")).status_code == 404
 
 
 def run(*arguments: str, code: int = 0) -> str:

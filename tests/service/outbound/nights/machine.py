@@ -10,6 +10,7 @@ from datetime import date, datetime, time, timedelta
 
 from sandbox.esr.unreliable_transport import NO_FAULTS, FaultRates
 from shared.common.clock import LONDON, FixedClock
+from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts, approvals, plan, reconciliation
 from shared.contracts.staff.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
 from shared.contracts.training import recalls
@@ -419,7 +420,7 @@ class Nights:
         while self.esr.load_files():
             self.services.run()
         for person in self.truth.merges:
-            account = self.services.call(accounts.GET_ACCOUNT, to_id(person))
+            account = self.services.call(accounts.GET_ACCOUNT, refer_to(to_id(person)))
             record = self.services.call(SEARCH_PEOPLE, q=to_id(person))[0]
             holder, current = account.uses_account or person, record.same_as or record.person_id
             self.truth.merges[person] = Merge(to_person(holder), to_person(current))

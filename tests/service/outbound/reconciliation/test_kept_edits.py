@@ -28,7 +28,7 @@ async def test_edits_of_several_nights_are_put_back_and_stay_accepted(start, tog
         await outbound.next_night()
     await outbound.receive(outbound.person(last_name="Divorced"))
 
-    for selection in [{"only": FERN, "expected": 2}] if together else [{"day": day} for day in days]:
+    for selection in [{"only": refer_to(FERN), "expected": 2}] if together else [{"day": day} for day in days]:
         await undo(outbound, **selection)
     await outbound.next_night()
 
