@@ -207,7 +207,7 @@ async def test_a_service_looks_up_by_itself_and_a_choice_shows_only_what_the_cal
 
     assert "Sam Twin" in (await guarded.connect(get_token("help desk")).get(f"{base}/{CLASH}/profile")).text
     choice = await guarded.connect(get_token("auditor")).get(f"/v1/trusts/{VPD}/audit", params={"person": CLASH})
-    assert ("id:9000723" in choice.text, "Twin" in choice.text) == (True, False)
+    assert (choice.status_code, "9000723" in choice.text, "Twin" in choice.text) == (409, False, False)
     manager = guarded.connect(get_token("manager"))
     for text in (CLASH, "Sam Twin"):
         assert (await manager.get(f"{base}/{text}/profile")).json()["person_id"] == "9000723"

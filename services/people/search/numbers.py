@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Final
+from typing import Final
 
 from sqlalchemy import ColumnElement, Select, func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -54,7 +54,7 @@ async def _find_person_id(connection: AsyncConnection, vpd: str, number: Number)
     return exact or sorted(await connection.scalars(in_trust.where(_fold(PEOPLE.c.person_id) == number.folded)))
 
 
-def _select_former(vpd: str) -> Select[Any]:
+def _select_former(vpd: str) -> Select[str, str]:
     number = func.unnest(PEOPLE.c.former_numbers).label("number")
     return select(PEOPLE.c.person_id, number).where(PEOPLE.c.vpd == vpd, PEOPLE.c.former_numbers.is_not(None))
 

@@ -121,7 +121,7 @@ def can_connect(policies, source, target):
     return allowed("Egress", "to", source, target) and allowed("Ingress", "from", target, source)
 
 
-def test_only_the_console_recalls_and_rereading_may_call_other_services():
+def test_only_the_console_recalls_rereading_and_lookups_may_call_other_services():
     policies = of_kind("NetworkPolicy").values()
     labels = {name: pod["metadata"]["labels"] for name, pod in pods().items()}
     pairs = {
@@ -132,7 +132,8 @@ def test_only_the_console_recalls_and_rereading_may_call_other_services():
     }
     recalls = {("competency", service) for service in ("ingest", "outbound")}
     rereading = {("ingest", service) for service in ("people", "competency")}
-    assert pairs == {("console", service) for service in SERVICES} | recalls | rereading
+    lookups = {(service, "people") for service in ("competency", "outbound", "confirmations")}
+    assert pairs == {("console", service) for service in SERVICES} | recalls | rereading | lookups
 
 
 def test_the_chart_carries_every_alert_and_dashboard_of_the_project(tmp_path):

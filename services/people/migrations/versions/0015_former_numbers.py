@@ -11,5 +11,5 @@ depends_on = None
 
 
 def upgrade() -> None:
-    column = sa.Column("former_numbers", ARRAY(sa.Text), comment="employee numbers that ESR has replaced")
-    op.add_column("people", column, schema="people")
+    comment = "employee numbers that ESR has replaced"
+    op.add_column("people", sa.Column("former_numbers", ARRAY(sa.Text), comment=comment), schema="people")
