@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 import msgspec
@@ -39,6 +39,8 @@ from shared.network.transport.local import translate_storage_errors
 from shared.platform.erasure import register
 
 Manifest = dict[str, Any]
+
+_PEOPLE: Final = text("SELECT person_id FROM people.people WHERE vpd = :vpd")
 
 
 async def export_folder(folder: Path, vpd: str, file: Path, why: str, now: datetime, *, raw: bool) -> Manifest:
@@ -90,6 +92,7 @@ async def write_export(
             tables = await list_trust_tables(connection)
             rows = {table.label: await writer.add_table(connection, table, vpd) for table in tables}
             revisions = await read_revisions(connection)
+            person_ids = (await connection.scalars(_PEOPLE, {"vpd": vpd})).all()
             unread = await trust_files.list_unread(connection, vpd, files / vpd) if files and is_final else []
             with translate_storage_errors():
                 left_out = await trust_files.find_left_out(connection, vpd, archive and archive / vpd, unread)
@@ -111,7 +114,7 @@ async def write_export(
             }
             writer.finish(manifest)
         async with engine.begin() as connection:
-            await audit(connection, vpd, "exported the trust's data", why)
+            await audit(connection, vpd, "exported the trust's data", why, person_ids)
     return manifest
 
 

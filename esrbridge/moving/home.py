@@ -1,7 +1,7 @@
 """The bridge that a trust leaves or comes to: a one-shot folder, or the services."""
 
 import getpass
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Collection
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -72,6 +72,6 @@ async def open_home(request: Request) -> AsyncIterator[AsyncEngine]:
         yield engine
 
 
-async def audit(connection: AsyncConnection, vpd: str, action: str, why: str) -> None:
+async def audit(connection: AsyncConnection, vpd: str, action: str, why: str, person_ids: Collection[str] = ()) -> None:
     """Add an administrator's action to a trust's audit trail."""
-    await record(connection, Entry(vpd=vpd, who=getpass.getuser(), action=action, why=why))
+    await record(connection, Entry(vpd=vpd, who=getpass.getuser(), action=action, why=why, person_ids=person_ids))

@@ -180,7 +180,10 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
         assert sum(counts.values()) == records
         assert not [fate for fate, count in counts.items() if count and int(fate) >> 4 == 4]  # none is parked
     assert await trust.query("SELECT count(*) FROM outbound.waiting") == [0]
-    assert await trust.query("SELECT why FROM settings.audit WHERE action = 'people: erase'") == ["a test"] * 2
+    assert (
+        await trust.query("SELECT why FROM settings.audit WHERE action = 'people: erase' AND outcome = 'done'")
+        == ["a test"] * 2
+    )
 
     # A rehire overtakes an erasure that has begun, and cancels one that has not.
     await trust.erase(RECENT)
@@ -293,7 +296,7 @@ async def test_retention_removes_what_its_preview_counts(trust):
 
     allow = "SELECT set_config('esrbridge.erasing', 'on', true)"
     for change in ("DELETE FROM settings.audit", "UPDATE settings.audit SET who = 'x', why = '[erased]'"):
-        with pytest.raises(asyncpg.PostgresError, match="added to only"):
+        with pytest.raises(asyncpg.PostgresError, match="append-only"):
             await trust.query(f"{change} WHERE action = 'people: erase' AND ({allow}) = 'on'")
 
 

@@ -79,8 +79,16 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
             raise DecisionError(f"{missing}. Run 'esrbridge go-live plan' and review it first")
         approval = Approval(request.stage, reviewed.number, organisation)
         details = {"stage": request.stage, "organisation": organisation, "plan": reviewed.number}
+        people = await plan_store.list_people(connection, vpd, reviewed.number, request.stage, scope)
         decision = AuditedDecision(
-            PLAN_SUBJECT, "apply", request.who, request.why, details, action="plan: apply", about=request.stage
+            PLAN_SUBJECT,
+            "apply",
+            request.who,
+            request.why,
+            details,
+            action="plan: apply",
+            about=request.stage,
+            person_ids=people,
         )
         await decision_store.record_decision(connection, vpd, decision, now)
         return await plan_store.request(connection, vpd, now, approval)

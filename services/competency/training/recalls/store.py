@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import PEOPLE, RECALLED_RECORDS, RECALLS
 from services.competency.training.translation.recall_rulings import RecalledRecord
+from shared.audit.scope import note_people
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
 from shared.errors import DecisionError
 
@@ -38,6 +39,7 @@ async def add_recall(
 
 async def add_entries(connection: AsyncConnection, vpd: str, number: int, entries: Sequence[RecallEntry]) -> None:
     """Store a recall's records."""
+    note_people(entry.person_id for entry in entries)
     rows = [(vpd, entry.person_id, number, entry.position, to_json(entry.record), entry.state) for entry in entries]
     await execute_bulk(connection, _ADD_ENTRIES, _ENTRY_COLUMNS, rows)
 
@@ -85,6 +87,7 @@ async def set_state(
     connection: AsyncConnection, vpd: str, number: int, entries: Sequence[RecallEntry], state: RecordState
 ) -> None:
     """Store a decision on some of a recall's records."""
+    note_people(entry.person_id for entry in entries)
     params = {"vpd": vpd, "number": number, "state": state, "is_due": state != "rejected"}
     await connection.execute(_SET_STATE, params | {"positions": [entry.position for entry in entries]})
 

@@ -144,6 +144,17 @@ async def list_items(
     return (await connection.execute(page.order_by(items.position).limit(query.limit))).all()
 
 
+async def list_people(
+    connection: AsyncConnection, vpd: str, plan: int, stage: str, organisations: Collection[str] | None
+) -> list[str]:
+    """Return the people with an item in a stage of a plan."""
+    items = PLAN_ITEMS.c
+    query = select(items.person_id).distinct().where(items.vpd == vpd, items.plan == plan, items.stage == stage)
+    if organisations is not None:
+        query = query.where(items.organisation_id.in_(organisations))
+    return list(await connection.scalars(query))
+
+
 _C: Final = PLANS.c
 
 _IS_OPEN: Final = _C.state.in_(("requested", "matched"))

@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator, Mapping
 
 import pytest
 
+from services.console.audit_trail import AuditFilter, list_entries
+from shared.audit.hashes import get_staff_key, hash_person_id
 from shared.config.console import RoleName
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 
@@ -85,3 +87,25 @@ async def test_page_opens_without_the_people_service(site: ConsoleRig) -> None:
     site.responses["people/people/7/profile"] = 503
     await site.add_dead_letter(kind="competency_element.upsert", fields=TRAINING)
     assert "The people service did not respond" in await read_page(site, "operator")
+
+
+async def test_each_request_leaves_one_entry_with_its_result_that_finds_the_person(site: ConsoleRig) -> None:
+    await site.add_dead_letter(kind="competency_element.upsert", fields=TRAINING)
+    await site.sign_in("operator", who="mends")
+    csrf = {"csrf": await site.csrf("/trusts/991/dead-letters")}
+    requests = (
+        ("edit", {"column": "date_to", "value": "never", "why": "a guess"}, "edit (refused)"),
+        ("edit", {"column": "date_to", "value": "2028-03-04"}, "edit (refused)"),
+        ("reveal", {"column": "date_to"}, "revealed (refused)"),
+        ("reveal", {"column": "date_to", "why": "a call"}, "revealed"),
+        ("replay", {"why": "try"}, "replay"),
+        ("discard", {"why": "too late"}, "discard (refused)"),
+    )
+    for action, form, _ in requests:
+        await site.browser.post(f"{PAGE}/{action}", data=form | csrf, follow_redirects=False)
+    async with site.site.reader.trust("991") as connection:
+        hers = AuditFilter(who="mends", hashes=[hash_person_id(await get_staff_key(connection, "991"), "991", "7")])
+        page = await list_entries(connection, "991", hers)
+    assert [entry.action for entry in reversed(page.entries)] == [expected for _, _, expected in requests]
+    history = await read_page(site, "operator")
+    assert ("mends: edit (refused). a guess" in history, "viewed" in history) == (True, False)

@@ -6,6 +6,7 @@ from dataclasses import replace
 from services.console.issues.collection import list_lasting
 from services.console.web.access.local_link import SignInLinks
 from tests.service.console.web.rig import NOON, open_console_rig
+from tests.support.audit import read_entries
 from tests.support.console.completions import get_page
 from tests.support.console.reconciliation import ENTRY
 from tests.support.console.reconciliation import RESPONSES as RECONCILIATION
@@ -31,6 +32,8 @@ async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, 
         assert "has a password" in await get_page(site, f"{PAGE}?view=aside")
         audited = str(await site.audit_events())
         assert ("viewed tasks" in audited, "tasks: set aside" in audited) == (True, True)
+        [entry] = [entry for entry in await read_entries(site.site.work.engine) if entry.why == "has a password"]
+        assert (key in entry.subject, len(entry.subject.split()) > 3, len(entry.people)) == (False, True, 1), entry
 
         await site.sign_in("viewer")
         site.responses["people/attention/causes"] = 503

@@ -253,13 +253,13 @@ _Action = Callable[[DeadLetterCommands, str, str], Awaitable[Any]]
 
 async def _run_action(context: PageRequest, form: str, action: _Action, done: str = "") -> Response:
     letter_id = str(context.request.path_params["letter"])
+    operation = _OPERATIONS[done or form].at(context.vpd)
+    begin_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation)
     why = form_reason(context)
     if not why:
         return await _render_detail(context, 422, problem=(f"{form}-why", REASON_REQUIRED_MESSAGE))
     operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
-    operation = _OPERATIONS[done or form].at(context.vpd)
     try:
-        begin_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation)
         await action(operator, letter_id, why)
     except DeadLetterError as error:
         return await _render_detail(context, 409, problem=(f"{form}-why", error.sentence))
