@@ -24,6 +24,7 @@ import pytest
 
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
+from services.console.dead_letters.history import list_actions
 from services.ingest.splitting import splitter
 from shared.accounting import Fate
 from shared.errors import ConfigurationError, FileRefusedError
@@ -95,7 +96,7 @@ async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_k
     assert (await staffed.outcomes(feed.name(staffed.vpd, file_day, 2)))[2] is Fate.APPLIED
     async with work.engine.connect() as connection:
         row = await console.find_letter(connection, staffed.vpd, letter["id"])
-        actions = (await connection.execute(console.ACTIONS.select().where(console.ACTIONS.c.vpd == staffed.vpd))).all()
+        actions = await list_actions(connection, staffed.vpd)
     assert row is not None
     assert b"\xef\xbf\xbd" in bytes(row.message)  # the original record, with its invalid character replaced
     assert b"O'Sample" in bytes(row.edited)

@@ -14,12 +14,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from esrbridge.embedded import as_role
 from services.competency.training.store import people as competency
 from services.confirmations import schema as confirmations
-from services.console import store as console
 from services.console.dead_letters import intake
+from services.console.dead_letters.history import list_actions
 from services.ingest import schema as ingest
 from services.outbound.store.schema import ACCOUNTS, COMPLETIONS, DELIVERIES
 from services.people import store as people
 from shared.accounting import Fate
+from shared.audit.schema import AUDIT
 from shared.db.engine import make_engine
 from shared.db.ledger import OutcomeLedger
 from shared.messaging.message import Message
@@ -139,8 +140,11 @@ async def test_ingest_offers_actions_on_a_held_file_and_records_the_operator(
         again.json()["detail"].endswith(f"cannot release file {name} because it is discarded"),
     ) == (409, True)
     async with rows("ingest") as connection:
-        (recorded,) = (await connection.execute(select(ingest.ACTIONS).where(ingest.ACTIONS.c.file == name))).all()
-    assert (recorded.who, recorded.action, recorded.why) == ("a.nother", "discard", "agreed with ESR")
+        recorded = await connection.execute(select(AUDIT).where(AUDIT.c.subject == name).order_by(AUDIT.c.id))
+    assert [(row.who, row.action, row.outcome, row.why) for row in recorded] == [
+        ("a.nother", "files: discard", "done", "agreed with ESR"),
+        ("a.nother", "files: release", "refused", "agreed with ESR"),
+    ]
 
 
 async def test_ingest_does_nothing_with_a_file_of_another_trust_or_without_a_reason(
@@ -411,7 +415,7 @@ async def test_console_edits_and_replays_once_and_records_who_and_why(serve: Ser
         assert late.status_code == 409
         assert "Canary" not in late.text
     async with rows("console") as connection:
-        actions = (await connection.execute(select(console.ACTIONS).where(console.ACTIONS.c.letter == "mend"))).all()
+        actions = await list_actions(connection, "991", letter="mend")
     assert [(row.action, row.who, row.why, row.columns) for row in actions] == [
         ("edit", "an-operator", "a test", ["last_name"]),
         ("replay", "an-operator", "a test", []),

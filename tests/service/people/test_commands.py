@@ -192,4 +192,4 @@ def test_record_of_another_trust_is_decided_only_under_an_agreement(tmp_path: Pa
     (link,) = run("links", tmp_path, "--trust", "992")
     assert (link["person_id"], link["other_person_id"], link["state"]) == ("N-V2", "N-V1", "active")
     export = json.dumps(run("file", tmp_path, "N-V2", "--trust", "992", "--why", "request 12"))
-    assert ("link started" in export, "asked her" in export) == (True, False)
+    assert ("links: started" in export, "asked her" in export) == (True, False)
