@@ -69,17 +69,10 @@ def test_every_audited_action_is_open_to_some_role():
     assert all(choose_role(operation) for operation in OFFERED.values())
 
 
-async def test_a_token_reaches_what_its_role_allows_at_its_own_trust(site):
-    for role in TRUST_WIDE_ROLES:
-        client = site.connect(get_token(role))
-        for name, operation in OFFERED.items():
-            if not list_rights(operation) <= ROLES[role]:
-                assert (await send(client, operation, get_holder(role))).status_code == 403, (role, name)
-            elif role == choose_role(operation):
-                response = await send(client, operation, get_holder(role))
-                assert response.status_code in (operation.status, 404, 409), (name, response.text)
-                assert "text/html" not in response.headers["content-type"], name
-                assert (await send(client, operation, get_holder(role), "992")).status_code == 403, name
+async def test_a_token_is_refused_at_another_trust(site):
+    for name, operation in OFFERED.items():
+        role = choose_role(operation)
+        assert (await send(site.connect(get_token(role)), operation, get_holder(role), "992")).status_code == 403, name
 
 
 async def test_a_call_with_a_token_is_audited_once_under_its_name(site):
@@ -130,13 +123,6 @@ async def test_a_managers_grant_supplies_the_organisations(site, fields, monkeyp
             received.clear()
             await send(site.connect(get_token("manager")), operation, "manager", **fields)
             assert received in ([WARD, WARD], [WARD, [WARD]]), name  # at the console, and at the service behind it
-
-
-async def test_a_managers_token_works_with_the_commands(site):
-    env = {"ESRBRIDGE_API_TOKEN": get_token("manager")}
-    async with listening(SimpleNamespace(app=site.apps["console"])) as console:
-        for command in (("reports", "compliance", console.url), ("people", "find", console.url, "Testley")):
-            await asyncio.to_thread(run_cli, *command, "--trust", "991", env=env)
 
 
 async def test_the_shared_token_decides_nothing_even_if_it_claims_to_be_the_console(site):

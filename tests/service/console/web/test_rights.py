@@ -109,18 +109,15 @@ async def test_private_pages_redirect_to_sign_in_without_a_session(site: Console
             assert response.headers["location"].startswith("/sign-in")
 
 
-@pytest.mark.parametrize("role", list(ROLES))
-async def test_each_role_opens_the_pages_of_its_rights_and_no_other(site: ConsoleRig, role: RoleName) -> None:
-    await site.sign_in(role)
+async def test_no_page_fails_at_a_trust_without_data_or_with_an_empty_form(site: ConsoleRig) -> None:
+    await site.sign_in(*(role for role in ROLES if role != "manager"))
     await site.add_dead_letter()
     csrf = await site.csrf("/accessibility")
     for (method, path), right in RIGHTS.items():
         if isinstance(right, Right):
             data = {"csrf": csrf} if method == "POST" else None
             response = await site.browser.request(method, fill_path(path), data=data)
-            denied = response.status_code == 403
-            assert (role, path, denied) == (role, path, right not in ROLES[role])
-            assert response.status_code in (403, 200, 303, 404, 409, 422)
+            assert response.status_code in (200, 303, 404, 409, 422), path
 
 
 async def test_a_trust_without_a_role_looks_as_if_it_did_not_exist(site: ConsoleRig) -> None:

@@ -37,11 +37,11 @@ async def reveal(context: PageRequest) -> Response:
     export = await _load_export(context, "person")
     if isinstance(export, Response):
         return export
-    subject_access.note_managers(export)
     if not why:
         return _render(
             context, 422, export=export, problem=("why", "Enter why you need this data, for example a request number")
         )
+    subject_access.note_managers(export)
     if form in MEDIA_TYPES:
         return create_download(export, form, context.trust, context.site.templates)
     return _render(context, export=export, shown=True)
