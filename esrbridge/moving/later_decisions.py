@@ -86,7 +86,8 @@ def _compile_actions(*, are_decisions: bool) -> re.Pattern[str]:
 
 _LATER_ENTRIES: Final = text("""
 SELECT at, who, action, outcome, why,
-    CASE WHEN history <> 'letters' THEN COALESCE(NULLIF(subject, ''), array_to_string(people[1:2], ' '))
+    CASE WHEN history <> 'letters' THEN
+            COALESCE(NULLIF(subject, ''), replace(array_to_string(people[1:2], ' '), '-', ''))
         WHEN subject = '' THEN 'failed records, plan ' || key ELSE 'failed record ' || subject END AS subject
 FROM settings.audit stored
 WHERE vpd = :vpd AND outcome IN ('done', 'no answer') AND (at > :since) IS NOT FALSE

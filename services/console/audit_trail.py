@@ -30,7 +30,7 @@ DOWNLOAD_PAGE_ROWS: Final = 1_000
 MAX_LISTED_PEOPLE: Final = 2
 """An entry about more people than a pair gives only their number."""
 
-_PERSON_HASH: Final = re.compile("[0-9a-f]{32}")
+PERSON_HASH: Final = re.compile("[0-9a-f]{32}")
 _SHOWN_COLUMNS: Final = (
     *(column for column in AUDIT.c if column.name not in ("people", "details")),
     AUDIT.c.people[1:MAX_LISTED_PEOPLE].label("first_people"),
@@ -74,7 +74,7 @@ class AuditFilter:
             conditions.append(AUDIT.c.action != self.except_action)
         if self.about:
             is_subject = AUDIT.c.subject == self.about
-            is_hash = _PERSON_HASH.fullmatch(self.about)
+            is_hash = PERSON_HASH.fullmatch(self.about)
             conditions.append(is_subject | AUDIT.c.people.contains([self.about]) if is_hash else is_subject)
         if self.hashes:
             conditions.append(AUDIT.c.people.overlap(list(self.hashes)))

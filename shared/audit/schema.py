@@ -2,10 +2,35 @@
 
 from typing import Final
 
-from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, LargeBinary, MetaData, Table, Text, text
+from sqlalchemy import (
+    BigInteger,
+    Column,
+    DateTime,
+    Dialect,
+    Identity,
+    Index,
+    LargeBinary,
+    MetaData,
+    Table,
+    Text,
+    TypeDecorator,
+    Uuid,
+    text,
+)
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 METADATA: Final = MetaData(schema="settings")
+
+
+class _Hash(TypeDecorator[str]):
+    """A hash of 32 hex digits. As a UUID it takes less than half the space, and a download has one for each person."""
+
+    impl = Uuid(as_uuid=False)
+    cache_ok = True
+
+    def process_result_value(self, value: str | None, dialect: Dialect) -> str | None:
+        return value and value.replace("-", "")
+
 
 AUDIT: Final = Table(
     "audit",
@@ -20,7 +45,7 @@ AUDIT: Final = Table(
     Column("outcome", Text, nullable=False, server_default="done"),
     Column("subject", Text, nullable=False, server_default=""),
     Column("why", Text, nullable=False, server_default=""),
-    Column("people", ARRAY(Text), nullable=False, server_default="{}", comment="keyed hashes"),
+    Column("people", ARRAY(_Hash()), nullable=False, server_default="{}", comment="keyed hashes"),
     Column("columns", ARRAY(Text), nullable=False, server_default="{}", comment="names, never values"),
     Column("before", JSONB, nullable=False, server_default="{}"),
     Column("after", JSONB, nullable=False, server_default="{}"),

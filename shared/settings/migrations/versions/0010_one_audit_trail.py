@@ -21,7 +21,7 @@ CREATE TABLE settings.audit (
     vpd text NOT NULL, id bigint GENERATED ALWAYS AS IDENTITY, at timestamptz NOT NULL, who text NOT NULL,
     display_name text NOT NULL DEFAULT '', credential text NOT NULL DEFAULT '', action text NOT NULL,
     outcome text NOT NULL DEFAULT 'done', subject text NOT NULL DEFAULT '', why text NOT NULL DEFAULT '',
-    people text[] NOT NULL DEFAULT '{}', columns text[] NOT NULL DEFAULT '{}',
+    people uuid[] NOT NULL DEFAULT '{}', columns text[] NOT NULL DEFAULT '{}',
     before jsonb NOT NULL DEFAULT '{}', after jsonb NOT NULL DEFAULT '{}',
     history text NOT NULL DEFAULT '', key text NOT NULL DEFAULT '', verb text NOT NULL DEFAULT '',
     decided_at timestamptz, details jsonb NOT NULL DEFAULT '{}', PRIMARY KEY (vpd, id));
@@ -37,7 +37,7 @@ CREATE TABLE settings.staff_keys (vpd text PRIMARY KEY, key bytea NOT NULL);
 CREATE TEMPORARY TABLE old (LIKE settings.audit INCLUDING DEFAULTS, source text NOT NULL,
     person_ids text[] NOT NULL DEFAULT '{}') ON COMMIT DROP;
 
-CREATE TEMPORARY TABLE hashes (vpd text, person_id text, hash text, PRIMARY KEY (vpd, person_id)) ON COMMIT DROP
+CREATE TEMPORARY TABLE hashes (vpd text, person_id text, hash uuid, PRIMARY KEY (vpd, person_id)) ON COMMIT DROP
 """
 
 # A service's entry was hidden if the console had its own for that request.
@@ -48,7 +48,8 @@ INSERT INTO old (source, id, vpd, at, who, display_name, credential, action, out
 SELECT 'trail', id, vpd, at, who, display_name, credential,
     left(deed, length(deed) - COALESCE(length(outcome) + 3, 0)), COALESCE(outcome, 'done'),
     CASE WHEN is_people THEN '' ELSE subject END,
-    CASE WHEN is_people THEN string_to_array(subject, ' ') ELSE '{}' END, array_remove(ARRAY["column"], ''), why
+    CAST(CASE WHEN is_people THEN string_to_array(subject, ' ') ELSE '{}' END AS uuid[]),
+    array_remove(ARRAY["column"], ''), why
 FROM console.deeds d,
     LATERAL (SELECT substring(deed FROM ' \((refused|no answer|failed)\)$') AS outcome,
         subject ~ '^[0-9a-f]{32}( [0-9a-f]{32})?$'
@@ -64,7 +65,8 @@ SELECT 'letters', id, vpd, at, who, display_name, credential, action, letter, wh
     ARRAY(SELECT jsonb_array_elements_text(columns)), before, after, 'letters', operation, action, at
 FROM console.actions;
 
-UPDATE old SET people = l.staff FROM console.dead_letters l WHERE (l.vpd, l.id) = (old.vpd, old.subject);
+UPDATE old SET people = CAST(l.staff AS uuid[]) FROM console.dead_letters l
+WHERE (l.vpd, l.id) = (old.vpd, old.subject);
 
 INSERT INTO old (source, id, vpd, at, who, credential, action, subject, why, after)
 SELECT 'files', id, vpd, at, who, credential,
@@ -261,5 +263,5 @@ def _hash_people(connection: sa.Connection) -> None:
 
 _ADD_KEY = sa.text("INSERT INTO settings.staff_keys VALUES (:vpd, :key) ON CONFLICT DO NOTHING")
 _ADD_HASHES = sa.text(
-    "INSERT INTO hashes SELECT :vpd, * FROM unnest(CAST(:person_ids AS text[]), CAST(:hashes AS text[]))"
+    "INSERT INTO hashes SELECT :vpd, * FROM unnest(CAST(:person_ids AS text[]), CAST(:hashes AS uuid[]))"
 )

@@ -10,7 +10,7 @@ from starlette.responses import RedirectResponse, Response, StreamingResponse
 from services.console import audit_trail
 from services.console.audit_trail import AuditCursor, AuditFilter
 from services.console.search_hashes import hash_person
-from services.console.web.context import Page, PageRequest
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import attachment_headers
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import load_person_hasher
@@ -112,6 +112,8 @@ async def _list_hashes(context: PageRequest, person_hash: str) -> list[str]:
     """Return the hashes of all a person's numbers. Someone who was erased has only the one."""
     if not person_hash:
         return []
+    if not audit_trail.PERSON_HASH.fullmatch(person_hash):
+        raise PageError(404, "This address names nobody. Use Find by person.")
     person = await find_linked_person(context, person_hash)
     get_scope().responses.clear()  # the trail holds none of their data
     if person is None:
