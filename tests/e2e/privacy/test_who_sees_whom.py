@@ -96,7 +96,7 @@ def check_exchanges(rules, exchanges, trail):
 
 
 def check_rights(exchanges):
-    """A role is refused exactly those of its trust's routes and pages whose right it lacks. A manager may be refused more."""
+    """A role is refused exactly the routes and pages whose right it lacks. A manager may be refused more."""
     served = {(exchange.call.name, exchange.role) for exchange in exchanges if exchange.answer.status != 403}
     problems = []
     for name, declaration in (ROUTES | PAGES).items():
