@@ -19,10 +19,11 @@ if TYPE_CHECKING:  # imports every service
     from esrbridge.embedded import Bridge
 
 
-def create_local_client(source: Bridge | Tables, who: str = "") -> ServiceClient:
+def create_local_client(source: Bridge | Tables, who: str = "", *, is_service: bool = False) -> ServiceClient:
     """Create a client for an open bridge or a folder's tables.
 
-    Services are built lazily on first use.
+    Services are built lazily on first use. ``is_service`` is for the console's pages and notifications, which record
+    what they show themselves.
     """
 
     @cache
@@ -34,7 +35,7 @@ def create_local_client(source: Bridge | Tables, who: str = "") -> ServiceClient
             component = add_reveal_routes(component, source.readers[name], source.config)
         return connect_in_process(component, source.readers[name], source.config.trusts)
 
-    return ServiceClient(connect, who)
+    return ServiceClient(connect, who, relay_key="" if is_service else None)
 
 
 def _build_service(tables: Tables, name: str, peers: Connect) -> Component:

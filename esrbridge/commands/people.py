@@ -91,6 +91,7 @@ def file(
     if output is not None:
         with exit_on_error(), create_private_file(output) as export:
             export.write(content)
+        typer.echo(f"Wrote {output}.", err=True)
     elif asked is None and is_terminal():
         print_result(json.loads(content), (Details(), "To save this, add --output FILE.html."), as_json=False)
     else:

@@ -41,7 +41,7 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
 
     async def work(bridge: Bridge) -> dict[str, Any]:
         await scenario.run(bridge)
-        client, operation = create_local_client(bridge), starters.GET_STARTERS.at(VPD)
+        client, operation = create_local_client(bridge, "demo"), starters.GET_STARTERS.at(VPD)
         await import_earlier_months(client, VPD, scenario.clock.today(), seed)
         periods = [await client.call(operation, first=first, last=last, limit=0) for first, last in STARTER_PERIODS]
         return await collect_report(bridge) | {"starters": periods}

@@ -42,7 +42,7 @@ def is_demo(folder: Path) -> bool:
 
 def create_console_app(bridge: Bridge, clock: Clock, sign_in: SignIn, faults: SettingsErrors = dict) -> ASGIApp:
     """Create the console web application for an embedded bridge."""
-    work, client = bridge.components["console"].work, create_local_client(bridge)
+    work, client = bridge.components["console"].work, create_local_client(bridge, is_service=True)
     return build_folder_pages(
         bridge.config,
         work,

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final, Literal, get_args
 
-Outcome = Literal["done", "nothing found", "refused", "no answer", "failed"]
+Outcome = Literal["done", "nothing found", "choice offered", "refused", "no answer", "failed"]
 
 HistoryName = Literal["letters", "mappings", "requirements", "restriction", "records", "decisions", "settings"]
 

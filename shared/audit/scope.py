@@ -83,7 +83,8 @@ class AuditScope:
         if not (person_ids or hashes or shows_strangers):
             return None
         view = (reveals[0].reveal if reveals else None) or Entry(vpd=self.vpd, who=self.who, action=self.view)
-        outcome = "done" if shown or shows_strangers else outcome
+        if (shown or shows_strangers) and outcome != "choice offered":
+            outcome = "done"
         return replace(view, outcome=outcome, person_ids=person_ids, hashes=hashes)
 
 
@@ -112,7 +113,7 @@ def describe_call(operation: AnyOperation, values: Mapping[str, object], vpd: st
         return None
     texts = defaultdict(str, {name: str(value) for name, value in values.items() if value is not None})
     action, subject = audit.action.format_map(texts), audit.subject.format_map(texts)
-    return Entry(vpd=vpd, who=who, action=action, subject=subject, why=texts["why"])
+    return Entry(vpd=vpd, who=who, action=action, subject=subject, why="" if audit.has_checked_reason else texts["why"])
 
 
 def declare_view(action: str, subject: str = "", *, why: str = "", columns: Collection[str] = ()) -> None:

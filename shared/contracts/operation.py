@@ -36,6 +36,8 @@ class Audit:
     """The name of a flag that exposes personal data. If given, only requests with that flag set are audited."""
     is_view: bool = False
     """Whether a POST only reads."""
+    has_checked_reason: bool = False
+    """Whether the handler checks the reason and records it. A refusal then leaves it out, as it may be the cause."""
 
     def applies_to(self, values: Mapping[str, Any]) -> bool:
         """Whether a request with these parameters is audited."""

@@ -6,13 +6,19 @@ from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.audit.entry import Entry
+from shared.audit.trail import record
 from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.staff.erasure import SET_LEAVERS_ACTION
 from shared.db import locks
 from shared.errors import DecisionError
 from shared.settings.live_trusts import request_reload
 from shared.settings.schema import LEAVER_PERIODS
 
 Config = TypeVar("Config", bound=BridgeConfig)
+
+_SETTING: Final = "retention.leavers_days"
+_KEPT: Final = "kept"
 
 
 async def apply_to(connection: AsyncConnection, config: Config) -> Config:
@@ -38,11 +44,17 @@ async def is_answered(connection: AsyncConnection, trust: TrustConfig) -> bool:
     return trust.retention.has_leavers_answer or await _is_stored(connection, trust.vpd)
 
 
-async def save(connection: AsyncConnection, trust: TrustConfig, days: int | None) -> None:
+async def save(connection: AsyncConnection, trust: TrustConfig, days: int | None, who: str, why: str) -> None:
     """Store a period, or with None that leavers are kept. Raises DecisionError if the trust's files decide."""
     await locks.lock_for_transaction(connection, locks.SETTINGS)
     if trust.retention.has_leavers_answer and not await _is_stored(connection, trust.vpd):
         raise DecisionError("the trust's settings say how long leavers are kept. Change 'retention' there")
+    stored = (await connection.execute(select(LEAVER_PERIODS.c.days).where(LEAVER_PERIODS.c.vpd == trust.vpd))).first()
+    before = {_SETTING: stored.days or _KEPT} if stored else {}
+    entry = Entry(
+        vpd=trust.vpd, who=who, action=SET_LEAVERS_ACTION, why=why, before=before, after={_SETTING: days or _KEPT}
+    )
+    await record(connection, entry)
     row = insert(LEAVER_PERIODS).values(vpd=trust.vpd, days=days)
     await connection.execute(row.on_conflict_do_update(constraint=LEAVER_PERIODS.primary_key, set_={"days": days}))
     await request_reload(connection, trust.vpd)

@@ -10,7 +10,7 @@ from esrbridge import compaction
 from esrbridge.folder import STATE
 from esrbridge.folder_database import get_url
 from shared.contracts.staff import erasure
-from tests.e2e.test_erasure import IDENTITY, MANAGER, MERGED, RECORDS_OF_ALL, VPD, Trust
+from tests.e2e.erasure_story import IDENTITY, MANAGER, MERGED, RECORDS_OF_ALL, VPD, Trust
 from tests.e2e.trusts import open_folder, write_settings
 
 VALUES = [IDENTITY[name] for name in ("first_name", "last_name", "office_email", "ni_number")]

@@ -7,7 +7,7 @@ from zipfile import ZipFile
 import pytest
 
 from tests.e2e import feed, story
-from tests.e2e.test_erasure import IDENTITY, LEFT, MANAGER, STAYS, VOLUNTEER, VPD
+from tests.e2e.erasure_story import IDENTITY, LEFT, MANAGER, STAYS, VOLUNTEER, VPD
 from tests.e2e.trusts import write_settings
 from tests.support.cli import run_cli
 

@@ -18,7 +18,7 @@ from shared.contracts.staff.lookup import PERSON_PARAMETERS, TakesPerson
 from shared.contracts.training import competency
 from shared.network.service_client import RefusedError
 from tests.e2e import feed, story
-from tests.e2e.test_erasure import LEFT, REASON, VPD, Trust, achievement
+from tests.e2e.erasure_story import LEFT, REASON, VPD, Trust, achievement
 from tests.e2e.trusts import open_folder, write_settings
 from tests.service.console.guarded_bridge import SHARED, WARD, get_holder, get_token, open_guarded_bridge, send
 from tests.support.cli import run_cli

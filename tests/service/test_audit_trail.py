@@ -22,7 +22,7 @@ from shared.common.credentials import FOLDER, use_credential
 from shared.contracts.administration import common, console
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts
-from shared.contracts.staff import people
+from shared.contracts.staff import erasure, people
 from shared.network.service_client import ServiceError
 from tests.e2e import feed
 from tests.service.console.web.rig import NOON
@@ -145,6 +145,38 @@ async def test_the_action_filter_matches_part_of_the_name_that_the_page_shows(tm
         assert await list_actions("%") == []
 
 
+def load_staff(folder):
+    inbox, day = folder / "991" / "from-esr", NOON.date()
+    inbox.mkdir(parents=True)
+    staff = feed.staff([1000001, 1000002, 1000003])
+    (inbox / feed.name("991", day, 1, full=True)).write_bytes(feed.feed("991", day, 1, staff, full=True))
+
+
+@pytest.mark.usefixtures("reused_database")
+async def test_a_folders_console_records_each_page_once_and_none_of_its_own_calls(tmp_path):
+    load_staff(tmp_path)
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
+        await bridge.until_idle()
+        csrf = {"csrf": re.search(r'name="csrf" value="([^"]+)"', (await browser.get("/trusts/991/audit")).text)[1]}
+        for path, form in (
+            ("person", {"number": "1000001"}),
+            ("person/file", {"person": "1000001"}),
+            ("person/file", {"person": "404", "why": "request 1"}),
+            ("person/file", {"person": "1000001", "why": "request 2"}),
+        ):
+            await browser.post(f"/trusts/991/{path}", data=form | csrf)
+        client = create_local_client(bridge)
+        with pytest.raises(ServiceError):
+            await client.call(erasure.ERASE_PERSON.at("991"), person_id="1000001", who="anna", why="for 1000001")
+        assert await download_trail(browser, "deed", "why") == [
+            ("looked up a person", ""),
+            ("revealed a person's file (refused)", ""),
+            ("revealed a person's file (nothing found)", "request 1"),
+            ("revealed a person's file", "request 2"),
+            ("people: erase (refused)", ""),
+        ]
+
+
 def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_path):
     (tmp_path / "bridge.yaml").write_text(
         format_settings({"trusts": [{"vpd": "991"}, {"vpd": "992"}]}), encoding="utf-8"
@@ -157,13 +189,8 @@ def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_
         return [entry["action"] for entry in json.loads(run("--json", *options).stdout)["entries"]]
 
     with reuse_database(tmp_path):
-        inbox = tmp_path / "991" / "from-esr"
-        inbox.mkdir(parents=True)
-        day = NOON.date()
-        (inbox / feed.name("991", day, 1, full=True)).write_bytes(
-            feed.feed("991", day, 1, feed.staff([1000001, 1000002, 1000003]), full=True)
-        )
-        run_cli("once", tmp_path, "--now", f"{day}T12:00", code=0)
+        load_staff(tmp_path)
+        run_cli("once", tmp_path, "--now", f"{NOON.date()}T12:00", code=0)
         run_cli("people", "undo", tmp_path, "1000001", "1000002", "--trust", "991", "--why", "one\ntwo", code=2)
         run_cli("files", "request", tmp_path, "--trust", "992", "--why", "another trust's reason")
         run_cli("files", "request", tmp_path, "--trust", "991", "--why", "ticket 7")

@@ -43,7 +43,7 @@ _LETTER_TEXT: Final = (
     Each("Error {code}[ in {column}]: {text}[. {advice}]", of="faults"),
 )
 _EDITS_TEXT: Final = Each(
-    "{number}. {at}, {who}: {why}",
+    "{number}. {at}, {who}[: {why}]",
     Each("  {column}: '{before}' -> '{after}'", of="changes"),
     empty="The record has not been edited.",
 )

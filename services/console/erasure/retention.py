@@ -126,7 +126,7 @@ class Retention:
         if not answer.is_given:
             raise DecisionError("give --leavers-days or --keep-leavers")
         async with self._work.engine.begin() as connection:
-            await leaver_periods.save(connection, trust, answer.leavers_days)
+            await leaver_periods.save(connection, trust, answer.leavers_days, answer.who, answer.why)
 
     def _get_settings(self, vpd: str) -> RetentionSettings:
         trust = self._config.trust(vpd)

@@ -78,6 +78,7 @@ async def look_up(context: PageRequest, text: str, *, service: str = "console", 
 
 
 def _render_choice(context: PageRequest, field: str, choice: Choice) -> Response:
+    note_outcome("choice offered")
     note_people(candidate.person_id for candidate in choice.candidates)
     return context.page(
         "people/choice.html",

@@ -195,7 +195,7 @@ async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: LeaversAn
         if missing:
             raise DecisionError(f"apply the {missing[0]} stage for everyone first")
         if reason.is_given:
-            await leaver_periods.save(connection, trust, reason.leavers_days)
+            await leaver_periods.save(connection, trust, reason.leavers_days, reason.who, reason.why)
         await live_trusts.set_start(connection, vpd, now)
         # The LMS assigns training to new accounts some time after the accounts stage has created them.
         uow.emit(LinksChanged(vpd=vpd, cause=NO_CAUSE), uuid4().hex)

@@ -252,6 +252,11 @@ RUN_STEP_EVERYWHERE: Final = Operation(
 GET_CALLER: Final = Operation("console", "GET", f"{TRUST}/caller", NoParameters, TokenHolder, right=Right.SEE)
 
 
+def _describe_change(change: Mapping[str, Any]) -> str:
+    before, after = ("empty" if change[side] in (None, "") else change[side] for side in ("before", "after"))
+    return f"{change['name']}: {before} -> {after}"
+
+
 def _describe_entry(entry: Mapping[str, Any]) -> list[str]:
     credential = entry["credential"] + (", self-declared" if entry["self_declared"] else "")
     parts = (
@@ -263,7 +268,7 @@ def _describe_entry(entry: Mapping[str, Any]) -> list[str]:
         entry["about"],
         f"{entry['people']:,} people" if entry["people"] > 1 else "",
         f"plan {entry['plan']}" if entry["plan"] else "",
-        *(f"{change['name']}: {change['before']} -> {change['after']}" for change in entry["changed"]),
+        *map(_describe_change, entry["changed"]),
         f'"{entry["why"]}"' if entry["why"] else "",
     )
     return ["  ".join(filter(None, parts))]

@@ -9,6 +9,7 @@ from shared.contracts.base import TRUST, Attributed, Limit, NoParameters, Reason
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, DeadLetterState
 from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import NO_PERSON, PersonOrEmpty
 
@@ -170,7 +171,7 @@ class LetterEdit(ResponseModel):
     number: int
     at: Timestamp
     who: str
-    why: str
+    why: Annotated[str, PERSONAL] = ""
     changes: list[ColumnChange]
 
 

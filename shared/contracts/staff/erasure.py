@@ -25,6 +25,7 @@ from shared.contracts.staff.lookup import Person, PersonNumbers
 
 MAX_PEOPLE: Final = 200
 """People in one request to a service."""
+SET_LEAVERS_ACTION: Final = "retention: set the period for leavers"
 ERASE_ACTION: Final = "people: erase"
 FORCED_ERASE_ACTION: Final = "people: erase by force"
 NOTICE_DAYS: Final = 30
@@ -238,7 +239,7 @@ ERASE_PERSON: Final = Operation(
     f"{TRUST}/erasure",
     EraseRequest,
     ErasureReport,
-    Audit(ERASE_ACTION),
+    Audit(ERASE_ACTION, has_checked_reason=True),
     right=Right.ERASE,
 )
 READMIT_PERSON: Final = Operation(
@@ -260,7 +261,7 @@ SET_LEAVERS_PERIOD: Final = Operation(
     f"{TRUST}/retention/leavers",
     LeaversAnswer,
     LeaversPeriod,
-    Audit("retention: set the period for leavers", "{leavers_days}"),
+    Audit(SET_LEAVERS_ACTION),
     right=Right.ERASE,
 )
 

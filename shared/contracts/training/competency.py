@@ -7,7 +7,7 @@ from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, DayOrEmpty, NoParameters, RequestModel, ResponseModel, SampleLimit
 from shared.contracts.command import Argument, Command, Each, Option, Table
-from shared.contracts.operation import Operation
+from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import PERSON_HELP
@@ -89,6 +89,7 @@ LIST_DECISIONS: Final = Operation(
     f"{TRUST}/people/{{person_id}}/decisions",
     NoParameters,
     list[TrainingDecision],
+    Audit("viewed how a person's training was treated"),
     right=Right.PERSON,
 )
 GET_COMPARISON: Final = Operation("competency", "GET", f"{TRUST}/comparison", SampleQuery, Comparison, right=Right.SEE)

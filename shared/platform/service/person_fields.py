@@ -4,11 +4,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iter
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any, Final, TypeVar, assert_never
 
 from fastapi import HTTPException, Request
 
-from shared.audit.scope import note_people
+from shared.audit.scope import note_outcome, note_people
 from shared.common.credentials import FOLDER, SHARED_TOKEN, get_credential
 from shared.common.person_numbers import PersonId, read_person_id, refer_to
 from shared.contracts.base import RequestModel
@@ -124,6 +125,8 @@ class PersonResolver:
         """Add the people to the request's audit entry. Raises HTTPException if a text did not mean one person."""
         note_people(self._person_ids)
         if self._refusal:
+            if self._refusal.status_code == HTTPStatus.CONFLICT:
+                note_outcome("choice offered")
             raise self._refusal
 
     async def _find(self, scope: _Scope, text: str) -> Answer:

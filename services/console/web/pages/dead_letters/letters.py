@@ -299,6 +299,7 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         explanation=explanation,
         owner=owner,
         shows_values=shows_values,
+        shows_reasons=context.may(Right.REVEAL) or context.may(Right.AUDIT),  # they are often about the person
         edits=edits,
         history=await _load_history(context, row.id),
         **variables,

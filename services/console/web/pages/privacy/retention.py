@@ -50,7 +50,9 @@ async def save(context: PageRequest) -> Response:
     begin_own_action(context, contract.SET_LEAVERS_PERIOD.at(context.vpd), **answer)
     try:
         async with context.site.work.engine.begin() as connection:
-            await leaver_periods.save(connection, context.trust, answer["leavers_days"])
+            await leaver_periods.save(
+                connection, context.trust, answer["leavers_days"], context.caller.who, form_reason(context)
+            )
     except DecisionError as error:
         return await show(context, 409, (NO_ANSWER[0], error.sentence))
     return RedirectResponse(context.path("retention", done="saved"), 303)
