@@ -12,8 +12,8 @@ def test_decisions_are_read_as_people_and_spreadsheets_write_them():
     text = "Matches\n\ndecision;person id;Note;LMS-ID\n Link ;9000001.0;;17.0\n;9000001;;18\nNEW;2;;4\nnew;2;;5\n"
     decisions = read_decisions(text.encode("utf-16"))
     assert [(item.person_id, item.decision, item.lms_id) for item in decisions] == [
-        ("9000001", "link", "17"),
-        ("2", "new", ""),
+        ("id:9000001", "link", "17"),
+        ("id:2", "new", ""),
     ]
 
 
