@@ -47,7 +47,7 @@ class Entry:
     """What it was done to, unless that is its people."""
     why: str = ""
     person_ids: Collection[str] = ()
-    """The people whom it concerns. They are stored as keyed hashes."""
+    """The people whom it concerns, those who were asked for first. They are stored as keyed hashes."""
     hashes: Collection[str] = ()
     """Those of its people who are known only by a hash, as in a failed record."""
     columns: Collection[str] = ()

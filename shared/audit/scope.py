@@ -68,14 +68,15 @@ class AuditScope:
         return [*self.unanswered, entry] if entry else self.unanswered
 
     def _build_entry(self, outcome: Outcome, shown: Collection[str]) -> Entry | None:
-        person_ids = self.person_ids.union(shown)
+        person_ids = [*sorted(self.person_ids), *sorted(set(shown) - self.person_ids)]
         if self.declared and not (self.recorded and outcome == "done"):
             if outcome == "nothing found" and self.is_action:
                 outcome = "refused"
             return replace(self.declared, outcome=outcome, person_ids=person_ids, hashes=self.hashes)
         if self.is_action and not shown:
             return None
-        person_ids = person_ids.difference(*(entry.person_ids for entry in self.recorded))
+        covered = {person_id for entry in self.recorded for person_id in entry.person_ids}
+        person_ids = [person_id for person_id in person_ids if person_id not in covered]
         hashes = self.hashes.difference(*(entry.hashes for entry in self.recorded))
         reveals = [fetched for fetched in self.responses if fetched.reveal and not is_empty(fetched.response)]
         # Such as LMS accounts that belong to nobody yet.

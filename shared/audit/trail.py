@@ -38,7 +38,7 @@ def in_history(vpd: str, history: HistoryName) -> ColumnElement[bool]:
 
 
 def _build_row(entry: Entry, key: bytes) -> dict[str, Any]:
-    people = {hash_person_id(key, entry.vpd, person_id) for person_id in entry.person_ids if person_id}
+    people = [hash_person_id(key, entry.vpd, person_id) for person_id in entry.person_ids if person_id]
     filing = entry.filing
     return {
         "vpd": entry.vpd,
@@ -50,7 +50,7 @@ def _build_row(entry: Entry, key: bytes) -> dict[str, Any]:
         "outcome": entry.outcome,
         "subject": _clean(entry.subject),
         "why": _clean(entry.why, MAX_REASON_LENGTH),
-        "people": sorted(people.union(entry.hashes)),
+        "people": list(dict.fromkeys((*people, *entry.hashes))),
         "columns": [_clean(column) for column in entry.columns],
         "before": entry.before,
         "after": entry.after,

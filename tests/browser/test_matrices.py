@@ -76,5 +76,5 @@ def test_manager_sees_only_their_organisations_on_every_page_and_download(hospit
         body = hospital.run(site.browser.get(f"{PAGE}{path}?by=organisation&status=lacking&within=oak")).text
         assert (path, "Ash" in body, any(ward in body for ward in ("Elm", "Oak", "Stray"))) == (path, True, False)
     assert [action for _, _, action, _, _ in hospital.run(site.audit_events())][1:] == [
-        "revealed names of compliance", "downloaded names of compliance",
+        "revealed names in a compliance list", "downloaded names in a compliance list",
     ] * 2  # fmt: skip

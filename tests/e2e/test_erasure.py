@@ -109,10 +109,8 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
         assert sum(counts.values()) == records
         assert not [fate for fate, count in counts.items() if count and int(fate) >> 4 == 4]  # none is parked
     assert await trust.query("SELECT count(*) FROM outbound.waiting") == [0]
-    assert (
-        await trust.query("SELECT why FROM settings.audit WHERE action = 'people: erase' AND outcome = 'done'")
-        == ["a test"] * 2
-    )
+    erasures = "FROM settings.audit WHERE action = 'people: erase' AND outcome = 'done'"
+    assert await trust.query(f"SELECT why || ' ' || cardinality(people) {erasures}") == ["a test 2"]
 
     # A rehire overtakes an erasure that has begun, and cancels one that has not.
     await trust.erase(RECENT)

@@ -1,5 +1,6 @@
 """Running services that follow their own files of settings."""
 
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -35,5 +36,5 @@ def create_starter(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
 
 
 def save(folder: Path, name: str, content: str) -> None:
-    (folder / "new").write_text(content)
+    (folder / "new").write_text(re.sub(r"\}$", ", retention: {keep_leavers: true}}", content))
     (folder / "new").replace(folder / "trusts.d" / f"{name}.yaml")

@@ -43,6 +43,7 @@ STOP_STATES = {
     "person: erased since a restored backup, and not erased again yet": "erasure-record",
     "person: in a record of erasures that is damaged or foreign": "erasure-record",
     "person: back after their erasure, without their history": "full-file-needed",
+    "person: a leaver of a live trust that has not said how long leavers are kept": "retention-unset",
     "account: waiting for a day": "accounts-missing",  # retried meanwhile
     "account: a change or its training pending for a day": "changes-overdue",  # whatever the cause; retried meanwhile
     "account: LMS unavailable or misconfigured": "lms-waits",  # after an hour, if it is unavailable; retried meanwhile

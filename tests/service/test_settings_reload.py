@@ -93,7 +93,7 @@ async def test_invalid_trust_keeps_its_previous_settings_and_is_reported(
     assert 'esrbridge_settings_faults{vpd="991"} 1.0' in (await service.anonymous.get("/metrics")).text
     async with admin.connect() as connection:
         (errors,) = await connection.scalars(text("SELECT faults FROM settings.faults"))
-    assert errors == [f'{tmp_path / "bridge.yaml"}:6: trusts.0.colour: Unknown setting "colour". Remove it.']
+    assert errors == [f'{tmp_path / "bridge.yaml"}:8: trusts.0.colour: Unknown setting "colour". Remove it.']
 
     write_settings(tmp_path, {"vpd": "991", "name": "Second"}, {"vpd": "992"}, {"vpd": "993"})
     await eventually(lambda: has_valid_settings(service))

@@ -321,6 +321,7 @@ TESTED_WITH_SERVICES = {
     "person: erased since a restored backup, and not erased again yet": "tests/acceptance/test_erasure_restored.py",
     "person: in a record of erasures that is damaged or foreign": "tests/acceptance/test_erasure_restored.py",
     "person: back after their erasure, without their history": "tests/acceptance/test_erasure.py",
+    "person: a leaver of a live trust that has not said how long leavers are kept": "tests/e2e/commands/test_plan.py",
     "account: among many announced leavers": "tests/service/outbound/accounts/test_announced_leavers.py",
     "account: to be suspended on a coming day that would be held": "tests/service/outbound/accounts/test_upcoming.py",
     "training: mapped to a certification that the LMS lacks": "tests/acceptance/moodle/test_health.py",

@@ -43,7 +43,8 @@ async def list_missing_shared_grants(
 ) -> list[str]:
     """Return the statements that give the services read and write access to a shared schema.
 
-    Their readers may read only the tables that have row-level security.
+    Their readers may read only the tables that have row-level security, whose policy shows every trust to a role that
+    may write, and one trust to the others.
     """
     names = {"roles": list(map(roles.login, services)), "readers": list(map(roles.reader, services))}
     return list(await connection.scalars(_SHARED, {"schema": schema} | names))
@@ -101,6 +102,11 @@ _SHARED: Final = text("""
 SELECT format('GRANT USAGE ON SCHEMA %I TO %I', CAST(:schema AS text), r.rolname) FROM pg_roles r
 WHERE r.rolname = ANY(CAST(:roles AS text[]) || CAST(:readers AS text[]))
     AND NOT has_schema_privilege(r.oid, CAST(:schema AS text), 'USAGE')
+UNION ALL
+SELECT format($$CREATE POLICY one_trust ON %s USING ((SELECT has_table_privilege(%L, 'INSERT'))
+    OR vpd = current_setting('esrbridge.vpd', true))$$, CAST(c.oid AS regclass), CAST(c.oid AS regclass))
+FROM pg_class c WHERE c.relnamespace = to_regnamespace(:schema) AND c.relrowsecurity
+    AND NOT EXISTS (SELECT FROM pg_policy p WHERE p.polrelid = c.oid)
 UNION ALL
 SELECT format('GRANT SELECT ON %s TO %I', CAST(c.oid AS regclass), r.rolname) FROM pg_class c, pg_roles r
 WHERE c.relnamespace = to_regnamespace(:schema) AND c.relrowsecurity

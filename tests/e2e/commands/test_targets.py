@@ -49,7 +49,7 @@ def test_reveals_and_actions_are_audited_with_the_login_name(folder, monkeypatch
     run_cli("files", "request", folder, "--why", "a check", code=0)
     assert read_audit(folder) == [
         (action, "sam", "folder") for action in ("files: request", "revealed", "revealed a person")
-    ]
+    ] + [("settings: first read", "bridge.yaml", "")]
 
 
 def test_a_read_needs_none_of_the_consoles_secrets(folder):

@@ -63,8 +63,9 @@ def withdrawn(revision: int = 2) -> Any:
 
 async def ledger_page(rig: ConfirmationsRig, after: str = "", limit: int = 50, **filters: str) -> dict[str, Any]:
     trust = build_trust_config({"vpd": VPD})
+    values = {name: [value] for name, value in filters.items()}
     result: dict[str, Any] = await rig.read(
-        lambda connection: load_ledger(connection, VPD, filters, trust, after, limit)
+        lambda connection: load_ledger(connection, VPD, values, trust, after, limit)
     )
     return result.to_json()
 

@@ -171,7 +171,7 @@ DROP TABLE console.deeds, console.actions, console.staff_keys, ingest.actions, p
 DROP FUNCTION console.deeds_stay()
 """
 
-# A service's own role may write, and sees every trust. Its reader may not, and sees one.
+# The policies come with the grants, because a restore leaves both out.
 _PROTECT = """
 CREATE INDEX audit_by_time ON settings.audit (vpd, at, id);
 
@@ -204,14 +204,7 @@ CREATE TRIGGER keep_audit BEFORE UPDATE OR DELETE ON settings.audit
 
 ALTER TABLE settings.audit ENABLE ROW LEVEL SECURITY;
 
-ALTER TABLE settings.staff_keys ENABLE ROW LEVEL SECURITY;
-
-CREATE POLICY one_trust ON settings.audit
-    USING ((SELECT has_table_privilege('settings.audit', 'INSERT')) OR vpd = current_setting('esrbridge.vpd', true));
-
-CREATE POLICY one_trust ON settings.staff_keys
-    USING ((SELECT has_table_privilege('settings.staff_keys', 'INSERT'))
-        OR vpd = current_setting('esrbridge.vpd', true))
+ALTER TABLE settings.staff_keys ENABLE ROW LEVEL SECURITY
 """
 
 

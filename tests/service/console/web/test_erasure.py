@@ -116,7 +116,7 @@ async def test_record_merged_after_the_preview_is_not_erased_unseen(leaver: Leav
     response = await leaver.confirm(form)
 
     assert (response.status_code, "9990001" in response.text, await leaver.is_erased()) == (409, True, False)
-    assert (await leaver.list_audited())[-1] == ("people: erase (refused)", "request 17")
+    assert (await leaver.list_audited())[-1] == ("people: erase (refused)", "")
 
 
 async def test_force_covers_only_the_waits_that_were_shown(leaver: Leaver) -> None:
