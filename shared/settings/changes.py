@@ -15,7 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.audit.entry import Entry, Filing
 from shared.audit.hashes import get_or_create_staff_key
-from shared.audit.schema import AUDIT
+from shared.audit.schema import AUDIT, STAFF_KEYS
 from shared.audit.trail import in_history, record
 from shared.common.json_types import Json
 from shared.config import TrustConfig
@@ -36,11 +36,12 @@ async def record_changes(connection: AsyncConnection, parts: Mapping[str, Mappin
         if vpd == CONSOLE:
             continue
         last = select(AUDIT.c.details).where(in_history(vpd, "settings")).order_by(AUDIT.c.id.desc()).limit(1)
-        old = await connection.scalar(last) or {}
+        stored_key = select(STAFF_KEYS.c.key).where(STAFF_KEYS.c.vpd == vpd)
+        old, key = (await connection.execute(select(last.scalar_subquery(), stored_key.scalar_subquery()))).one()
         if part is None:
             entry = _build_entry(vpd, "removed", {}, {}, {}) if old else None
         else:
-            entry = _compare(vpd, old, part, console, await get_or_create_staff_key(connection, vpd))
+            entry = _compare(vpd, old or {}, part, console, key or await get_or_create_staff_key(connection, vpd))
         if entry:
             await record(connection, entry)
 

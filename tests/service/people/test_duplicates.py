@@ -20,6 +20,7 @@ from tests.service.people.rig import (
     people_rigs,
     person,
 )
+from tests.support.audit import read_entries
 from tests.support.features import find_issues
 from tests.support.people.duplicates import WHO, same_person
 from tests.support.trust_settings import build_trust_config
@@ -208,9 +209,9 @@ async def test_undo_reopens_the_pair_and_decisions_are_audited(rig: PeopleRig) -
     await rig.commands.decide_duplicate(VPD, "1", "2", "undo", "kim", "they are twins")
     assert (await duplicate_pairs(rig))[0][3] == "open"
     assert {(await rig.person(person_id)).same_as for person_id in ("1", "2")} == {""}
-    assert await rig.rows("actions", "id, action, subject, who, why") == [
-        (1, "same", "1 2", "sam", "checked the papers"),
-        (2, "undo", "1 2", "kim", "they are twins"),
+    assert [(row.verb, row.key, row.who, row.why) for row in await read_entries(rig.work.engine)] == [
+        ("same", "1 2", "sam", "checked the papers"),
+        ("undo", "1 2", "kim", "they are twins"),
     ]
 
 
@@ -226,7 +227,7 @@ async def test_invalid_decision_is_rejected_and_changes_nothing(
     with pytest.raises(DecisionError):
         await rig.commands.decide_duplicate(VPD, one, other, decision, "sam", why)  # type: ignore[arg-type]
     assert await rig.snapshot() == before
-    assert await rig.rows("actions", "id") == []
+    assert await read_entries(rig.work.engine) == []
 
 
 @pytest.mark.parametrize(

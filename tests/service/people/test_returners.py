@@ -3,6 +3,7 @@
 import pytest
 
 from tests.service.people.rig import VPD, application, non_staff_record, people_rigs, person
+from tests.support.audit import read_entries
 from tests.support.people.duplicates import WHO
 
 NAMES = {"first_name": "Paula", "last_name": "Testley", "date_of_birth": "1990-01-15"}
@@ -71,7 +72,9 @@ async def test_second_return_is_audited_and_its_undo_lasts(rig):
     await rig.process(leaver(), record("2"))
     await rig.process(leaver("2"), record("3"))
     assert [(await rig.person(key)).same_as for key in "123"] == ["3", "3", ""]
-    assert {("1 2", "ESR Bridge"), ("1 3", "ESR Bridge")} <= set(await rig.rows("actions", "subject, who"))
+    assert {("1 2", "ESR Bridge"), ("1 3", "ESR Bridge")} <= {
+        (row.key, row.who) for row in await read_entries(rig.work.engine)
+    }
 
     await rig.commands.decide_duplicate(VPD, "1", "3", "undo", **WHO)
     await rig.process(record("3", title="Dr"))

@@ -19,6 +19,7 @@ from shared.db.facts import FactStore
 from shared.errors import DecisionError
 from shared.events import PersonEvent, RecordLink
 from tests.service.people.rig import PeopleRig, RawRecord, deletion, non_staff_record, people_rigs, person
+from tests.support.audit import read_entries
 from tests.support.features import find_issues
 from tests.support.people.duplicates import WHO, same_person
 from tests.support.trust_settings import build_bridge_config
@@ -207,9 +208,9 @@ async def test_links_follow_the_agreement_and_each_change_is_recorded_in_both_tr
         assert cross_links(rig) == both(state)
     await decide(rig, "different")
     changes = ["link started", "link ended", "link started", "link removed"]
-    actions = await rig.rows("actions", "id, vpd, action")
+    entries = await read_entries(rig.work.engine)
     for vpd in (OURS, THEIRS):
-        assert [action for _, trust, action in actions if trust == vpd and action.startswith("link")] == changes
+        assert [row.verb for row in entries if row.vpd == vpd and row.verb.startswith("link")] == changes
 
 
 async def test_proposals_end_with_the_agreement(rig: PeopleRig) -> None:
