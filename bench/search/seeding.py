@@ -57,7 +57,7 @@ _PLANS: Final = """
 INSERT INTO console.operations (vpd, kind, state, who, why, created_at, selection, total, collected, canary,
     per_second, allowed_percent, place, sent, stage, stage_end, changed_at)
 SELECT :vpd, CASE WHEN n = 1 THEN 'discard' ELSE 'replay' END, CASE WHEN n = 2 THEN 'paused' ELSE 'done' END,
-    'person-1', 'profile mended', now(), CAST(:selection AS jsonb), p.total, p.total, 5, 50, 10, p.place, p.place,
+    'person-1', 'profile corrected', now(), CAST(:selection AS jsonb), p.total, p.total, 5, 50, 10, p.place, p.place,
     'rest', p.total, now()
 FROM generate_series(1, 400) AS n CROSS JOIN LATERAL (SELECT CASE WHEN n = 1 THEN :letters / 4 WHEN n = 2
     THEN :letters - :letters / 8 ELSE 5 END AS total, CASE WHEN n = 1 THEN :letters / 4 WHEN n = 2 THEN :letters / 4
@@ -76,7 +76,7 @@ FROM console.operations o CROSS JOIN LATERAL generate_series(1, o.total) AS n WH
 _ACTIONS: Final = """
 INSERT INTO settings.audit (vpd, subject, at, decided_at, who, action, verb, why, history, key)
 SELECT CAST(:vpd AS text), md5(CAST(:vpd AS text) || n), at, at,
-    CASE WHEN n % 100000 = 5 THEN 'person-rare' ELSE 'person-' || n % 5 END, action, action, 'profile mended',
+    CASE WHEN n % 100000 = 5 THEN 'person-rare' ELSE 'person-' || n % 5 END, action, action, 'profile corrected',
     'letters', '1'
 FROM generate_series(1, CAST(:letters AS int)) AS n,
     LATERAL (SELECT CAST(:start AS timestamptz) + n * interval '4 s' AS at,

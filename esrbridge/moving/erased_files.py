@@ -69,7 +69,7 @@ class ErasedMentions:
                 _is_binary(text) or self._has_number(text) or bool(references and references.search(text))
                 for text in _read_texts(path)
             )
-        except (BadZipFile, zlib.error, EOFError, RuntimeError, NotImplementedError):
+        except (BadZipFile, zlib.error, EOFError, RuntimeError, NotImplementedError):  # a damaged or encrypted archive
             return True
 
     def _compile_references(self, *, is_bare: bool) -> re.Pattern[str] | None:

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import views
-from services.console.dead_letters.owners import find_letters
+from services.console.dead_letters.owners import find_letters, is_certainly_about
 from shared.audit.hashes import get_staff_key, hash_person_id
 from shared.audit.schema import AUDIT
 from shared.audit.scope import note_people
@@ -114,7 +114,7 @@ async def export_dead_letters(
     connection: AsyncConnection, vpd: str, person: PersonNumbers
 ) -> list[PersonalDataSection]:
     """Return a person's dead letters, as received and after each edit."""
-    rows = await find_letters(connection, vpd, [person])
+    rows = [row for row in await find_letters(connection, vpd, [person]) if is_certainly_about(row, person)]
     about = [row.id for row in rows]
     letters, edits = [], []
     for row in rows:

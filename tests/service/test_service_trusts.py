@@ -403,11 +403,11 @@ async def test_console_lists_dead_letters_by_state_and_code_and_shows_no_values(
 
 
 async def test_console_edits_and_replays_once_and_records_who_and_why(serve: Serve, rows: OpenTransaction) -> None:
-    await store_dead_letters(rows, dead_letter("991", "mend"))
-    path = f"{OWN_TRUST}/dead-letters/mend"
+    await store_dead_letters(rows, dead_letter("991", "correct"))
+    path = f"{OWN_TRUST}/dead-letters/correct"
     async with serve("console") as running:
         edited = await running.relayed.post(f"{path}/edit", json=ATTRIBUTION | {"columns": {"last_name": "Other"}})
-        assert (edited.status_code, edited.json()) == (200, {"id": "mend", "changed": ["last_name"]})
+        assert (edited.status_code, edited.json()) == (200, {"id": "correct", "changed": ["last_name"]})
         assert (await running.relayed.post(f"{path}/replay", json=ATTRIBUTION)).status_code == 202
         for action in ("replay", "discard"):
             assert (await running.relayed.post(f"{path}/{action}", json=ATTRIBUTION)).status_code == 409
@@ -415,7 +415,7 @@ async def test_console_edits_and_replays_once_and_records_who_and_why(serve: Ser
         assert late.status_code == 409
         assert "Canary" not in late.text
     async with rows("console") as connection:
-        actions = await list_actions(connection, "991", letter="mend")
+        actions = await list_actions(connection, "991", letter="correct")
     assert [(row.action, row.who, row.why, row.columns) for row in actions] == [
         ("edit", "an-operator", "a test", ["last_name"]),
         ("replay", "an-operator", "a test", []),

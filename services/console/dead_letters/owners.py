@@ -35,6 +35,16 @@ async def find_letters(
     ]
 
 
+def is_certainly_about(row: store.AnyRow, person: PersonNumbers) -> bool:
+    """Whether one of a person's dead letters may be handed to them. With another person ID, its details must agree."""
+    own_ids = {person_id.lower() for person_id in person.person_ids}
+    for message in list_versions(row):
+        stated = {number.value.lower() for number in _list_ids(message)}
+        if not stated or stated & own_ids or any(_compare_details(rules.read_fields(message), person)):
+            return True
+    return False
+
+
 async def find_owners(connection: AsyncConnection, vpd: str, numbers: Sequence[Number]) -> list[HeldNumber]:
     """Return whom the dead letters with these numbers are about. Someone without a person ID goes by the number."""
     key = await get_staff_key(connection, vpd)
@@ -83,6 +93,11 @@ def _is_about(key: bytes, message: Message, person: PersonNumbers, hashes: Colle
 
 
 def _describes_another(fields: rules.Fields, person: PersonNumbers) -> bool:
-    pairs = [(known, rules.describe_identity(person_id, fields)) for person_id, known in person.identities.items()]
-    verdicts = [rules.is_same_identity(known, given) for known, given in pairs if known and given]
+    verdicts = _compare_details(fields, person)
     return bool(verdicts) and not any(verdicts)
+
+
+def _compare_details(fields: rules.Fields, person: PersonNumbers) -> list[bool]:
+    """Return whether a record's details agree with each of the person's records that they can be compared with."""
+    pairs = [(known, rules.describe_identity(person_id, fields)) for person_id, known in person.identities.items()]
+    return [rules.is_same_identity(known, given) for known, given in pairs if known and given]

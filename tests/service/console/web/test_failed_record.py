@@ -91,7 +91,7 @@ async def test_page_opens_without_the_people_service(site: ConsoleRig) -> None:
 
 async def test_each_request_leaves_one_entry_with_its_result_that_finds_the_person(site: ConsoleRig) -> None:
     await site.add_dead_letter(kind="competency_element.upsert", fields=TRAINING)
-    await site.sign_in("operator", who="mends")
+    await site.sign_in("operator", who="corrects")
     csrf = {"csrf": await site.csrf("/trusts/991/dead-letters")}
     requests = (
         ("edit", {"column": "date_to", "value": "never", "why": "a guess"}, "edit (refused)"),
@@ -104,8 +104,8 @@ async def test_each_request_leaves_one_entry_with_its_result_that_finds_the_pers
     for action, form, _ in requests:
         await site.browser.post(f"{PAGE}/{action}", data=form | csrf, follow_redirects=False)
     async with site.site.reader.trust("991") as connection:
-        hers = AuditFilter(who="mends", hashes=[hash_person_id(await get_staff_key(connection, "991"), "991", "7")])
+        hers = AuditFilter(who="corrects", hashes=[hash_person_id(await get_staff_key(connection, "991"), "991", "7")])
         page = await list_entries(connection, "991", hers)
     assert [entry.action for entry in reversed(page.entries)] == [expected for _, _, expected in requests]
     history = await read_page(site, "operator")
-    assert ("mends: edit (refused). a guess" in history, "viewed" in history) == (True, False)
+    assert ("corrects: edit (refused). a guess" in history, "viewed" in history) == (True, False)
