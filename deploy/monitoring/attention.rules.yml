@@ -552,8 +552,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a mapping joins different subjects, levels or topics, so untrained people may count as trained ({{ $value }} in total)"
-          description: "Correct the mapping, or acknowledge this issue if it is intended."
+          summary: "Trust {{ $labels.vpd }}: a mapping joins different subjects, levels or topics, so it carries no training until it is confirmed ({{ $value }} in total)"
+          description: "Correct the mapping, or confirm it if it is intended."
           runbook_url: docs/runbook.md#subjectsdiffer
       - alert: CompetenceNameUnknown
         expr: >-

@@ -91,5 +91,5 @@ class MappingAdviser:
 def _find_problems(catalogue: Catalogue) -> dict[int, str]:
     """Return what would keep a trust from applying each mapping, by its number."""
     findings = find_contradictions(catalogue)
-    findings += [finding for finding in check_names(catalogue, ()) if finding.needs_confirmation]
+    findings += [finding for finding in check_names(catalogue) if finding.needs_confirmation]
     return {number: finding.message for finding in findings for number in finding.rows}

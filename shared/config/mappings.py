@@ -157,7 +157,10 @@ class MappingRow(_Section):
     period: str = Field(default="", pattern=rf"{PERIOD}|^$")
     """The trust's own renewal period. If it is empty and ``expiry`` is ``local``, the training never expires."""
     confirmed: bool = False
-    """The mapping is intended, although the two names show different subjects, levels or topics."""
+    """The mapping is intended, although the two names show different subjects, levels or topics.
+
+    Without this, such a mapping carries nothing.
+    """
     combined: bool = False
     """The certification teaches several subjects, and ESR's training counts for it only if a person has them all."""
     settled: bool = False
@@ -363,12 +366,12 @@ class MappingCode(Code):
     MW10 = (
         "MW10",
         "the competence and the certification have different subjects, so untrained people would count as trained",
-        "Choose a certification of the same subject. Otherwise a new or wider mapping must be confirmed when applied.",
+        "Choose a certification of the same subject. Otherwise the mapping carries nothing until it is confirmed.",
     )
     MW11 = (
         "MW11",
         "the competence and the certification have different levels or topics",
-        "Choose a certification of the same level and topic. Otherwise a new or wider mapping must be confirmed.",
+        "Choose a certification of the same level and topic. Otherwise it carries nothing until it is confirmed.",
     )
     MW12 = (
         "MW12",

@@ -65,6 +65,9 @@ class VersionCommands(ABC, Generic[Content]):
     async def _record_confirmation(self, uow: UnitOfWork, vpd: str, number: int, who: str, why: str) -> None:
         """Remember that the user has confirmed a version."""
 
+    async def _draft_confirmation(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, who: str, why: str) -> None:
+        """Copy the active version into a draft, if there is no draft and that version waits to be confirmed."""
+
     async def _list_questions(self, uow: UnitOfWork, vpd: str) -> list[MappingQuestion]:
         """Return the open questions about earlier changes."""
         return []
@@ -132,6 +135,8 @@ class VersionCommands(ABC, Generic[Content]):
         clock = self._work.clock
         async with self._work.unit() as uow:
             status = await self._lock_unchanged(uow, vpd, checksum)
+            if confirmed:
+                await self._draft_confirmation(uow, vpd, status, who, why)
             draft = await self._require_draft(uow, vpd)
             if draft.base != status.version or status.next_version is not None:
                 raise DecisionError(

@@ -567,7 +567,7 @@ COMMANDS: Final = (
         text=(
             Each(
                 "{level} {code}[ in mapping {mappings}]: {sentence!c}",
-                "[  Applying it needs --confirm, or 'confirmed: true' on the mapping.{needs_confirmation!x}]",
+                "[  To confirm it, apply with --confirm, or give the mapping 'confirmed: true'.{needs_confirmation!x}]",
                 of="findings",
             ),
             "Version {version} has {errors:error}.",

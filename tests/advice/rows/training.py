@@ -79,13 +79,9 @@ def fire_safety_mapped_to_another_subject(case, trust):
     trust.settings["mappings"][0]["certification"] = "CONF"
     person = employ_trained(trust)
     case.go_live(0)
-    case.expect("Correct the mapping", runbook="Correct it, and say that it [was wrong]")
+    case.expect("Correct the mapping", runbook="Correct the mapping, or the name in the LMS")
 
     trust.settings["mappings"][0]["certification"] = "FIRE"
-    trust.run_nights()
-    (question,) = trust.run("mappings show")["questions"]
-    trust.run("mappings answer", question["number"], "wrong", *WHY)
-    decide(trust, "approve", "recall-1")
     trust.run_nights()
     case.assert_trained(person, FIRE, trust.ago(30))
     assert not trust.lms.completions(trust.account(person), "CONF")

@@ -169,7 +169,8 @@ def _explain_uncounted(decisions: Sequence[Decision], expires_on: str, catalogue
         return "doubted"
     if all(item.source == "lms" and not item.competence_id for item in originals):
         rows = [row for row in catalogue.mapping_set.mappings if row.certification == originals[0].certification]
-        if not originals[0].provenance.is_mapped:
+        is_unconfirmed = any(row in catalogue.unconfirmed for row in rows)
+        if is_unconfirmed or not originals[0].provenance.is_mapped:
             return "unmapped"
         if not any(row.to_esr for row in rows):
             return "one_way"

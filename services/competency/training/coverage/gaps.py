@@ -6,7 +6,7 @@ from datetime import date, timedelta
 
 from services.competency.training.coverage.learning import Assignments
 from services.competency.training.coverage.presumption import Presumption
-from services.competency.training.renewal.periods import parse_optional_day
+from services.competency.training.renewal.periods import format_optional_day, parse_optional_day
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue, version_family
 from services.competency.training.translation.decision import Decision
@@ -47,6 +47,8 @@ def find_gaps(
         to_do = _list_entries_to_do(assignments, presumption)
         keys |= to_do | _list_versions(decided, presumption)
     catalogue = presumption.catalogue
+    if catalogue.unconfirmed:
+        _find_unconfirmed(findings, passes, decided, presumption)
     if keys:
         catalogue = presumption.presume(keys)
         findings.presumed = decide(catalogue)
@@ -58,6 +60,29 @@ def find_gaps(
         known = findings.presumed or decided
         findings.gaps.update(_find_unreturned(person, known, to_do, assignments, catalogue, presumption))
     return findings
+
+
+def _find_unconfirmed(
+    findings: Findings, passes: Passes, decided: Collection[Decision], presumption: Presumption
+) -> None:
+    """Training that waits for a mapping to be confirmed is not verified, because nobody knows where it belongs."""
+    catalogue = presumption.catalogue
+    for row in catalogue.unconfirmed:
+        definition = catalogue.definition_for(row)
+        if definition is None:
+            continue
+        for (name, day), decision in passes.items():
+            is_mapped = name == row.certification and row.to_esr
+            if decision and not decision.why and is_mapped and row.covers(date.fromisoformat(day)):
+                lms_expiry = parse_optional_day(decision.provenance.lms_expiry)
+                expiry = catalogue.expiry(row, definition, date.fromisoformat(day), lms_expiry)
+                findings.gaps.add(TrainingGap(True, name, day, format_optional_day(expiry.day), is_doubtful=True))
+    for decision in decided:
+        if decision.why == "unconfirmed":
+            for name in catalogue.list_unconfirmed(decision.competence_id, date.fromisoformat(decision.achieved_on)):
+                findings.gaps.add(
+                    TrainingGap(False, name, decision.achieved_on, decision.valid_until, is_doubtful=True)
+                )
 
 
 def _sort_passes(person: PersonState, passes: Passes, presumption: Presumption, findings: Findings) -> set[str]:

@@ -35,6 +35,7 @@ class Presumption:
         """The rows for each unmapped competence that is a version, or a higher level, of a mapped one. By its ID."""
         catalogue = self.catalogue
         mapped = [(row, catalogue.definition_for(row)) for row in catalogue.mapping_set.mappings]
+        mapped = [(row, found) for row, found in mapped if row not in catalogue.unconfirmed]
         current = [(row, found.skill) for row, found in mapped if found and row.to_lms and row.is_open_on(self.day)]
         versions = {}
         for definition in catalogue.definitions.values():
@@ -58,14 +59,16 @@ class Presumption:
 
     def _build_catalogue(self, keys: Sequence[str]) -> Catalogue:
         catalogue = self.catalogue
-        rows = list(catalogue.mapping_set.mappings)
+        rows: list[MappingRow] = []
         for key in keys:
             if key in self.entries:
                 rows += build_successor_rows(self.entries[key], catalogue, self.day)
             else:
                 rows += self.versions[key.removeprefix(COMPETENCE_PREFIX)]
+        rows = [*catalogue.mapping_set.mappings, *(row.model_copy(update={"confirmed": True}) for row in rows)]
         mappings = catalogue.mapping_set.model_copy(update={"mappings": tuple(rows)})
-        return Catalogue(catalogue.definitions, mappings, self._list_certifications(keys), catalogue.framework)
+        listed = self._list_certifications(keys)
+        return Catalogue(catalogue.definitions, mappings, listed, catalogue.framework, last_names=catalogue.last_names)
 
     def _list_certifications(self, keys: Iterable[str]) -> dict[str, ListedCertification] | None:
         """An entry that cannot be mapped is presumed to be listed too. Otherwise it would count as deleted."""

@@ -3,8 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-import msgspec
-
 from services.competency.training.mappings.findings import MappingFinding
 from services.competency.training.mappings.store import load_active_rows
 from services.competency.training.mappings.validation import (
@@ -12,13 +10,12 @@ from services.competency.training.mappings.validation import (
     find_contradictions,
     find_obstacles,
 )
+from services.competency.training.store.definitions import decode_catalogue
 from services.competency.training.translation.catalogue import Catalogue
-from services.competency.training.translation.definitions import decode_definitions
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config import TrustConfig
-from shared.config.mappings import MappingCode, MappingRow, MappingSet, mappings_from_json
+from shared.config.mappings import MappingSet, mappings_from_json
 from shared.db.engine import Connection
-from shared.events import ListedCertification
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,15 +25,10 @@ class ActiveMappings:
     vpd: str
     is_from_settings: bool
     catalogue: Catalogue
-    confirmed: Sequence[MappingRow]
 
     def list_unconfirmed(self) -> list[MappingFinding]:
         """Return the differing names that nobody has confirmed."""
-        findings = [finding for finding in check_names(self.catalogue, self.confirmed) if finding.needs_confirmation]
-        if self.is_from_settings:
-            return findings
-        # Whoever applied the draft was asked about its subjects.
-        return [finding for finding in findings if finding.code != MappingCode.MW10]
+        return [finding for finding in check_names(self.catalogue) if finding.needs_confirmation]
 
 
 async def load_active(connection: Connection, trusts: Sequence[TrustConfig]) -> list[ActiveMappings]:
@@ -44,12 +36,8 @@ async def load_active(connection: Connection, trusts: Sequence[TrustConfig]) -> 
     loaded = []
     frameworks = {trust.vpd: trust.base_framework for trust in trusts}
     for row in await load_active_rows(connection, list(frameworks)):
-        definitions = decode_definitions(row.definitions, frameworks[row.vpd])
-        certifications = msgspec.convert(row.certifications or [], list[ListedCertification])
-        listed = {certification.idnumber: certification for certification in certifications}
-        catalogue = Catalogue(definitions, mappings_from_json(row.content), listed, frameworks[row.vpd])
-        confirmed = mappings_from_json({"mappings": row.confirmed}).mappings
-        loaded.append(ActiveMappings(row.vpd, row.version == BRIDGE_YAML, catalogue, confirmed))
+        catalogue = decode_catalogue(row, mappings_from_json(row.content), frameworks[row.vpd])
+        loaded.append(ActiveMappings(row.vpd, row.version == BRIDGE_YAML, catalogue))
     return loaded
 
 
@@ -59,5 +47,5 @@ def count_settings_faults(active: ActiveMappings, configured: MappingSet) -> int
         return 0
     if configured == active.catalogue.mapping_set:
         return len(find_contradictions(active.catalogue))
-    edited = Catalogue(active.catalogue.definitions, configured, active.catalogue.listed or None)
+    edited = active.catalogue.with_mappings(configured)
     return len(find_obstacles(edited, active.catalogue.mapping_set))

@@ -14,7 +14,13 @@ from services.competency.training.mappings.catalogue_changes.checker import chec
 from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
 from services.competency.training.mappings.store import CONFIRM_ACTION, load_questions, was_discarded
 from services.competency.training.mappings.successors import propose_successors
-from services.competency.training.mappings.validation import check_names, find_obstacles, validate_mappings
+from services.competency.training.mappings.validation import (
+    check_names,
+    confirm_names,
+    find_new_mismatches,
+    find_obstacles,
+    validate_mappings,
+)
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import queue
 from services.competency.training.store.lms_certifications import load_certifications, load_completed_idnumbers
@@ -77,6 +83,8 @@ class MappingCommands(VersionCommands[MappingSet]):
             raise DecisionError(f"the mappings are not valid: {message}")
         async with self._work.unit() as uow:
             mappings = await self._use_first_idnumbers(uow, vpd, mappings)
+            active = await self._load_active_catalogue(uow, vpd)
+        mappings = confirm_names(active.with_mappings(mappings), active.mapping_set)
         number = await self.store_draft(vpd, mappings, who, why, checksum)
         return SavedDraft(version=number, mappings=len(mappings.mappings))
 
@@ -137,8 +145,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             if number == BRIDGE_YAML:  # the file may hold an edit that was refused
                 mappings = await self._use_first_idnumbers(uow, vpd, self._deriver.configured_mappings(vpd))
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
-            active = await self._load(uow, vpd, (await self.versions.get_active(uow.connection, vpd)).version)
-        findings = validate_mappings(catalogue, self._work.clock.today(), active.mappings)
+        findings = validate_mappings(catalogue, self._work.clock.today())
         return MappingCheck(
             version=number,
             errors=sum(finding.is_error for finding in findings),
@@ -185,15 +192,18 @@ class MappingCommands(VersionCommands[MappingSet]):
             draft = await self._require_draft(uow, vpd)
             active = await self._deriver.load_catalogue(uow, vpd, now)
             open_changes = await views.load_open_changes(uow.connection, vpd, active, self._work.clock.today())
+        proposed = mappings_from_json(draft.content)
+        if proposed == now or find_new_mismatches(active.with_mappings(proposed), now):  # it needs a confirmation
+            proposed = confirm_names(active.with_mappings(proposed))
         previewer = MappingPreviewer(self._work, self._facts, self.get_framework(vpd))
-        looked_at, totals, changes = await previewer.compare(vpd, now, mappings_from_json(draft.content), limit)
+        looked_at, totals, changes = await previewer.compare(vpd, now, proposed, limit)
         return Preview(
             version=draft.version,
             in_place_of=status.version,
             people_looked_at=looked_at,
             people=totals,
             changes=changes,
-            declined=open_changes.describe_declined(mappings_from_json(draft.content)),
+            declined=open_changes.describe_declined(proposed),
             checksum=checksum,
         )
 
@@ -313,11 +323,9 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
         catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, new))
-        active = await self._load(uow, vpd, old)
-        messages = [
-            finding.message for finding in check_names(catalogue, active.mappings) if finding.needs_confirmation
-        ]
-        if messages:
+        if find_new_mismatches(catalogue, await self._load(uow, vpd, old)):
+            # A confirmation covers the active ones too, so they are named.
+            messages = [finding.message for finding in check_names(catalogue) if finding.needs_confirmation]
             raise DecisionError(
                 f"{'; '.join(dict.fromkeys(messages))}. People would count as trained in something that they "
                 f"were not taught. Correct the mappings or, if this is intended, {HOW_TO_CONFIRM}"
@@ -325,8 +333,18 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def _record_confirmation(self, uow: UnitOfWork, vpd: str, number: int, who: str, why: str) -> None:
         catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, number))
-        if any(check_names(catalogue, ())):
+        if catalogue.unconfirmed:
+            content = self._to_json(confirm_names(catalogue))
+            await self.versions.update_version(uow.connection, vpd, number, content=content)
             await self._audit(uow, vpd, CONFIRM_ACTION, number, who, why)
+
+    async def _draft_confirmation(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, who: str, why: str) -> None:
+        active = await self._load_active_catalogue(uow, vpd)
+        if not active.unconfirmed or await self.versions.get_draft(uow.connection, vpd):
+            return
+        if status.version == BRIDGE_YAML:  # a version of its own would end the use of that file
+            raise DecisionError("the mappings come from bridge.yaml. Give the mapping 'confirmed: true' there")
+        await self._write_draft(uow, vpd, status, active.mapping_set, who, why)
 
     async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveVersion) -> int:
         """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""

@@ -18,10 +18,11 @@ def _describe(row: MappingRow, catalogue: Catalogue) -> MappedCompetence:
     definition = catalogue.definition_for(row)
     to_lms = row.to_lms and (definition is None or row in catalogue.rows_for(definition))
     to_esr = row.to_esr and catalogue.is_sent_to_esr(row, definition)
+    direction = _name_direction(to_lms=to_lms, to_esr=to_esr)
     return MappedCompetence(
         certification=row.certification,
         competence=definition.competence_name if definition else row.competence or row.competence_id,
-        direction=_name_direction(to_lms=to_lms, to_esr=to_esr),
+        direction=NO_DIRECTION if row in catalogue.unconfirmed else direction,
         starts=row.starts.isoformat() if row.starts else "",
         until=row.until.isoformat() if row.until else "",
     )

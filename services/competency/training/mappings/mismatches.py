@@ -5,6 +5,8 @@ A name that states no subject, level or topic, such as *Induction day*, differs 
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import lru_cache
+from typing import NamedTuple
 
 from services.competency.training.mappings.course_names import (
     find_groups,
@@ -13,6 +15,7 @@ from services.competency.training.mappings.course_names import (
     find_trailing_level,
     read_subject,
 )
+from shared.config.mappings import Direction, MappingCode
 from shared.formats.cstf import CoreSkill, shorten_competence_name
 from shared.formats.framework.meanings import Framework, LevelRange
 
@@ -88,6 +91,28 @@ class NameComparison:
         if levels is None and subjects:  # the 1 of SGA1 is a level, and that of COURSE1 is not
             levels = find_trailing_level(name)
         return _list_numbers(levels)
+
+
+class Mismatch(NamedTuple):
+    """How a mapping's two names differ, and the direction that would grant what was not taught."""
+
+    code: MappingCode
+    message: str
+    direction: Direction
+
+
+@lru_cache(maxsize=4096)  # every batch of people has a catalogue of its own
+def find_mismatch(names: NameComparison, direction: Direction) -> Mismatch | None:
+    """Return the difference that matters to a mapping in this direction, if there is one."""
+    if message := names.describe_subjects():
+        return Mismatch(MappingCode.MW10, message, direction)
+    to_lms = names.describe_levels(to_lms=True, to_esr=False) if direction != "to-esr" else ""
+    to_esr = names.describe_levels(to_lms=False, to_esr=True) if direction != "to-lms" else ""
+    if to_lms and to_esr:
+        return Mismatch(MappingCode.MW11, to_esr, "both")
+    if to_lms or to_esr:
+        return Mismatch(MappingCode.MW11, to_lms or to_esr, "to-lms" if to_lms else "to-esr")
+    return None
 
 
 def _grants_more(

@@ -10,9 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_STATE, MAPPING_VERSIONS
 from services.competency.training.mappings.replaced import CopiedTraining, ReplacedMapping
-from services.competency.training.store.definitions import (
-    select_definitions,
-)
+from services.competency.training.store.definitions import select_catalogue
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
 from shared.db.bulk import to_json
@@ -56,7 +54,7 @@ async def load_copied(
 
 
 async def load_active_rows(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[Row[Any]]:
-    """Return each trust's active and confirmed mappings, with ESR's definitions and the LMS's certifications."""
+    """Return each trust's active mappings, with its catalogue."""
     return (await connection.execute(_SELECT_ACTIVE, {"vpd": vpds})).all()
 
 
@@ -87,7 +85,7 @@ class ChangedMappings(NamedTuple):
 
 
 async def lock_changed_mappings(connection: AsyncConnection) -> list[ChangedMappings]:
-    """Return the trusts whose mappings, framework or competences have changed since their last list."""
+    """Return the trusts whose mappings, framework, competences or course names have changed since their last list."""
     return [
         ChangedMappings(row.vpd, mappings_from_json(row.content or {}), row.basis)
         for row in await connection.execute(_LOCK_CHANGED)
@@ -124,24 +122,14 @@ WHERE d.vpd = :vpd AND c.certification = ANY(CAST(:certifications AS text[])) GR
 """)
 
 
-_SELECT_ACTIVE: Final = text(f"""
-SELECT s.vpd, s.version, active.content, confirmed.mappings AS confirmed, l.certifications,
-    {select_definitions("s.vpd")} AS definitions
-FROM competency.mapping_state s
-LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
-LEFT JOIN competency.listings l ON l.vpd = s.vpd
-CROSS JOIN LATERAL (SELECT COALESCE(v.content, s.configured) AS content) active
-CROSS JOIN LATERAL (SELECT COALESCE(jsonb_agg(DISTINCT m), '[]') AS mappings
-    FROM settings.audit a JOIN competency.mapping_versions c ON (c.vpd, CAST(c.version AS text)) = (a.vpd, a.key),
-        jsonb_array_elements(c.content -> 'mappings') m
-    WHERE a.vpd = s.vpd AND a.history = 'mappings' AND a.verb = '{CONFIRM_ACTION}') confirmed
-WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND active.content IS NOT NULL
-""")
-
-
 _ACTIVE: Final = """COALESCE(
     (SELECT v.content FROM competency.mapping_versions v WHERE (v.vpd, v.version) = (s.vpd, s.version)), s.configured
 )"""
+
+_SELECT_ACTIVE: Final = text(f"""
+SELECT s.vpd, s.version, {_ACTIVE} AS content, {select_catalogue("s.vpd")}
+FROM competency.mapping_state s WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND {_ACTIVE} IS NOT NULL
+""")
 
 _MAPPED: Final = f"jsonb_path_query_array({_ACTIVE}, '$.mappings[*].certification')"
 
@@ -150,7 +138,10 @@ _BASIS: Final = f"""md5(concat_ws('/', {_ACTIVE}, s.framework, (
     SELECT string_agg(concat_ws('/', f.key, f.data ->> 'competence_name', f.data ->> 'date_from'), '/' ORDER BY f.key)
     FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
     WHERE f.vpd = s.vpd AND f.owner = '' AND f.entity = 'competence'
-        AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)))))"""
+        AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))), (
+    SELECT string_agg(concat_ws('/', c ->> 'idnumber', c ->> 'name'), '/' ORDER BY c ->> 'idnumber')
+    FROM competency.listings l, jsonb_array_elements(l.certifications) c
+    WHERE l.vpd = s.vpd AND c ->> 'idnumber' IN (SELECT jsonb_array_elements_text({_MAPPED})))))"""
 
 _HAS_CHANGED: Final = f"""(s.mapped <> {_MAPPED}
     OR s.mapped <> '[]' AND s.competences -> 0 ->> 'basis' IS DISTINCT FROM {_BASIS})"""

@@ -10,7 +10,6 @@ from typing import NamedTuple
 
 from services.competency.training.mappings.findings import MappingFinding
 from services.competency.training.mappings.framework_checks import check_framework
-from services.competency.training.mappings.mismatches import NameComparison
 from services.competency.training.mappings.successors import find_successions
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from shared.config.mappings import MappingCode, MappingRow, MappingSet
@@ -24,14 +23,14 @@ class NumberedRow(NamedTuple):
     definition: Definition | None
 
 
-def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingRow] = ()) -> list[MappingFinding]:
+def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
     """Return all findings on the business ``day``, errors and differing names first."""
     rows = _number_rows(catalogue)
     findings = [
         *_check_definitions(rows, catalogue),
         *find_contradictions(catalogue),
         *_check_shared_certifications(rows),
-        *check_names(catalogue, active),
+        *check_names(catalogue),
         *_check_coverage(rows, catalogue, day),
         *_check_scope(rows, catalogue),
         *_check_successors(catalogue),
@@ -66,8 +65,7 @@ def find_obstacles(edited: Catalogue, active: MappingSet) -> list[MappingFinding
     known = {finding.message for finding in find_contradictions(Catalogue(edited.definitions, active))}
     rows = _number_rows(edited)
     errors = [finding for finding in (*_check_overlaps(rows), *_check_cycles(rows)) if finding.message not in known]
-    unconfirmed = [finding for finding in check_names(edited, active.mappings) if finding.needs_confirmation]
-    return errors + unconfirmed
+    return errors + find_new_mismatches(edited, active)
 
 
 def _number_rows(catalogue: Catalogue) -> list[NumberedRow]:
@@ -75,37 +73,35 @@ def _number_rows(catalogue: Catalogue) -> list[NumberedRow]:
     return [NumberedRow(number, row, catalogue.definition_for(row)) for number, row in rows]
 
 
-def check_names(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[MappingFinding]:
-    """Find mappings between different subjects, levels or topics.
-
-    One needs confirmation unless the ``active`` mappings already do all that it does, so that an unrelated edit is not
-    held up, but another direction or a longer period is.
-    """
+def check_names(catalogue: Catalogue) -> Iterator[MappingFinding]:
+    """Find mappings between different subjects, levels or topics."""
     for number, row in enumerate(catalogue.mapping_set.mappings, start=1):
-        definition, listed = catalogue.definition_for(row), (catalogue.listed or {}).get(row.certification)
-        competence = definition.competence_name if definition else row.competence
-        skill = definition.skill if definition else catalogue.framework.read_name(competence)
-        names = NameComparison(catalogue.framework, competence, skill, row.certification, listed.name if listed else "")
-        code, message = MappingCode.MW10, names.describe_subjects()
-        if not message:
-            code = MappingCode.MW11
-            message = names.describe_levels(to_lms=row.to_lms, to_esr=row.to_esr)
-        if message:
-            risky = row if code is MappingCode.MW10 else _keep_risky_direction(row, names)
-            is_accepted = row.confirmed or _is_covered(risky, active, catalogue)
-            yield MappingFinding(code, message, (number,), needs_confirmation=not is_accepted)
+        if mismatch := catalogue.compare_names(row):
+            yield MappingFinding(mismatch.code, mismatch.message, (number,), needs_confirmation=not row.confirmed)
 
 
-def _keep_risky_direction(row: MappingRow, names: NameComparison) -> MappingRow:
-    """Return a mapping whose levels differ without the direction that grants no more than was taught."""
-    if not names.describe_levels(to_lms=True, to_esr=False):
-        return row.model_copy(update={"direction": "to-esr"})
-    if not names.describe_levels(to_lms=False, to_esr=True):
-        return row.model_copy(update={"direction": "to-lms"})
-    return row
+def find_new_mismatches(edited: Catalogue, active: MappingSet) -> list[MappingFinding]:
+    """Return the unconfirmed names that an edit adds, so that an active one does not hold up an unrelated edit."""
+    rows = edited.mapping_set.mappings
+    unconfirmed = [finding for finding in check_names(edited) if finding.needs_confirmation]
+    return [finding for finding in unconfirmed if not _is_covered(rows[finding.rows[0] - 1], active.mappings, edited)]
+
+
+def confirm_names(catalogue: Catalogue, earlier: MappingSet | None = None) -> MappingSet:
+    """Return the mappings with differing names confirmed: all, or those within a confirmed ``earlier`` mapping."""
+    chosen = catalogue.unconfirmed
+    if earlier is not None:
+        confirmed = [row for row in earlier.mappings if row.confirmed]
+        chosen = [row for row in chosen if _is_covered(row, confirmed, catalogue)]
+    mappings = catalogue.mapping_set
+    rows = [row.model_copy(update={"confirmed": True}) if row in chosen else row for row in mappings.mappings]
+    return mappings.model_copy(update={"mappings": tuple(rows)})
 
 
 def _is_covered(row: MappingRow, active: Sequence[MappingRow], catalogue: Catalogue) -> bool:
+    """Whether the ``active`` mappings join the same names on all its days, in each direction that grants too much."""
+    if mismatch := catalogue.compare_names(row):
+        row = row.model_copy(update={"direction": mismatch.direction})
     subject, (first, last) = _subject(row, catalogue.definition_for(row)), _span(row)
     covering = [
         other

@@ -1,10 +1,10 @@
 """Queries for competence definitions, and for the names and periods that they have had."""
 
 from datetime import date
-from typing import Final
+from typing import Any, Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.training.store.lms_certifications import index_by_idnumber
@@ -38,9 +38,16 @@ async def load_catalogue(
 ) -> Catalogue:
     """Return a trust's competences and certifications, combined with these mappings."""
     row = (await connection.execute(_CATALOGUE, {"vpd": vpd})).one()
+    return decode_catalogue(row, mappings, framework)
+
+
+def decode_catalogue(row: Row[Any], mappings: MappingSet, framework: Framework) -> Catalogue:
+    """Return the catalogue in a row that has the columns of ``select_catalogue``."""
     certifications = None if row.certifications is None else index_by_idnumber(row.certifications)
     unsettled = msgspec.convert(row.unsettled or [], list[UnsettledEntry])
-    return Catalogue(decode_definitions(row.definitions, framework), mappings, certifications, framework, unsettled)
+    last_names = {key: course.get("name", "") for key, course in (row.mapped_courses or {}).items()}
+    definitions = decode_definitions(row.definitions, framework)
+    return Catalogue(definitions, mappings, certifications, framework, unsettled, last_names)
 
 
 async def remember_definitions(connection: AsyncConnection, batch: Batch, today: date) -> None:
@@ -79,11 +86,15 @@ def select_definitions(vpd: str) -> str:
 ) live)"""
 
 
-_CATALOGUE: Final = text(f"""
-SELECT {select_definitions(":vpd")} AS definitions,
-    (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications,
-    (SELECT unsettled FROM competency.catalogue_checks WHERE vpd = :vpd) AS unsettled
-""")
+def select_catalogue(vpd: str) -> str:
+    """Return the columns that ``decode_catalogue`` reads. ``vpd`` is SQL."""
+    return f"""{select_definitions(vpd)} AS definitions,
+    (SELECT l.certifications FROM competency.listings l WHERE l.vpd = {vpd}) AS certifications,
+    (SELECT c.unsettled FROM competency.catalogue_checks c WHERE c.vpd = {vpd}) AS unsettled,
+    (SELECT c.memory -> 'mapped' FROM competency.catalogue_checks c WHERE c.vpd = {vpd}) AS mapped_courses"""
+
+
+_CATALOGUE: Final = text(f"SELECT {select_catalogue(':vpd')}")
 
 LIST_STATES: Final = text("""
 SELECT competence_id AS key, '' AS slice, '' AS file, file_no, 0 AS line,

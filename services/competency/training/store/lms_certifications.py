@@ -26,7 +26,7 @@ async def load_completed_idnumbers(connection: AsyncConnection, vpd: str) -> lis
 
 
 async def save_listings(connection: AsyncConnection, listings: Sequence[CertificationsListed]) -> dict[str, list[str]]:
-    """Store each trust's newest list. Return the ID numbers with new or changed renewal terms, by trust."""
+    """Store each trust's newest list. Return the ID numbers with a new name or new renewal terms, by trust."""
     changed: dict[str, list[str]] = {}
     newest = {listing.vpd: listing for listing in sorted(listings, key=lambda listing: listing.number)}
     for vpd, listing in sorted(newest.items()):
@@ -37,7 +37,7 @@ async def save_listings(connection: AsyncConnection, listings: Sequence[Certific
             changed[vpd] = [
                 new.idnumber
                 for new in listing.certifications
-                if _renewal_terms(before.get(new.idnumber)) != _renewal_terms(new)
+                if new.idnumber not in before or _list_terms(before[new.idnumber]) != _list_terms(new)
             ]
     return changed
 
@@ -49,11 +49,10 @@ def index_by_idnumber(stored: object) -> CertificationsById:
     }
 
 
-def _renewal_terms(certification: ListedCertification | None) -> tuple[str | bool, ...] | None:
-    """Return the terms that determine renewal dates, or None if the LMS reports none."""
-    if certification is None or not certification.renewal:
-        return None
+def _list_terms(certification: ListedCertification) -> tuple[str | bool, ...]:
+    """Return what decisions depend on: the name that a mapping must fit, and the terms of renewal."""
     return (
+        certification.name,
         certification.renewal,
         certification.active_period,
         certification.window_period,

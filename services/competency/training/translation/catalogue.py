@@ -6,6 +6,7 @@ from datetime import date
 from functools import cached_property
 from typing import Final
 
+from services.competency.training.mappings.mismatches import Mismatch, NameComparison, find_mismatch
 from services.competency.training.renewal.esr_expiry import (
     DayRule,
     Expiry,
@@ -37,15 +38,17 @@ class Catalogue:
         listed: Mapping[str, ListedCertification] | None = None,
         framework: Framework | None = None,
         unsettled: Sequence[UnsettledEntry] = (),
+        last_names: Mapping[str, str] | None = None,
     ) -> None:
         """Index definitions by name. If several share a name, the latest wins unless a date is given.
 
         ``listed`` holds the LMS's certifications by ID number, or None if it has not reported them. ``framework``
-        defaults to that of the definitions.
+        defaults to that of the definitions. ``last_names`` has the names of mapped certifications, also deleted ones.
         """
         self.definitions = definitions
         self.listed = listed
         self.unsettled = unsettled
+        self.last_names = last_names or {}
         self.framework = framework or next((item.read_by for item in definitions.values()), load_built_in())
         if not isinstance(mappings, MappingSet):
             mappings = mappings_from_config(MappingSet(mappings=tuple(mappings)))
@@ -69,6 +72,23 @@ class Catalogue:
         self._rows: dict[str, list[MappingRow]] = {}
         self._rules: dict[str, RenewalRules | None] = {}
         self.counting = ExpiryRules(MonthRule(self.mapping_set.dates.months), DayRule(self.mapping_set.dates.day))
+
+    def with_mappings(self, mappings: MappingSet) -> "Catalogue":
+        """Return the same competences and certifications with other mappings."""
+        return Catalogue(self.definitions, mappings, self.listed, self.framework, self.unsettled, self.last_names)
+
+    def compare_names(self, row: MappingRow) -> Mismatch | None:
+        """Return how a mapping joins different subjects, levels or topics, whether or not that is confirmed."""
+        definition, listed = self.definition_for(row), (self.listed or {}).get(row.certification)
+        competence = definition.competence_name if definition else row.competence
+        skill = definition.skill if definition else self.framework.read_name(competence)
+        name = listed.name if listed else self.last_names.get(row.certification, "")
+        return find_mismatch(NameComparison(self.framework, competence, skill, row.certification, name), row.direction)
+
+    @cached_property
+    def unconfirmed(self) -> Sequence[MappingRow]:
+        """The mappings that carry nothing in either direction, because their names differ and nobody has said why."""
+        return [row for row in self.mapping_set.mappings if not row.confirmed and self.compare_names(row)]
 
     def find(self, competence_id: str, name: str, day: date | None = None) -> Definition | None:
         """Return a definition by ID, or by exact name because ESR may leave the ID blank.
@@ -116,11 +136,22 @@ class Catalogue:
         names = {*definition.names, *self.list_passed_names(definition)}
         return by_id or [row for row in self.mapping_set.mappings if not row.competence_id and row.competence in names]
 
+    def carries(self, row: MappingRow, day: date) -> bool:
+        """Whether a mapping applies to training that was done on ``day``."""
+        return row.covers(day) and row not in self.unconfirmed
+
+    def list_unconfirmed(self, competence_id: str, day: date) -> list[str]:
+        """Return the certifications that an achievement on ``day`` would give if their mappings were confirmed."""
+        if not self.unconfirmed or competence_id not in self.definitions:
+            return []
+        rows = self.rows_for(self.definitions[competence_id])
+        return [row.certification for row in rows if row.to_lms and row.covers(day) and row in self.unconfirmed]
+
     def certifications_for(self, definition: Definition, day: date) -> list[MappingRow]:
         """Return one mapping for each certification that an achievement on ``day`` maps to."""
         matches: dict[str, MappingRow] = {}
         for row in self.rows_for(definition):
-            if row.to_lms and row.covers(day) and not self._is_replaced_and_gone(row):
+            if row.to_lms and self.carries(row, day) and not self._is_replaced_and_gone(row):
                 matches.setdefault(row.certification, row)
         return list(matches.values())
 
@@ -287,7 +318,7 @@ class Catalogue:
         """
         matches: dict[str, tuple[MappingRow, Definition | None]] = {}
         for row in self.list_rows(certification):
-            if not row.to_esr or not row.covers(day):
+            if not row.to_esr or not self.carries(row, day):
                 continue
             definition = self.definition_for(row, day)
             if self.is_sent_to_esr(row, definition):

@@ -96,7 +96,7 @@ def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls
     for certification, completed_on, lms_expiry in completions:
         day = date.fromisoformat(completed_on)
         for row in catalogue.mapping_set.mappings:
-            if row.certification != certification or not row.to_esr or not row.covers(day):
+            if row.certification != certification or not row.to_esr or not catalogue.carries(row, day):
                 continue
             definition = catalogue.definition_for(row)
             if definition is None or (certification, completed_on, definition.competence_id) in uncounted:

@@ -54,7 +54,7 @@ def decide_achievement(achieved: Achievement, context: PersonContext, others: Ce
         decided.append(_finish(decision, achieved, row, validity, context))
     if not decided:
         validity = determine_validity(achieved.day, achieved.expiry, achieved.definition, None, context.catalogue)
-        decision = _decide_unmapped(replace(base, reason=validity.reason), achieved)
+        decision = _decide_unmapped(replace(base, reason=validity.reason), achieved, context)
         decided.append(_finish(decision, achieved, None, validity, context))
     for key, earlier in achieved.previous.items():
         # A copy that has lost its mapping stays in the LMS, and corrections must still reach it.
@@ -97,7 +97,7 @@ def _certification_keys(
     return keys
 
 
-def _decide_unmapped(decision: Decision, achieved: Achievement) -> Decision:
+def _decide_unmapped(decision: Decision, achieved: Achievement, context: PersonContext) -> Decision:
     if achieved.is_recalled:
         return replace(decision, verdict="older", why=RECALLED, reason="it was recalled")
     if achieved.is_outdated_copy:
@@ -107,6 +107,8 @@ def _decide_unmapped(decision: Decision, achieved: Achievement) -> Decision:
         return replace(decision, verdict="mirror", completed_at=decision.achieved_on, reason=reason)
     if achieved.rows:
         return replace(decision, why="not_accepted", reason=f"the trust does not accept it; {decision.reason}")
+    if context.catalogue.list_unconfirmed(decision.competence_id, achieved.day):
+        return replace(decision, verdict="older", why="unconfirmed", reason="its mapping waits to be confirmed")
     return replace(decision, why="unmapped", reason=f"no mapping covers it; {decision.reason}")
 
 

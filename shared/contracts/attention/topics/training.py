@@ -125,8 +125,8 @@ MAPPING_DRAFT: Final = Declaration(
 
 SUBJECTS_DIFFER: Final = Declaration(
     "subjects-differ",
-    meaning="a mapping joins different subjects, levels or topics, so untrained people may count as trained",
-    advice="Correct the mapping, or acknowledge this issue if it is intended.",
+    meaning="a mapping joins different subjects, levels or topics, so it carries no training until it is confirmed",
+    advice="Correct the mapping, or confirm it if it is intended.",
     page="mappings",
     section="mappings",
     command=NextCommand("mappings check"),
@@ -135,11 +135,11 @@ SUBJECTS_DIFFER: Final = Declaration(
     alert=Alert("SubjectsDiffer"),
     topic=Topic.TRAINING,
     runbook="""
-    A mapping is active, although the names of its competence and its certification suggest
-    [different training](reference/mapping.md#different-subjects-levels-and-topics) and nobody has confirmed it.
-    `mappings check` lists it as MW10 or MW11. Correct it, and say that it
-    [was wrong](reference/mapping.md#after-a-change). If it is intended, give it `confirmed: true` or acknowledge the
-    issue.
+    The names of a mapping's competence and certification suggest
+    [different training](reference/mapping.md#different-subjects-levels-and-topics), and nobody has confirmed it.
+    `mappings check` lists it as MW10 or MW11. Correct the mapping, or the name in the LMS. If it is intended, give it
+    `confirmed: true` in `bridge.yaml`. If you use drafts, run `mappings apply --confirm`, or save the mapping again on
+    the page *Mappings* and tick the box when you apply the draft. The training that waited then follows.
     """,
 )
 

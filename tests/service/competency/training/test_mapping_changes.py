@@ -1,6 +1,7 @@
 """An edit of ``bridge.yaml`` is checked like a draft, and any change asks about the training that it leaves behind."""
 
 from datetime import date, timedelta
+from importlib import import_module
 
 import pytest
 from sqlalchemy import text
@@ -62,18 +63,32 @@ async def test_edit_of_the_settings_takes_effect_only_once_it_passes_the_checks(
     assert "1 certification SGA-L3" in await rig.decisions()
 
 
-async def test_other_level_needs_confirmation_and_is_reported_if_nobody_gave_it(rig):
+async def test_other_level_needs_confirmation_once(rig):
     with pytest.raises(DecisionError, match="the levels differ"):
         await apply_draft(rig, ROW, OTHER_LEVEL)
     await apply_draft(rig, ROW, OTHER_LEVEL, confirmed=True)
     await apply_draft(rig, OTHER_LEVEL, ROW)
     assert await list_issues(rig) == []
+    await rig.run_until_idle()
+    assert "1 certification SGA-L3" in await rig.decisions()
 
-    unconfirmed = "replace(CAST(content AS text), 'L3', 'L2')"
+    await rig.competency.mapping_commands.undo(VPD, *REASON)
+    assert await list_issues(rig) == []
+
+
+async def test_migration_moves_a_confirmation_from_the_history_into_its_mapping(rig):
+    await apply_draft(rig, OTHER_LEVEL, confirmed=True)
+    await apply_draft(rig, ROW, OTHER_LEVEL | {"until": "2030-01-01"})
+    migration = import_module("services.competency.migrations.versions.0040_confirmed_mappings")
+    as_released = "CAST(replace(CAST(content AS text), '\"confirmed\": true', '\"confirmed\": false') AS jsonb)"
     async with rig.work.engine.begin() as connection:
-        change = f"UPDATE competency.mapping_versions SET content = CAST({unconfirmed} AS jsonb) WHERE version = 3"
-        await connection.execute(text(change))
-    assert await list_issues(rig) == ["subjects-differ"]
+        await connection.execute(text(f"UPDATE competency.mapping_versions SET content = {as_released}"))
+    assert "subjects-differ" in await list_issues(rig)
+
+    async with rig.work.engine.begin() as connection:
+        await connection.execute(text(migration.CONFIRM.replace("HISTORY", migration.SHARED_HISTORY)))
+    in_force = (await rig.competency.mapping_commands.show(VPD)).in_force["mappings"]
+    assert [row.get("confirmed", False) for row in in_force] == [False, True]
 
 
 async def test_only_training_that_is_no_longer_covered_is_asked_about_until_its_mapping_is_back(rig):

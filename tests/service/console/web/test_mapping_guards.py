@@ -10,6 +10,7 @@ from fastapi import APIRouter, FastAPI
 from services.competency.reporting.requirement_editing.api import add_requirement_routes
 from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
 from services.competency.training.store.mapping_versions import save_configured
+from services.competency.versioning.store import MAPPINGS
 from shared.config.mappings import mappings_from_json
 from tests.service.console.web.rig import open_console_rig
 from tests.support.competency.mapping_rig import CONFIGURED, FIRE, INITIAL_DECISIONS, SAFE, VPD, running_rig
@@ -124,7 +125,7 @@ async def test_different_subjects_are_named_and_applied_only_with_confirmation(a
     assert "1 certification IG-1Y" in await rig.decisions()
 
 
-async def test_the_page_asks_for_confirmation_to_apply_or_restore_different_subjects(site, api):
+async def test_the_page_asks_for_confirmation_to_apply_or_restore_different_subjects(site, api, rig):
     async def submit(page, action, **fields):
         seen = await seen_hash(site, page)
         return await site.form(page, f"{MAPPINGS_PAGE}/{action}", why="a test", seen=seen, **fields)
@@ -136,14 +137,19 @@ async def test_the_page_asks_for_confirmation_to_apply_or_restore_different_subj
         assert ('id="confirm"' in text, "'IG-1Y' is information governance" in text) == (True, True)
     assert (await submit(preview, "apply")).status_code == 409
     assert (await submit(preview, "apply", confirm="subjects")).status_code == 303
+    confirmed = await get(api, "mappings")
 
     await save_mappings(api, *CONFIGURED)
     assert 'id="confirm"' not in (await site.browser.get(preview)).text
     assert (await submit(preview, "apply")).status_code == 303
+    async with rig.work.unit() as uow:  # as if its names had come to differ since
+        await MAPPINGS.update_version(
+            uow.connection, VPD, confirmed["version"], content={"mappings": [FIRE_AS_GOVERNANCE]}
+        )
     refused = await submit(MAPPINGS_PAGE, "undo")
     assert (refused.status_code, 'id="confirm"' in refused.text) == (409, True)
     assert (await submit(MAPPINGS_PAGE, "undo", confirm="subjects")).status_code == 303
-    assert (await get(api, "mappings"))["in_force"] == {"mappings": [FIRE_AS_GOVERNANCE]}
+    assert (await get(api, "mappings"))["in_force"] == {"mappings": [FIRE_AS_GOVERNANCE | {"confirmed": True}]}
 
 
 async def test_a_drafter_sees_that_subjects_differ_but_cannot_confirm_it(site, api):
@@ -167,8 +173,9 @@ async def test_a_mismatch_in_the_settings_needs_attention_but_does_not_block_an_
 
     await save_mappings(api, FIRE_AS_GOVERNANCE, SAFEGUARDING)
     finding = (await get(api, "mappings/check"))["findings"][0]
-    assert (finding["code"], finding["needs_confirmation"]) == ("MW10", False)
+    assert (finding["code"], finding["needs_confirmation"]) == ("MW10", True)
     assert (await post(api, "mappings/apply")).is_success
+    assert "subjects-differ" in await list_kinds()
 
 
 async def test_the_page_asks_whether_a_removed_mapping_ended_or_was_wrong(site, api):

@@ -61,7 +61,7 @@ def find_entry(typed: str, catalogue: Catalogue, day: date, reported: Collection
 
 def _without_declined_competences(catalogue: Catalogue) -> Catalogue:
     mappings = catalogue.mapping_set.model_copy(update={"not_for_lms": ()})
-    return Catalogue(catalogue.definitions, mappings, catalogue.listed, catalogue.framework, catalogue.unsettled)
+    return catalogue.with_mappings(mappings)
 
 
 def list_answers(entry: UnsettledEntry) -> list[EntryAnswer]:
@@ -235,7 +235,7 @@ def _add_course(
         "settled": True,
         "replaces": active.list_lineage(others) if is_only_course else (),
     }
-    draft = Catalogue(active.definitions, mappings, active.listed, active.framework)
+    draft = active.with_mappings(mappings)
     rows = [draft.build_row(definition, entry.key).model_copy(update=values) for definition in definitions]
     local = [row.competence_reference for row in rows if not draft.is_sent_to_esr(row, draft.definition_for(row))]
     for_esr = tuple(dict.fromkeys((*mappings.for_esr, *local)))

@@ -56,7 +56,7 @@ async def enqueue_concerned(
         competence_ids = set(after.definitions)
     else:
         keys = set(before.not_for_esr) ^ set(mappings.not_for_esr)
-        old = Presumption(Catalogue(after.definitions, before, after.listed, after.framework), today).versions
+        old = Presumption(after.with_mappings(before), today).versions
         new = Presumption(after, today).versions
         competence_ids = {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
         competence_ids |= set(before.not_for_lms) ^ set(mappings.not_for_lms)

@@ -122,12 +122,6 @@ async def load_affected(connection: AsyncConnection, vpd: str, day: date) -> dic
     return {row.entry: AffectedPeople(row.passed or [], row.repeating or []) for row in rows}
 
 
-async def load_mapped_names(connection: AsyncConnection, vpd: str) -> dict[str, str]:
-    """Return the last known name of each mapped certification."""
-    mapped = await connection.scalar(_MAPPED, {"vpd": vpd})
-    return {key: remembered.get("name", "") for key, remembered in (mapped or {}).items()}
-
-
 def _build_inputs(pace: str) -> str:
     """Return the SQL for a text that changes when the trust of the row ``s`` has news that a pace follows."""
     return f"""concat(s.version, '/', md5(CAST(s.configured AS text)), '/', s.framework, '/',
@@ -201,8 +195,6 @@ _IDNUMBERS: Final = text("""
 SELECT (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications,
     (SELECT memory FROM competency.catalogue_checks WHERE vpd = :vpd) AS memory
 """)
-
-_MAPPED: Final = text("SELECT memory -> 'mapped' FROM competency.catalogue_checks WHERE vpd = :vpd")
 
 _GAPS: Final = f"""
 SELECT p.vpd, p.person_id, gap ->> 'entry' AS entry, CAST(gap -> 'is_for_esr' AS boolean) AS is_for_esr

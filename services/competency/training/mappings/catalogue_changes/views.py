@@ -153,8 +153,7 @@ class OpenChanges:
 async def load_open_changes(connection: Connection, vpd: str, catalogue: Catalogue, day: date) -> OpenChanges:
     """Return the changes under a trust's active mappings."""
     affected = await store.load_affected(connection, vpd, day)
-    names = await store.load_mapped_names(connection, vpd) if catalogue.unsettled else {}
-    return OpenChanges(catalogue, affected, names, day)
+    return OpenChanges(catalogue, affected, catalogue.last_names, day)
 
 
 def _describe_lost_idnumber(entry: UnsettledEntry, mapped: str) -> str:

@@ -21,6 +21,7 @@ class Presence:
 
 YES: Final = Presence("Yes")
 NO: Final = Presence("No")
+_UNCONFIRMED: Final = Presence("No", Note("unconfirmed", "Its mapping waits to be confirmed.", notes.MAPPINGS))
 _EVIDENCE: Final = "As evidence"
 
 _EVIDENCE_NOTES: Final = {
@@ -54,7 +55,7 @@ def find_in_lms(training: Training, deliveries: Deliveries, login: Login) -> Pre
     bound = [item for item in live if item.verdict in ("certification", "evidence")]
     bound = [item for item in bound if item.person_id == holder] or bound
     if not bound:
-        return NO
+        return _UNCONFIRMED if any(item.why == "unconfirmed" for item in live) else NO
     results = [_follow_to_lms(item, deliveries, login) for item in bound]
     return next((result for result in results if result != YES), YES)
 

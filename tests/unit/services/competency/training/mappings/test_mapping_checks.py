@@ -7,7 +7,12 @@ import pytest
 
 from services.competency.training.mappings.preview import changed_rows
 from services.competency.training.mappings.successors import propose_successors
-from services.competency.training.mappings.validation import MappingFinding, validate_mappings
+from services.competency.training.mappings.validation import (
+    MappingFinding,
+    confirm_names,
+    find_new_mismatches,
+    validate_mappings,
+)
 from services.competency.training.translation.catalogue import Catalogue, Definition
 from shared.config.mappings import MappingRow, MappingSet, mappings_from_json
 from shared.events import ListedCertification
@@ -122,10 +127,12 @@ def test_levels_and_topics_differ_only_if_both_names_state_them(
 def test_an_active_mismatch_needs_confirmation_only_if_it_widens(
     draft: dict[str, Any], needs_confirmation: bool
 ) -> None:
-    active = catalogue(row(FIRE, "IG", "to-lms", until="2026-12-31")).mapping_set.mappings
+    active = catalogue(row(FIRE, "IG", "to-lms", until="2026-12-31")).mapping_set
     known = [*KNOWN, definition(NEWER, "NHS|CSTF|Fire Safety - 1 Year|", "2026-01-01")]
-    first, *_ = validate_mappings(catalogue(draft, known=known), TODAY, active)
-    assert (first.code, first.needs_confirmation) == ("MW10", needs_confirmation)
+    edited = catalogue(draft, known=known)
+    assert bool(find_new_mismatches(edited, active)) is needs_confirmation
+    confirmed = confirm_names(edited.with_mappings(active))
+    assert confirm_names(edited, confirmed).mappings[0].confirmed is not needs_confirmation
 
 
 def test_mappings_that_cover_every_subject_have_no_findings() -> None:

@@ -51,7 +51,9 @@ def test_a_waiver_does_not_stand_in_for_another_course_of_the_same_day():
 
 
 def test_a_waiver_counts_only_as_the_competence_that_esr_loaded():
-    mappings = catalogue(mapped("FIRE", name=FIRE_NAME), mapped("FIRE", name=MOVING_NAME))
+    mappings = catalogue(
+        mapped("FIRE", name=FIRE_NAME), mapped("FIRE", name=MOVING_NAME).model_copy(update={"confirmed": True})
+    )
     before = derive([WAIVER], mappings)
     approved, _ = before.values()
     decided = derive([WAIVER], mappings, before, {approved.key: str(FIRST)})

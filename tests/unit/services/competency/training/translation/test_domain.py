@@ -147,7 +147,7 @@ def test_a_completion_whose_competence_is_not_defined_yet_waits_for_it() -> None
 
 
 def test_completion_is_sent_for_each_mapped_competence() -> None:
-    both = catalogue(mapped("FIRE", name=FIRE_NAME), mapped("FIRE", key=MOVING))
+    both = catalogue(mapped("FIRE", name=FIRE_NAME), mapped("FIRE", key=MOVING).model_copy(update={"confirmed": True}))
     decisions = decide_facts(completion(), mapping_catalogue=both)
     assert {(decision.verdict, decision.competence_id) for decision in decisions.values()} == {
         ("to_esr", FIRE),
