@@ -91,7 +91,9 @@ def test_removed_competence_stays_in_the_lms_if_the_trust_chooses_and_needs_atte
 
 
 def test_copy_of_one_subject_is_no_evidence_of_another_in_the_same_course(trust):
-    trust.settings["mappings"] = [{"competence_id": key, "certification": "FIRE"} for key in (FIRE, SAFEGUARDING)]
+    trust.settings["mappings"] = [
+        {"competence_id": key, "certification": "FIRE", "confirmed": True} for key in (FIRE, SAFEGUARDING)
+    ]
     person, day = trust.employ(), trust.ago(40)
     trust.esr.add(person, FIRE, day)
 

@@ -80,7 +80,7 @@ def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undo
 
 def test_correcting_a_mapping_certifies_nobody_through_esr_s_echo(trust):
     right = trust.settings["mappings"]
-    trust.settings["mappings"] = [{"competence_id": SAFEGUARDING, "certification": "FIRE"}]
+    trust.settings["mappings"] = [{"competence_id": SAFEGUARDING, "certification": "FIRE", "confirmed": True}]
     learner, day = trust.employ(), trust.ago(20)
     trust.run_nights()
     trust.lms.complete(account(learner), "FIRE", day)

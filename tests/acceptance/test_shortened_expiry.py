@@ -47,7 +47,12 @@ def test_shortened_training_ends_on_its_day(trust, on_removal):
 
 
 def test_training_that_was_short_from_the_start_is_withdrawn_when_it_ends(trust):
-    trust.settings["mappings"][2] = {"competence_id": RESUSCITATION, "certification": "SGA", "direction": "to-lms"}
+    trust.settings["mappings"][2] = {
+        "competence_id": RESUSCITATION,
+        "certification": "SGA",
+        "direction": "to-lms",
+        "confirmed": True,
+    }
     short, other_period = trust.employ(), trust.employ()
     end = trust.ago(-3)
     trust.esr.add(short, FIRE, trust.ago(400), end)

@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING
 
+from shared.lms.driver_state import DriverState
 from shared.lms.product import Capability, Driver, Product
 from shared.lms.settings import SiteSettings
 
@@ -19,7 +20,8 @@ class FolderDriver(Driver[SiteSettings]):
     async def create_writer(self, context: "WriterContext[SiteSettings]") -> "Channel":
         from shared.lms.products.files.writer import FilesDriver
 
-        return FilesDriver(context.folder / "to-lms", context.vpd, context.clock)
+        storage = context.records.driver_storage(self.name)
+        return FilesDriver(context.folder / "to-lms", context.vpd, context.clock, await DriverState.open(storage))
 
 
 class Files(Product):

@@ -8,11 +8,13 @@ import asyncio
 import csv
 import io
 from collections.abc import Sequence
+from datetime import timedelta
 from pathlib import Path
 from typing import Final
 
 from shared.common.atomic_files import write_atomically
-from shared.common.clock import Clock
+from shared.common.clock import Clock, find_day_end
+from shared.lms.driver_state import DriverState
 from shared.lms.writer_port import (
     Account,
     AccountSearchCriteria,
@@ -56,10 +58,12 @@ class FilesDriver:
 
     commit_delay_seconds: float = 0.0
 
-    def __init__(self, folder: Path, vpd: str, clock: Clock) -> None:
+    def __init__(self, folder: Path, vpd: str, clock: Clock, state: DriverState | None = None) -> None:
         self._folder = folder
         self._vpd = vpd
         self._clock = clock
+        self._state = state or DriverState()
+        self._naming = asyncio.Lock()
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Write a file of accounts to create or update."""
@@ -153,19 +157,35 @@ class FilesDriver:
         self, operation: str, header: Sequence[str], rows: Sequence[Sequence[str]]
     ) -> list[OperationResult]:
         if rows:
-            await asyncio.to_thread(self._write_file, operation, header, rows)
+            path = await self._choose_path(operation)
+            await asyncio.to_thread(self._write_file, path, header, rows)
         return [OperationResult("accepted")] * len(rows)
 
-    def _write_file(self, operation: str, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
+    async def _choose_path(self, operation: str) -> Path:
+        """Return a name that no file has had, although the folder is emptied and the stored number may be restored.
+
+        So the number is never less than the milliseconds since midnight. It also gives the order of all operations.
+        """
+        async with self._naming:
+            today = self._clock.today()
+            midnight = find_day_end(today - timedelta(days=1))
+            elapsed_ms = round(1000 * (self._clock.now().timestamp() - midnight.timestamp()))
+            last_day, last_number = self._state.get_namespace("last").get("file", ("", 0))
+            number = max(elapsed_ms, last_number + 1) if last_day == today.isoformat() else elapsed_ms
+            stem = f"{operation}_{self._vpd}_{today:%Y%m%d}"
+            while (path := self._folder / f"{stem}_{number:08d}.csv").exists():
+                number += 1
+            self._state.put("last", "file", [today.isoformat(), number])
+            await self._state.flush()
+        return path
+
+    def _write_file(self, path: Path, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
-        stem = f"{operation}_{self._vpd}_{self._clock.today():%Y%m%d}"
-        # Use the highest number, not the count: some files may have been collected, and none may be overwritten.
-        number = 1 + max((int(path.stem.rpartition("_")[2]) for path in self._folder.glob(f"{stem}_*.csv")), default=0)
         text = io.StringIO(newline="")
         writer = csv.writer(text)
         writer.writerow(header)
         writer.writerows(rows)
-        write_atomically(self._folder / f"{stem}_{number:04d}.csv", text.getvalue().encode())
+        write_atomically(path, text.getvalue().encode())
 
 
 def _account_row(account: Account, names: Sequence[str]) -> tuple[str, ...]:

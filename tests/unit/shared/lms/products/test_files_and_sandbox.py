@@ -3,7 +3,7 @@
 import csv
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -15,13 +15,16 @@ from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from shared.common.clock import FixedClock
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.driver_state import DriverState
 from shared.lms.products.files.writer import FilesDriver
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence, OperationResult, ProfileField
+from tests.unit.shared.lms.memory_storage import MemoryDriverStorage
 
 Driver = SandboxDriver | FilesDriver
 
 TOKEN = "invented-token"
+
 CLOCK = FixedClock(datetime(2026, 3, 3, 6))  # noqa: DTZ001 - UK local time
 
 ZOE = Account(
@@ -302,8 +305,8 @@ def rows(path: Path) -> list[list[str]]:
 
 async def test_a_batch_is_one_file_with_a_header_and_a_row_for_each_member(files: FilesDriver, folder: Path) -> None:
     assert await files.ensure_account([ZOE, TOM]) == [OperationResult("accepted")] * 2
-    assert names(folder) == ["ensure_account_999_20260303_0001.csv"]
-    assert rows(folder / "ensure_account_999_20260303_0001.csv") == [
+    assert names(folder) == ["ensure_account_999_20260303_21600000.csv"]
+    assert rows(folder / "ensure_account_999_20260303_21600000.csv") == [
         [
             *("idnumber", "username", "firstname", "middlename", "lastname", "email", "auth", "account_type"),
             "profile_dob",
@@ -321,7 +324,7 @@ async def test_each_operation_has_its_own_files_and_columns(files: FilesDriver, 
     await files.reactivate([ZOE.idnumber])
     await files.record_completion([fire()])
     await files.add_evidence([evidence()])
-    written = {name.removesuffix("_999_20260303_0001.csv"): rows(folder / name) for name in names(folder)}
+    written = {name.partition("_999_")[0]: rows(folder / name) for name in names(folder)}
     assert written == {
         "suspend": [["idnumber"], ["999-9000001"]],
         "reactivate": [["idnumber"], ["999-9000001"]],
@@ -341,16 +344,25 @@ async def test_nothing_to_do_writes_no_file(files: FilesDriver, folder: Path) ->
     assert names(folder) == []
 
 
-async def test_files_of_a_day_are_numbered_consecutively(files: FilesDriver, folder: Path) -> None:
-    for idnumber in ("999-1", "999-2", "999-3"):
-        await files.suspend([idnumber])
-    assert names(folder) == [f"suspend_999_20260303_000{n}.csv" for n in (1, 2, 3)]
+async def test_no_name_is_used_again_after_a_collection_a_restart_or_a_restore(folder: Path) -> None:
+    storage, clock = MemoryDriverStorage(), FixedClock(CLOCK.now())
+    collected = []
+    for is_restored in (False, False, True):
+        if is_restored:
+            storage.entries.clear()
+            clock.set(clock.now() + timedelta(seconds=1))
+        driver = FilesDriver(folder, "999", clock, await DriverState.open(storage))
+        for _ in range(2):
+            await driver.suspend([ZOE.idnumber])
+            collected += names(folder)
+            (folder / collected[-1]).unlink()
+    assert collected == sorted(set(collected))
 
 
 async def test_a_file_that_was_not_collected_yet_is_never_written_over(files: FilesDriver, folder: Path) -> None:
     for idnumber in ("999-1", "999-2"):
         await files.suspend([idnumber])
-    (folder / "suspend_999_20260303_0001.csv").unlink()
-    await files.suspend(["999-3"])
+    (folder / names(folder)[1]).unlink()
+    await FilesDriver(folder, "999", CLOCK).suspend(["999-3"])
     written = [row for name in names(folder) for row in rows(folder / name)[1:]]
-    assert written == [["999-2"], ["999-3"]]
+    assert written == [["999-1"], ["999-3"]]
