@@ -41,9 +41,6 @@ class _EmptyRecords:
     async def list_idnumbers(self) -> Sequence[str]:
         return ()
 
-    async def list_certifications(self) -> Sequence[str]:
-        return ()
-
     async def load_links(self) -> Sequence[CertificationLink]:
         return ()
 

@@ -103,10 +103,9 @@ class LmsSettings(_ProductSettings, _DriverChoice):
     def learning_driver(self) -> str:
         """The name of the driver for completions and evidence.
 
-        Falls back to files if ``driver`` is not set up to handle them.
+        Falls back to files if ``driver`` cannot write them.
         """
-        is_set_up = get_driver(self.driver).is_set_up_for_learning(self)
-        return self.routes.learning or (self.driver if is_set_up else DEFAULT_DRIVER)
+        return self.routes.learning or (self.driver if _can(self.driver, Capability.LEARNING) else DEFAULT_DRIVER)
 
     @property
     def routing(self) -> Routing:

@@ -35,10 +35,6 @@ class WriterRecords(Protocol):
         """Return the idnumbers of all accounts that the LMS has accepted, for a site that cannot list its own."""
         ...
 
-    async def list_certifications(self) -> Sequence[str]:
-        """Return the idnumbers of all certifications that training may have been written to."""
-        ...
-
     async def load_links(self) -> Sequence[CertificationLink]:
         """Return the certifications' keys as of ``ingest``'s last poll."""
         ...

@@ -80,10 +80,6 @@ class Driver(ABC, Generic[SettingsT]):
     def validate(self, settings: SettingsT) -> None:
         """Raise ValueError if a setting that this driver needs is missing."""
 
-    def is_set_up_for_learning(self, settings: SettingsT) -> bool:
-        """Return whether this driver handles completions by default, without an explicit route."""
-        return Capability.LEARNING in self.capabilities
-
     def can_write_hierarchies(self, settings: SettingsT) -> bool:
         """Return whether organisations or positions reach the LMS with these settings."""
         return Capability.HIERARCHIES in self.capabilities

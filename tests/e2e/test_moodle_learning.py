@@ -1,6 +1,5 @@
-"""Learning records to and from Moodle over HTTP: ESR competences become ratings, and courses competences."""
+"""Without the plugin, courses in Moodle become competences in ESR."""
 
-import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -27,16 +26,12 @@ COMPLETED_AT = datetime(2026, 3, 4, 9, 30, 17, tzinfo=UTC)
 
 
 class MoodleSite:
-    """A Moodle whose clock the test sets, with a framework, a course and a report."""
+    """A Moodle whose clock the test sets, with a course and a report."""
 
     def __init__(self, folder: Path) -> None:
         create_moodle_site(folder / "moodle.sqlite")
         self.now = datetime(2026, 3, 3, 18, tzinfo=UTC)
         self.moodle = SandboxMoodle(folder / "moodle.sqlite", clock=self.clock)
-        self.framework = self.moodle.competencies.add_framework("CSTF")
-        self.fire, self.safeguarding, self.life_support, self.prior = (
-            self.moodle.competencies.add(self.framework, name) for name in ("FIRE", "SGA1", "BLS", "PRIOR")
-        )
         self.course = self.moodle.courses.add("BLS")
         self.report = self.moodle.reports.add()
 
@@ -46,9 +41,6 @@ class MoodleSite:
     def account_id(self, idnumber: str) -> int:
         (user_id,) = [user["id"] for user in self.moodle.accounts() if user["idnumber"] == idnumber]
         return int(user_id)
-
-    def notes(self, competency: int, idnumber: str = FERN) -> list[Any]:
-        return [json.loads(note) for note in self.moodle.competencies.notes(self.account_id(idnumber), competency)]
 
 
 @pytest.fixture
@@ -60,7 +52,7 @@ def configure(folder: Path, url: str, site: MoodleSite) -> None:
     folder.mkdir()
     (folder / "token").write_text(TOKEN)
     lms = {"driver": "moodle-rest", "url": url, "token_file": "token"}
-    moodle = {"known_user": KNOWN_USER_IDNUMBER, "framework": site.framework, "completions": {"report": site.report}}
+    moodle = {"known_user": KNOWN_USER_IDNUMBER, "completions": {"report": site.report}}
     write_settings(folder, {VPD: {"lms": lms | {"moodle": moodle}}})
 
 
@@ -74,16 +66,13 @@ async def run_night(folder: Path, site: MoodleSite, now: datetime) -> dict[str, 
     return trust
 
 
-async def test_competence_becomes_a_rating_and_a_course_becomes_a_competence(tmp_path: Path, site: MoodleSite) -> None:
+async def test_competence_goes_to_a_file_and_a_course_becomes_a_competence(tmp_path: Path, site: MoodleSite) -> None:
     folder = tmp_path / "bridge"
     with serve_app(moodle_http.create_app(site.moodle)) as url:
         configure(folder, url, site)
         story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
         first = await run_night(folder, site, datetime(2026, 3, 3, 18, 30, tzinfo=UTC))
-        assert [(note["completed"], note["expires"]) for note in site.notes(site.fire)] == [
-            ("2024-04-10", "2026-04-10")
-        ]
-        assert [note["key"] for note in site.notes(site.safeguarding)] == [f"{FERN}|SGA1|2024-04-10"]
+        assert list((folder / VPD / "to-lms").glob("record_completion_*"))
         assert first["certifications"]["delivered"] >= 2
 
         learner = site.account_id(FERN)
@@ -98,9 +87,6 @@ async def test_competence_becomes_a_rating_and_a_course_becomes_a_competence(tmp
         third = await run_night(folder, site, datetime(2026, 3, 5, 18, 30, tzinfo=UTC))
         assert len(competences_sent(folder)) == 1
         assert len([entry for entry in third["files"] if entry["name"].startswith("moodle-")]) == 1
-        # A completion from Moodle is not sent back to Moodle as a rating, and nothing is sent twice.
-        assert site.notes(site.life_support) == []
-        assert [len(site.notes(competency)) for competency in (site.fire, site.safeguarding)] == [1, 1]
 
 
 def confirm_all(folder: Path, now: datetime) -> list[tuple[str, str]]:

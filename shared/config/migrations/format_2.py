@@ -13,12 +13,20 @@ from pydantic import ValidationError
 
 from shared.config.bridge import TrustConfig
 from shared.config.unsupported import UnsupportedSetting, find_unsupported_settings
+from shared.lms.product import Capability
+from shared.lms.registry import DEFAULT_DRIVER, list_drivers
 
 _VERSIONS_OF_DEFAULTS: Final = ("0.4", "0.5", "0.6")
 _REMOVED_ALERTS: Final = ("upgrade-unfinished", "training-assigns")
 _IMPLIED_ALERTS: Final = {"file-stuck": ("work-stopped", "records-failing"), "work-stopped": ("records-failing",)}
 """Later kinds that a channel was sent because it listed the kind from which they were split."""
 _SHARED_TOKEN_KEY: Final = "shared_token_may_decide"  # noqa: S105 - the name of a setting
+
+_NO_RATINGS: Final = UnsupportedSetting(
+    "lms.moodle.framework",
+    "'moodle-rest' writes no training, and the ratings that it wrote neither lapse nor follow ESR's corrections",
+    "Follow 'From ratings to completions' in docs/reference/lms-moodle.md, and remove this setting.",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,9 +42,31 @@ def convert_trust(written: object) -> Converted:
     """Return a trust's section with what it left to the earlier defaults written out."""
     if not isinstance(written, dict):
         return Converted(written)
-    if "format" in written:
-        return _check_converted_by_hand(written)
-    section = {"format": 2, "mode": "live"} | deepcopy(written)
+    section = deepcopy(written)
+    remarks = _remove_ratings(section)
+    converted = _check_converted_by_hand(section) if "format" in section else _write_out_defaults(section)
+    return Converted(converted.section, (*converted.ignored, *remarks))
+
+
+def _remove_ratings(section: dict[str, Any]) -> tuple[UnsupportedSetting, ...]:
+    """``moodle-rest`` wrote training as competency ratings, which never lapsed and could not be withdrawn."""
+    match section:
+        case {"lms": {"moodle": dict() as moodle} as lms}:
+            removed = {key: moodle.pop(key, None) for key in ("framework", "grade", "evidence_competency")}
+            if removed["framework"]:
+                _reroute_learning(lms.get("routes"))
+                return (_NO_RATINGS,)
+    return ()
+
+
+def _reroute_learning(routes: object) -> None:
+    unable = [driver.name for driver in list_drivers() if Capability.LEARNING not in driver.capabilities]
+    if isinstance(routes, dict) and routes.get("learning") in unable:
+        routes["learning"] = DEFAULT_DRIVER
+
+
+def _write_out_defaults(written: dict[str, Any]) -> Converted:
+    section = {"format": 2, "mode": "live"} | written
     version = str(section.get("defaults", _VERSIONS_OF_DEFAULTS[0]))
     if version in _VERSIONS_OF_DEFAULTS:
         section.pop("defaults", None)

@@ -479,8 +479,7 @@ COMMANDS: Final = (
         LIST_CERTIFICATIONS,
         """List the LMS's certifications, if it reports them, and what is mapped to each.
 
-        Totara reports them through the plugin. Moodle reports its courses or, with moodle-rest, the competencies of its
-        framework.
+        Totara reports them through its plugin, and Moodle its courses.
         """,
         text=Each(
             "{idnumber}[ (now {renamed_to})]: {name}[, active for {active_period}]",

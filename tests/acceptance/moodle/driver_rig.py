@@ -17,7 +17,7 @@ KEY = LEARNER.idnumber
 class MoodleRig:
     def __init__(self, site, clock):
         self.site, self.clock, self._today = site, clock, clock.today()
-        moodle = {"known_user": KEY, "framework": site.framework, "evidence_competency": "OTHER"}
+        moodle = {"known_user": KEY}
         settings = LmsSettings.model_validate(site.lms_settings | {"driver": "moodle-rest", "moodle": moodle})
         token = settings.token_file.read_text("ascii")
         client = PluginClient(MoodleClient(settings.url, lambda: token, timeout=30, variables=1000))

@@ -105,28 +105,6 @@ async def test_expiry_is_listed_as_written_unless_the_period_gave_it(rig):
     assert (site.certified_on(KEY, "FIRE"), await list_expiries(driver)) == (None, written)
 
 
-async def test_rating_has_an_expiry_only_if_it_can_be_written_again(rig):
-    driver = rig.rest
-    for competency in ("FIRE", "OTHER"):
-        rig.site.add_competency(competency)
-    earlier = Certification(KEY, "FIRE", str(rig.day(-300)), str(rig.day(10)))
-    fire = replace(earlier, completed_on=str(rig.day(-20)), expires_on=str(rig.day(100)))
-    item = Evidence(KEY, "E1", "Induction", fire.completed_on, str(rig.day(50)))
-    await driver.record_completion([earlier, replace(fire, expires_on=str(rig.day(30)))])
-    await driver.add_evidence([replace(item, expires_on=str(rig.day(30)))])
-
-    await driver.record_completion([replace(fire, is_repeat=True)])
-    await driver.add_evidence([replace(item, replaces=(item.completed_on,))])
-    rig.clock.set(rig.clock.now() + timedelta(days=102))
-    rig.site.run_cron()
-
-    assert await list_expiries(driver) == {
-        ("FIRE", earlier.completed_on): "",
-        ("FIRE", fire.completed_on): fire.expires_on,
-        ("E1", item.completed_on): item.expires_on,
-    }
-
-
 async def test_enrolments_are_listed_with_who_made_them_and_when_they_ended(rig):
     async def read_accounts():
         yesterday = rig.clock.now() - timedelta(days=1)

@@ -1,5 +1,10 @@
 """A site goes live, or changes from ratings to course completions, through a plan that can be rolled back."""
 
+import json
+from pathlib import Path
+
+import httpx2
+
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, read_number
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING
 from tests.support.acceptance.moodle_steps import list_issues, show, skip_to
@@ -47,9 +52,29 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     assert (trust.lms.record(new, "FIRE"), trust.lms.is_proficient(new, "FIRE")) == (None, False)
 
 
-def use_ratings(trust):
-    trust.lms.lms_settings |= {"driver": "moodle-rest"}
-    trust.lms.lms_settings["moodle"] = {"known_user": "known", "framework": trust.lms.framework}
+def rate(trust, person, competency, completed, expires):
+    """Give a rating as ``moodle-rest`` did up to release 0.6."""
+    settings, key = trust.lms.lms_settings, trust.account(person)
+
+    def call(function, values):
+        form = {
+            "wstoken": Path(settings["token_file"]).read_text("ascii"),
+            "wsfunction": function,
+            "moodlewsrestformat": "json",
+        }
+        return httpx2.post(f"{settings['url']}/webservice/rest/server.php", data=form | values).json()
+
+    (found,) = call(
+        "core_competency_list_competencies", {"filters[0][column]": "idnumber", "filters[0][value]": competency}
+    )
+    note = {
+        "key": f"{key}|{competency}|{completed}",
+        "completed": str(completed),
+        "expires": str(expires),
+        "source": "ESR",
+    }
+    rating = {"userid": trust.lms.account(key).id, "competencyid": found["id"], "grade": 2, "note": json.dumps(note)}
+    call("core_competency_grade_competency", rating)
 
 
 def rate_person(trust):
@@ -57,11 +82,17 @@ def rate_person(trust):
     trust.lms.add_account("known")
     for name, _ in CERTIFICATIONS.values():
         trust.lms.add_competency(name)
-    use_ratings(trust)
+    trust.lms.lms_settings |= {
+        "driver": "moodle-rest",
+        "moodle": {"known_user": "known", "framework": trust.lms.framework},
+    }
     person = trust.employ()
     trust.esr.add(person, FIRE, trust.ago(50))
     trust.esr.add(person, RESUSCITATION, trust.ago(360))
     trust.run_nights()
+    assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, False)] * 2
+    rate(trust, person, "FIRE", trust.ago(50), trust.ago(-680))
+    rate(trust, person, "RESUS", trust.ago(360), trust.ago(-5))
     assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, True)] * 2
     skip_to(trust, trust.ago(-10))
     trust.lms.lms_settings["driver"] = "moodle-plugin"
@@ -88,20 +119,3 @@ def test_site_with_ratings_keeps_them_and_gets_completions_through_a_plan(trust)
 
     assert show(trust, person) == (trust.ago(50), True)
     assert (trust.received_by_esr(), trust.people_needing_attention(), list_issues(trust)) == ([], set(), {})
-
-
-def test_site_can_go_back_to_ratings(trust):
-    person = rate_person(trust)
-    trust.settings["mode"] = "plan"
-    trust.run_nights()
-    trust.run("go-live plan", "--json")
-    for stage in ("accounts", "training"):
-        apply(trust, stage)
-
-    trust.run("go-live rollback", "--stage", "training", *WHY)
-    use_ratings(trust)
-    trust.settings["mode"] = "live"
-    trust.run_nights()
-    trust.lms.run_cron()
-
-    assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, True), (None, False)]

@@ -173,11 +173,6 @@ class DriverStore:
         async with self._engine.connect() as connection:
             return [make_idnumber(self._vpd, key) for key in await people_store.list_written(connection, self._vpd)]
 
-    async def list_certifications(self) -> list[str]:
-        """Return the idnumbers of all certifications that training may have been written to."""
-        async with self._engine.connect() as connection:
-            return list(await connection.scalars(_CERTIFICATIONS, {"vpd": self._vpd}))
-
     async def load_links(self) -> list[CertificationLink]:
         """Return the certifications' keys as of ``ingest``'s last poll."""
         async with autocommit(self._engine) as connection:
@@ -280,11 +275,6 @@ _RESET: Final = text(
     "findings = '[]'"
 )
 
-_CERTIFICATIONS: Final = text("""
-SELECT DISTINCT copy->>'certification' FROM outbound.deliveries,
-    jsonb_array_elements(written || retired || jsonb_build_object('certification', content->'certification')) AS copy
-WHERE vpd = :vpd AND copy->>'certification' <> ''
-""")
 
 _LOAD_MEMORY: Final = text("SELECT key, said FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver")
 

@@ -31,9 +31,9 @@ class MoodlePlugin:
         """Whether the site has the plugin and the service account may call it."""
         return await self._search.has_function(FUNCTION)
 
-    async def request(self, operation: str, rows: Sequence[Any], **params: Any) -> list[Any] | None:  # noqa: ANN401 - JSON
+    async def request(self, operation: str, rows: Sequence[Any]) -> list[Any] | None:
         """Return a result for each row, or None if the call's outcome is unknown."""
-        payload = json.dumps({**params, "rows": rows})
+        payload = json.dumps({"rows": rows})
         reply = await self._call.call(FUNCTION, [("operation", operation), ("input", payload)])
         if reply.verdict == "lost":
             return None

@@ -17,15 +17,9 @@ if TYPE_CHECKING:
 
 
 class _TokenDriver(Driver[MoodleSiteSettings]):
-    """Writes accounts and training through web services. Moodle has no job assignments."""
+    """Writes through web services. Moodle has no job assignments."""
 
-    capabilities = (
-        Capability.ACCOUNTS
-        | Capability.LEARNING
-        | Capability.NEEDS_URL
-        | Capability.NEEDS_TLS
-        | Capability.VALIDATES_ACCOUNTS
-    )
+    capabilities = Capability.ACCOUNTS | Capability.NEEDS_URL | Capability.NEEDS_TLS | Capability.VALIDATES_ACCOUNTS
 
     def validate(self, settings: MoodleSiteSettings) -> None:
         if settings.token_file is None:
@@ -36,7 +30,7 @@ class _TokenDriver(Driver[MoodleSiteSettings]):
 
 
 class RestDriver(_TokenDriver):
-    """Uses Moodle's own functions, which can record completions only as competency ratings."""
+    """Uses Moodle's own functions, which have no record of training that lapses or can be withdrawn."""
 
     name = "moodle-rest"
 
@@ -46,15 +40,12 @@ class RestDriver(_TokenDriver):
         token = context.open_secret(context.settings.token_file)
         return MoodleRest(context.settings, context.fields, token, transport=context.transport, records=context.records)
 
-    def is_set_up_for_learning(self, settings: MoodleSiteSettings) -> bool:
-        return settings.moodle.framework is not None
-
 
 class PluginDriver(_TokenDriver):
     """Uses the ESR Bridge plugin, which records course completions and stores links."""
 
     name = "moodle-plugin"
-    capabilities = _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING
+    capabilities = _TokenDriver.capabilities | Capability.LEARNING | Capability.LINKS | Capability.REWRITES_TRAINING
 
     async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":
         from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
@@ -123,35 +114,15 @@ class CompletionFeed(Feed[MoodleSiteSettings]):
         return {"token_file": settings.token_file}
 
 
-class CompetencyFeed(Feed[MoodleSiteSettings]):
-    """Reads the competencies in the trust's framework, which mappings refer to as certifications."""
-
-    name = "moodle-competencies"
-    reads = FeedContent.CERTIFICATIONS
-
-    def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
-        return routing.learning == RestDriver.name
-
-    def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
-        from shared.lms.products.moodle.reader import CompetencyReader
-
-        return CompetencyReader(context)
-
-    def get_lock(self, vpd: str, settings: MoodleSiteSettings) -> None:
-        return None
-
-
 class Moodle(Product):
     """Moodle."""
 
     name = "moodle"
     settings = MoodleSiteSettings
     drivers = (RestDriver(), PluginDriver())
-    feeds = (CompletionFeed(), CompetencyFeed(), StatusFeed())
+    feeds = (CompletionFeed(), StatusFeed())
 
     def validate(self, settings: MoodleSiteSettings, routing: Routing) -> None:
-        if routing.learning == RestDriver.name and settings.moodle.framework is None:
-            raise ValueError("driver 'moodle-rest' records completions as competency ratings. Set 'moodle.framework'")
         if settings.moodle.completions.report and not (settings.has_private_url and settings.token_file):
             raise ValueError("'moodle.completions' needs 'token_file' and a 'url' that starts with https:")
 

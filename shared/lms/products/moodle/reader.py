@@ -5,12 +5,11 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, time, timedelta
-from typing import Any, Final
+from typing import Final
 from zoneinfo import ZoneInfo
 
 from shared.common.clock import LONDON
-from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.events import ListedCertification
+from shared.errors import LmsMisconfiguredError
 from shared.lms.contexts import ReaderContext
 from shared.lms.files import HISTORY, REMOVED
 from shared.lms.finding import Finding
@@ -151,31 +150,6 @@ class CompletionReader:
         return max(EARLIEST_TIMESTAMP, min(earliest, last))
 
 
-class CompetencyReader:
-    """Lists the competencies of the trust's framework, except the one that holds evidence."""
-
-    def __init__(self, context: ReaderContext[MoodleSiteSettings]) -> None:
-        self._store = context.store
-        self._settings = context.settings.moodle
-        self._client = _create_client(context)
-
-    async def read(self) -> bool:
-        """Save the list of competencies. Their periods are empty because Moodle has no validity periods."""
-        query = [("filters[0][column]", "competencyframeworkid"), ("filters[0][value]", str(self._settings.framework))]
-        names = _parse_names(await self._client.query("core_competency_list_competencies", query))
-        certifications = [
-            ListedCertification(idnumber, name, renewal="", active_period="", window_period="")
-            for idnumber, name in sorted(names.items())
-            if idnumber != self._settings.evidence_competency
-        ]
-        await self._store.save_changes(Changes(certifications=certifications))
-        return False
-
-    async def close(self) -> None:
-        """Close connections."""
-        await self._client.close()
-
-
 def _create_client(context: ReaderContext[MoodleSiteSettings]) -> MoodleClient:
     settings = context.settings
     return MoodleClient(
@@ -203,13 +177,3 @@ def _to_correction(old: KnownCompletion, new: KnownCompletion) -> list[ReadStatu
         # Without this, a date that is changed back and then changed again would look like an unchanged row.
         ReadStatus(user, course, REMOVED, before.isoformat()),
     ]
-
-
-def _parse_names(competencies: Any) -> dict[str, str]:  # noqa: ANN401 - any JSON
-    """Return the competencies' names by idnumber."""
-    try:
-        return {str(row["idnumber"]): str(row["shortname"]) for row in competencies if row["idnumber"]}
-    except (KeyError, TypeError) as error:
-        raise LmsUnavailableError(
-            f"Moodle sent competencies in an unexpected format ({type(error).__name__})"
-        ) from None

@@ -44,15 +44,6 @@ class MoodleSettings(Section):
     """
     variables: int = Field(default=900, ge=50, le=900)
     """Form variables per call. PHP silently drops those over its limit, which defaults to 1,000."""
-    framework: int | None = Field(default=None, ge=1)
-    """The ID of the competency framework that has one competency per certification, matched by idnumber.
-
-    ``moodle-rest`` needs it to write training.
-    """
-    grade: int | None = Field(default=None, ge=1)
-    """Position of the rating on the scale, from 1. Defaults to the highest proficient rating."""
-    evidence_competency: str = ""
-    """Idnumber of the competency that holds evidence. If empty, evidence cannot be recorded."""
     completions: MoodleCompletions = MoodleCompletions()
     """How course completions are read: from a custom report, unless ``moodle-plugin`` supplies them."""
 

@@ -1,4 +1,4 @@
-"""Driver ``moodle-rest``: accounts and competency ratings in Moodle (4.3) through its REST web services.
+"""Driver ``moodle-rest``: accounts in Moodle (4.3) through its REST web services.
 
 Moodle has no equivalent of job assignments, so this driver takes none. Responses are not trusted on their own: accounts
 are looked up before creation, and writes are read back.
@@ -21,8 +21,6 @@ from shared.lms.products.moodle.accounts.rows import to_candidate
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.accounts.sync import AccountSynchroniser
 from shared.lms.products.moodle.accounts.update import ResultsByIdnumber, rejected
-from shared.lms.products.moodle.learning import checks as learning_checks
-from shared.lms.products.moodle.learning.ratings import MoodleRatings
 from shared.lms.products.moodle.listing import MoodleListing
 from shared.lms.products.moodle.plugin.checks import check_confidential_fields
 from shared.lms.products.moodle.plugin.client import SITE_FUNCTION, PluginClient
@@ -34,10 +32,7 @@ from shared.lms.writer_port import (
     Account,
     AccountSearchCriteria,
     Candidate,
-    Certification,
-    Evidence,
     Finding,
-    ObservedTraining,
     OperationResult,
 )
 
@@ -46,15 +41,13 @@ MIN_COMMIT_DELAY_SECONDS: Final = 60.0
 
 
 class MoodleRest:
-    """Writes accounts to one Moodle site, and training records if the trust has a competency framework.
+    """Writes accounts to one Moodle site.
 
     ``fields`` are the trust's profile fields, used here for their menu options. ``token`` reads the token for each
     call; ``clock`` counts seconds. Every operation raises LmsUnavailableError if the site is unavailable, LmsBusyError
     if it is rate limiting, and LmsMisconfiguredError if an operator must act. Raises ConfigurationError if
     ``settings.time_zone`` is invalid. The listings need ``records``.
     """
-
-    lists_lms_completions = False
 
     def __init__(
         self,
@@ -82,22 +75,17 @@ class MoodleRest:
             self._search, self._writer, PendingWrites(self.commit_delay_seconds, clock)
         )
         self._locks = KeyLocks()
-        self._moodle = settings.moodle
         self._plugin = MoodlePlugin(self._call, self._search)
-        self._ratings = MoodleRatings(self._call, self._search, settings.moodle, self.commit_delay_seconds, clock)
-        self._listing = MoodleListing(self._search, self._plugin, settings.moodle, records)
+        self._listing = MoodleListing(self._search, records)
 
     async def check(self) -> list[Finding]:
         """Check that the site is usable and would store what we send."""
-        has_ratings = self._moodle.framework is not None
-        findings = await checks.check_site(self._call, self._search, learning_checks.FUNCTIONS if has_ratings else ())
+        findings = await checks.check_site(self._call, self._search)
         # Moodle's own functions do not say who can see a field.
         if not findings and self._fields and await self._search.has_function(SITE_FUNCTION):
             site = await PluginClient(self._call).fetch_site()
             findings = list(check_confidential_fields(site, self._fields))
-        if findings or not has_ratings:
-            return findings
-        return await learning_checks.check_framework(self._call, self._search, self._moodle)
+        return findings
 
     async def close(self) -> None:
         """Close connections."""
@@ -144,14 +132,6 @@ class MoodleRest:
         async with self._locks.hold([f"id/{idnumber}"]):
             return await adopt(self._search, self._writer, lms_id, idnumber, instead_of)
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        """Rate the competency with the certification's idnumber, with the dates in the note."""
-        return await self._ratings.record(certifications)
-
-    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Record evidence under the configured competency, or reject it with ``no-evidence`` if none is set."""
-        return await self._ratings.add_evidence(evidence)
-
     def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of all accounts except the site's own."""
         return self._listing.list_site_accounts()
@@ -159,10 +139,6 @@ class MoodleRest:
     def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of the accounts that the bridge has created or linked, as Moodle holds them now."""
         return self._listing.list_accounts(prefix)
-
-    def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
-        """Yield pages of the ratings that the bridge wrote. Raises ListingUnsupportedError without the plugin."""
-        return self._listing.list_training(prefix, idnumbers)
 
     async def _apply_to_accounts(
         self, accounts: Sequence[Account], operation: Callable[[Mapping[str, Account]], Awaitable[ResultsByIdnumber]]

@@ -280,7 +280,9 @@ async def test_upgrade_backfills_known_people_and_their_holdings(database: str, 
         admin = make_engine(database, name="test")
         async with admin.begin() as connection:
             for table in ("mapping_actions", "requirement_actions"):  # the shared schema's migration has taken them
-                await connection.exec_driver_sql(f"CREATE TABLE competency.{table} (credential text)")
+                await connection.exec_driver_sql(
+                    f"CREATE TABLE competency.{table} (vpd text, action text, version int, credential text)"
+                )
             await connection.run_sync(
                 lambda sync_connection: command.downgrade(
                     build_alembic_config("competency", sync_connection), "competency_0002"

@@ -39,8 +39,5 @@ class FakeBridgeRecords:
     async def list_idnumbers(self) -> list[str]:
         return [self._account.idnumber]
 
-    async def list_certifications(self) -> list[str]:
-        return ["FIRE"]
-
     def driver_storage(self, driver: str) -> MemoryDriverStorage:
         return self.storages.setdefault(driver, MemoryDriverStorage())

@@ -46,8 +46,8 @@ _SAMPLE_TIMES: Final = tuple(
 )
 
 
-async def check_site(call: MoodleClient, search: MoodleSearch, extra_functions: Sequence[str] = ()) -> list[Finding]:
-    """Return the problems to fix on the site, which must also offer ``extra_functions``.
+async def check_site(call: MoodleClient, search: MoodleSearch) -> list[Finding]:
+    """Return the problems to fix on the site.
 
     Raises LmsUnavailableError and LmsBusyError.
     """
@@ -59,7 +59,7 @@ async def check_site(call: MoodleClient, search: MoodleSearch, extra_functions: 
     if reply.verdict != "done" or not isinstance(reply.value, dict):
         return [moodle_errors.NOT_MOODLE]
     search.load_site_info(reply.value)
-    missing = _missing_functions(reply.value, (*FUNCTIONS, *extra_functions))
+    missing = _missing_functions(reply.value, FUNCTIONS)
     if missing:
         return [
             Finding(

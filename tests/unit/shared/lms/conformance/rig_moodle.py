@@ -1,6 +1,5 @@
 """The conformance harness of the Moodle drivers, running against the sandbox Moodle."""
 
-import json
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
@@ -178,7 +177,7 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
     """Return a site for a driver or a feed."""
     site = create_site(folder, clock=lambda: clock.now().timestamp())
     framework = site.competencies.add_framework("CSTF")
-    competency, course = site.competencies.add(framework, "FIRE"), site.courses.add("FIRE")
+    course = site.courses.add("FIRE")
     users = [
         site.add_account(username=key, firstname="A", lastname="B", email=f"{key}@trust.example", idnumber=key)
         for key in (LEARNER.idnumber, OTHER_TRUSTS_LEARNER)
@@ -190,9 +189,7 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
         site.plugin.set_up(framework=framework)
 
     def list_completion_days() -> list[str]:
-        if has_plugin:
-            return list(site.plugin.view_training(users[0], course))
-        return [json.loads(note)["completed"] for note in site.competencies.notes(users[0], competency)]
+        return list(site.plugin.view_training(users[0], course))
 
     def set_outage(is_on: bool) -> None:
         site.faults.state = "maintenance-page" if is_on else ""
@@ -202,7 +199,7 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
             site.courses.enrol(course, user)
             site.courses.complete_activity(course, user)
 
-    moodle_settings = {"known_user": KNOWN, "framework": framework, "completions": {"report": site.reports.add()}}
+    moodle_settings = {"known_user": KNOWN, "completions": {"report": site.reports.add()}}
     lms = {"driver": "moodle-rest", "url": "https://moodle.example", "token_file": "token", "moodle": moodle_settings}
     if has_plugin:
         lms = {"driver": "moodle-plugin", "url": "https://moodle.example", "token_file": "token"}

@@ -1,7 +1,6 @@
 """Listing a trust's accounts and ratings in Moodle, and correcting a rating."""
 
 from collections.abc import AsyncIterator
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -15,13 +14,10 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.products.moodle import listing
 from shared.lms.products.moodle.plugin.responses import Training
 from shared.lms.products.moodle.writer import MoodleRest
-from shared.lms.writer_port import Certification, Evidence, ListingUnsupportedError, ObservedTraining
+from shared.lms.writer_port import ListingUnsupportedError
 from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, create_site, open_plugin_writer, settings
 from tests.unit.shared.lms.conformance.rigs import LEARNER
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
-
-FIRE = Certification("999-1", "FIRE", "2026-03-02", "2027-03-02")
-ITEM = Evidence("999-2", "E77", "Induction", "2026-03-02", "")
 
 
 class ThreeAccounts(FakeBridgeRecords):
@@ -41,11 +37,8 @@ def site(tmp_path: Path) -> SandboxMoodle:
 
 @pytest.fixture
 async def driver(site: SandboxMoodle) -> AsyncIterator[MoodleRest]:
-    framework = site.competencies.add_framework("CSTF")
-    for idnumber in ("FIRE", "OTHER"):
-        site.competencies.add(framework, idnumber)
     driver = MoodleRest(
-        settings(framework=framework, evidence_competency="OTHER"),
+        settings(),
         FIELDS,
         lambda: TOKEN,
         transport=httpx2.ASGITransport(create_app(site)),
@@ -74,39 +67,6 @@ async def test_hidden_accounts_are_not_taken_for_missing(site: SandboxMoodle, dr
         await read_all(driver.list_accounts("999-"))
 
 
-async def test_ratings_are_listed_once_a_day_in_few_calls(
-    site: SandboxMoodle, driver: MoodleRest, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(listing, "RATINGS_PER_PAGE", 3)
-    await driver.record_completion([FIRE, replace(FIRE, expires_on="2028-03-02"), replace(FIRE, idnumber="998-1")])
-    await driver.add_evidence([ITEM])
-    site.calls.clear()
-    evidence = ObservedTraining("999-2", "evidence", "E77", "2026-03-02", origin="bridge")
-    assert await read_all(driver.list_training("999-")) == [
-        ObservedTraining("999-1", "certification", "FIRE", "2026-03-02", "2028-03-02", origin="bridge"),
-        evidence,
-    ]
-    assert len(site.calls) == 2
-    assert await read_all(driver.list_training("999-", ["999-2"])) == [evidence]
-
-
-async def test_ratings_cannot_be_listed_without_the_plugin(site: SandboxMoodle, driver: MoodleRest) -> None:
-    site.offer(*FUNCTIONS)
-    with pytest.raises(ListingUnsupportedError, match="Install the ESR Bridge plugin for Moodle"):
-        await read_all(driver.list_training("999-"))
-
-
-async def test_an_earlier_day_is_written_only_as_a_correction(driver: MoodleRest) -> None:
-    earlier = replace(FIRE, completed_on="2025-03-02")
-    results = await driver.record_completion([FIRE, earlier])
-    assert [result.is_outdated for result in results] == [False, True]
-    await driver.record_completion([replace(earlier, replaces=(FIRE.completed_on,))])
-    await driver.add_evidence([ITEM, replace(ITEM, completed_on="2025-03-02", replaces=(ITEM.completed_on,))])
-    assert sorted((item.reference, item.completed_on) for item in await read_all(driver.list_training("999-"))) == [
-        (reference, day) for reference in ("E77", "FIRE") for day in ("2025-03-02", "2026-03-02")
-    ]
-
-
 async def test_whole_site_is_listed_in_pages_without_the_service_account(site, driver, monkeypatch):
     monkeypatch.setattr(listing, "ACCOUNTS_PER_PAGE", 2)
     monkeypatch.setattr(listing, "MAX_ID_GAP", 2)
@@ -115,6 +75,12 @@ async def test_whole_site_is_listed_in_pages_without_the_service_account(site, d
     accounts = await read_all(driver.list_site_accounts())
     known = {account.username for account in accounts if account.idnumber == settings().moodle.known_user}
     assert {account.username for account in accounts} - known == {"u0", "u1", "u2", *(f"old{n}" for n in range(5))}
+
+
+async def test_missing_accounts_are_found_in_one_call(site, driver):
+    missing = [f"999-{number}" for number in range(5000, 5300)]
+    assert await driver.find_missing_accounts(["999-1", *missing]) == missing
+    assert [name for name, _ in site.calls].count(PLUGIN) == 1
 
 
 async def test_deleted_accounts_need_the_plugin(site, driver):

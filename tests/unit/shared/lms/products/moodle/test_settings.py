@@ -1,13 +1,13 @@
 """A trust's settings for learning in Moodle, and which are refused at start-up."""
 
 from datetime import date
-from pathlib import Path
 from typing import Any
 
 import pytest
 from pydantic import ValidationError
 
 from shared.config.lms import LmsSettings
+from shared.config.migrations.format_2 import convert_trust
 
 CONNECTION: dict[str, Any] = {"url": "https://moodle.example", "token_file": "token"}
 
@@ -16,18 +16,14 @@ def moodle(driver: str = "moodle-rest", **values: Any) -> LmsSettings:
     return LmsSettings.model_validate({"driver": driver, **CONNECTION, "moodle": values})
 
 
-def test_moodle_takes_completions_where_there_is_a_framework_to_rate_in() -> None:
-    assert moodle(framework="4").learning_driver == "moodle-rest"
-    assert moodle().learning_driver == "files"
-    assert moodle("files", framework="4").learning_driver == "files"
-
-
-def test_ratings_without_a_framework_are_refused() -> None:
-    for driver in ("files", "moodle-rest"):
-        values = {"driver": driver, **CONNECTION, "routes": {"learning": "moodle-rest"}}
-        with pytest.raises(ValidationError, match=r"moodle\.framework"):
-            LmsSettings.model_validate(values)
-        assert LmsSettings.model_validate(values | {"moodle": {"framework": 4}}).learning_driver == "moodle-rest"
+@pytest.mark.parametrize("other", [{}, {"format": 2, "mode": "live"}])
+@pytest.mark.parametrize("routes", [{}, {"learning": "moodle-rest"}])
+def test_settings_for_ratings_open_with_a_warning_and_write_none(other: dict[str, Any], routes: dict[str, str]) -> None:
+    ratings = {"framework": 4, "grade": 2, "evidence_competency": "PRIOR"}
+    lms = {"driver": "moodle-rest", **CONNECTION, "routes": routes, "moodle": ratings}
+    converted = convert_trust({"vpd": "999", "lms": lms} | other)
+    assert LmsSettings.model_validate(converted.section["lms"]).learning_driver == "files"
+    assert [setting.key for setting in converted.ignored] == ["lms.moodle.framework"]
 
 
 def test_completions_are_read_with_any_driver_given_https_and_a_token() -> None:
@@ -47,8 +43,6 @@ def test_completions_are_read_with_any_driver_given_https_and_a_token() -> None:
 @pytest.mark.parametrize(
     "wrong",
     [
-        {"framework": 0},
-        {"grade": 0},
         {"completions": {"report": 0}},
         {"completions": {"report": 1, "overlap_days": 0}},
         {"completions": {"report": 1, "columns": {"user": -1}}},
@@ -60,6 +54,5 @@ def test_invalid_values_are_refused(wrong: dict[str, Any]) -> None:
         moodle(**wrong)
 
 
-def test_defaults_have_no_report_and_no_framework() -> None:
+def test_defaults_have_no_report() -> None:
     assert LmsSettings().moodle.completions.report is None
-    assert LmsSettings(token_file=Path("token")).moodle.framework is None

@@ -1,1 +1,0 @@
-"""Records training in Moodle as competency ratings."""
