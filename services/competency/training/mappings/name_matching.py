@@ -10,7 +10,9 @@ from dataclasses import dataclass
 from enum import IntEnum
 from operator import itemgetter
 
-from services.competency.training.mappings.course_names import (
+from services.competency.training.renewal.periods import Period, PeriodUnit
+from services.competency.training.translation.catalogue import Definition
+from services.competency.training.translation.course_names import (
     KINDS,
     SubjectReading,
     Words,
@@ -23,8 +25,6 @@ from services.competency.training.mappings.course_names import (
     remove_periods,
     split_words,
 )
-from services.competency.training.renewal.periods import Period, PeriodUnit
-from services.competency.training.translation.catalogue import Definition
 from shared.errors import ConfigurationError
 from shared.formats.cstf import CoreSkill, shorten_competence_name
 from shared.formats.framework.meanings import UNKNOWN_LEVEL, Framework, LevelRange, load_built_in

@@ -6,7 +6,6 @@ from datetime import date
 from functools import cached_property
 from typing import Final
 
-from services.competency.training.mappings.mismatches import Mismatch, NameComparison, find_mismatch
 from services.competency.training.renewal.esr_expiry import (
     DayRule,
     Expiry,
@@ -17,6 +16,7 @@ from services.competency.training.renewal.esr_expiry import (
 from services.competency.training.renewal.periods import MonthRule, Period
 from services.competency.training.renewal.totara_expiry import RenewalMethod, RenewalRules
 from services.competency.training.translation.definitions import Definition as Definition  # noqa: PLC0414
+from services.competency.training.translation.mismatches import Mismatch, NameComparison, find_mismatch
 from services.competency.training.translation.unsettled import UnsettledEntry
 from shared.config.mappings import Acceptance, AcceptanceRule, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError

@@ -8,7 +8,9 @@ from datetime import date
 from string import digits
 from typing import Final
 
-from services.competency.training.mappings.course_names import (
+from services.competency.training.mappings.name_matching import CertificationMatcher, CertificationOption
+from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.translation.course_names import (
     Words,
     find_levels,
     find_subjects,
@@ -16,8 +18,6 @@ from services.competency.training.mappings.course_names import (
     remove_periods,
     split_words,
 )
-from services.competency.training.mappings.name_matching import CertificationMatcher, CertificationOption
-from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 
 _EDITION: Final = re.compile(
     r"(?<!\d)(?:19|20)\d\d(?:\s*[-/–]\s*(?:20)?\d\d)?(?!\d)|\b\d\d/\d\d\b|\bcopy(?:\s+of|\s*\d+)?\b|\bdo not use\b"

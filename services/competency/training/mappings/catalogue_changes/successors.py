@@ -20,8 +20,8 @@ from services.competency.training.mappings.catalogue_changes.takeovers import (
     find_takeovers,
     stands_in,
 )
-from services.competency.training.mappings.course_names import Words
 from services.competency.training.translation.catalogue import Definition
+from services.competency.training.translation.course_names import Words
 from services.competency.training.translation.unsettled import UnsettledEntry
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple
 
-from services.competency.training.mappings.course_names import (
+from services.competency.training.translation.course_names import (
     find_groups,
     find_levels,
     find_subjects,
