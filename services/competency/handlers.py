@@ -31,7 +31,7 @@ from services.competency.training.employee_numbers.store import HAS_NEW_HOLDERS,
 from services.competency.training.full_file_check.comparer import FullFileComparer
 from services.competency.training.mappings.commands import MappingCommands
 from services.competency.training.sharing import store as sharing
-from services.competency.training.store import esr_confirmations, lms_certifications, queue
+from services.competency.training.store import copy_statuses, esr_confirmations, lms_certifications, queue
 from services.competency.training.store import people as store
 from services.competency.training.store.definitions import (
     remember_definitions,
@@ -133,7 +133,8 @@ class CompetencyHandlers:
         await self._save_org_units(received)
         changed = await self._save_people(received)
         answered = await self._save_confirmations(received)
-        affected = dict.fromkeys(answered | reinstated, NO_CAUSE) | changed
+        stopped = await self._save_copy_statuses(received)
+        affected = dict.fromkeys(answered | reinstated | stopped, NO_CAUSE) | changed
         learners = await self._affected.note_local_passes(learners - affected.keys())
         affected = await self._affected.derive_excess(dict.fromkeys(learners, NO_CAUSE) | affected)
         async with self._work.unit() as uow:
@@ -213,6 +214,14 @@ class CompetencyHandlers:
             return set()
         async with self._work.engine.begin() as connection:
             return await reinstatement.reject_removals(connection, self._facts, rejections)
+
+    async def _save_copy_statuses(self, received: Sequence[events.Event]) -> set[PersonKey]:
+        """Store which training is held, rejected or unsent, and return its people."""
+        changes = [event for event in received if isinstance(event, events.CopyStatusChanged)]
+        if changes:
+            async with autocommit(self._work.engine) as connection:
+                await copy_statuses.save_statuses(connection, changes)
+        return {(event.vpd, event.person_id) for event in changes}
 
     async def _save_org_units(self, received: Sequence[events.Event]) -> None:
         org_units = [event for event in received if isinstance(event, events.HierarchyChanged)]

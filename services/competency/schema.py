@@ -78,6 +78,7 @@ SHARED_UPDATES: Final = Table(
 """People whose shared training has changed since they were last derived."""
 
 IS_DOUBTED_LATE: Final = "decision -> 'provenance' ->> 'is_doubted_late' = 'true'"
+IS_HELD: Final = "decision -> 'provenance' -> 'copy_status' ->> 'hold' = 'held'"
 
 DECISIONS: Final = Table(
     "decisions",
@@ -92,7 +93,10 @@ DECISIONS: Final = Table(
     Column("decision", JSONB, nullable=False),
     Column("answer", Text, nullable=False, server_default="", comment="ESR's answer to a completion we sent"),
     Column("approved_revision", BigInteger, comment="the revision that a recall or its undo caused"),
+    Column("copy_status", JSONB, comment="what has stopped it from reaching the other side"),
+    Column("copy_status_revision", BigInteger, nullable=False, server_default="0"),
     Index("decisions_by_verdict", "vpd", "verdict"),
+    Index("decisions_held", "vpd", postgresql_where=text(IS_HELD)),
     Index("decisions_doubted_late", "vpd", postgresql_where=text(IS_DOUBTED_LATE)),
 )
 

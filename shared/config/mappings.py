@@ -73,7 +73,7 @@ class DateRules(_Section):
     achieved: Literal["", "date-from", "certification-date"] = ""
     """The day of an achievement whose Certification Date is before its Date From.
 
-    Until this is set, Date From counts and such achievements need attention.
+    Until this is set, the Certification Date counts and such achievements need attention.
     """
     period: Literal["of-its-day", "current"] = "of-its-day"
     """When ESR changes a renewal period, whether earlier training keeps the period of its day or gets the new one."""

@@ -6,6 +6,7 @@ from typing import Literal
 import msgspec
 
 from shared.events.fates import FULL_COVERAGE, TrainingCoverage
+from shared.events.outbound import Hold
 from shared.events.terms import Event
 
 
@@ -28,6 +29,7 @@ class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
     esr_achieved_on: str = ""
     """While ESR does not show this completion, the day of the newest record that it has of the same training."""
     esr_expires_on: str = ""
+    hold: Hold = ""
 
 
 class UncountedWork(msgspec.Struct, frozen=True, order=True, gc=False):

@@ -136,3 +136,32 @@ class CompletionWithheld(Event, frozen=True, kw_only=True):
     key: str
     revision: int
     code: str
+
+
+Hold = Literal["", "held", "rejected"]
+"""Whether training waits for approval, or an operator has rejected or withdrawn it."""
+
+
+class CopyStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """What has stopped a training record from reaching the other side. Dates are ISO."""
+
+    hold: Hold = ""
+    achieved_on: str = ""
+    """The day of the training that ``hold`` is about."""
+    earlier_on: str = ""
+    """If it is a correction or a renewal in place, the day of the version that the other side has."""
+    earlier_until: str = ""
+    """That version's expiry, if it is in ESR."""
+    unsent_revision: int = 0
+    """The revision at which a completion was held or withdrawn, if no file had ever taken it to ESR."""
+
+
+class CopyStatusChanged(Event, frozen=True, kw_only=True):
+    """Training was held, approved or rejected, or was removed before it was ever sent."""
+
+    person_id: str
+    source: Literal["esr", "lms"]
+    """The side on which the training was first recorded."""
+    key: str
+    revision: int
+    status: CopyStatus

@@ -126,6 +126,7 @@ QUEUES: Final = (
             "ingest.AssignmentsChanged",
             "ingest.AssignmentsRead",
             "outbound.CertificationDelivered",
+            "outbound.CopyStatusChanged",
             "outbound.WithdrawalRejected",
             "outbound.RecordSuperseded",
             "outbound.LmsChecked",

@@ -63,4 +63,5 @@ def test_prior_learning_counts_once_it_is_approved_and_loaded(trust):
 
     trust.run_nights()
 
-    assert read_month(trust) == ("closed", 25, [])  # ESR requires fire safety too
+    caveat = "Training of 1 person from the LMS was rejected, and is not counted."
+    assert read_month(trust) == ("closed", 25, [caveat])  # ESR requires fire safety too

@@ -74,15 +74,23 @@ def test_own_training_is_no_transfer_after_retire_and_return(trust):
     assert trust.lms.evidence(account(person)) == []
 
 
-def test_an_earlier_certification_date_needs_attention_until_the_trust_chooses_it(trust):
-    person, transferred, trained = trust.employ(), trust.ago(10), trust.ago(300)
+def test_an_earlier_certification_date_counts_until_the_trust_chooses_a_date(trust):
+    person, transferred, trained = trust.employ(), trust.ago(20), trust.ago(300)
     trust.esr.edit(trust.esr.add(person, FIRE, transferred), certification_date=trained)
+    lapsed, corrected = trust.employ(), trust.employ()
+    trust.esr.edit(trust.esr.add(lapsed, FIRE, transferred), certification_date=trust.ago(900))
+    element = trust.esr.add(corrected, FIRE, transferred)
     trust.run_nights()
-    assert (trust.people_needing_attention(), trust.run("mappings warnings")["codes"]["RW21"]) == ({person}, 1)
+    trust.esr.edit(element, certification_date=trust.ago(900))
+    trust.run_nights(2)
+    people = [person, lapsed, corrected]
+    assert (trust.people_needing_attention(), trust.run("mappings warnings")["codes"]["RW21"]) == (set(people), 3)
+    assert [trust.lms.certified_on(account(item), "FIRE") for item in people] == [trained, None, None]
+    assert trust.compliance() == {(person, FIRE): add_years(trained, 2)}
 
-    trust.apply_mappings(dates={"achieved": "certification-date"})
+    trust.apply_mappings(dates={"achieved": "date-from"})
     trust.run_nights(2)
 
-    assert trust.lms.certified_on(account(person), "FIRE") == trained
-    assert trust.valid_until(person, FIRE) == add_years(trained, 2)
+    assert {trust.lms.certified_on(account(item), "FIRE") for item in people} == {transferred}
+    assert trust.compliance() == {(item, FIRE): add_years(transferred, 2) for item in people}
     assert (trust.people_needing_attention(), trust.received_by_esr()) == (set(), [])

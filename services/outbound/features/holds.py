@@ -53,5 +53,11 @@ FEATURE: Final = Feature(
         PersonalDataTable(
             schema.HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT, by_person(schema.HELD_CHANGES)
         ),
+        PersonalDataTable(
+            schema.COPY_STATUSES,
+            "training that was held, rejected or never sent",
+            KEPT_WHILE_CURRENT,
+            by_person(schema.COPY_STATUSES),
+        ),
     ),
 )

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from services.outbound.model.holds import WAITING_STATES, HeldChange, HoldKind
+from services.outbound.store import copy_status_store
 from services.outbound.store.holds import month_store
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import CertificationWithdrawn
@@ -25,9 +26,14 @@ def announce_corrected(uow: UnitOfWork, vpd: str, kind: HoldKind, changes: Itera
 
 
 async def announce_withdrawn(work: UnitOfWorkFactory, withdrawn: Sequence[CertificationWithdrawn]) -> None:
-    """Announce the rejected completions that the LMS has removed. These stay stored, in case they come back."""
+    """Announce which of the completions that the LMS has removed were never sent, and which had been rejected.
+
+    The rejections stay stored, in case the completions come back.
+    """
     for vpd in sorted({event.vpd for event in withdrawn}):
-        keys = [f"{event.person_id}/{event.key}" for event in withdrawn if event.vpd == vpd]
+        completions = {(event.person_id, event.key) for event in withdrawn if event.vpd == vpd}
+        keys = [f"{person_id}/{key}" for person_id, key in completions]
         async with work.unit() as uow:
+            await copy_status_store.publish_changed(uow, vpd, "lms", completions)
             rejected = await month_store.load_rejected_completions(uow.connection, vpd, keys)
             announce_corrected(uow, vpd, HoldKind.ESR_COMPLETIONS, rejected, work.clock.now().isoformat())

@@ -5,6 +5,7 @@ from datetime import datetime
 from operator import attrgetter
 from typing import Final, Self
 
+from services.outbound.holds import copy_statuses
 from services.outbound.holds.corrections import announce_corrected
 from services.outbound.holds.kinds.assignments import AssignmentRemovals
 from services.outbound.holds.kinds.base import HoldSource
@@ -94,6 +95,8 @@ class OpenHold:
         if gone:
             await source.forget([self._stored[key] for key in gone])
         if updated or gone:
+            changed = [*updated, *(self._stored[key] for key in gone)]
+            await copy_statuses.publish_hold(source.uow, source.vpd, source.kind, changed)
             announce_corrected(source.uow, source.vpd, source.kind, self._list_outdated(), source.now.isoformat())
 
     async def announce(self) -> None:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from datetime import date
 from typing import Final, NamedTuple
 
+from services.outbound.holds import copy_statuses
 from services.outbound.holds.corrections import find_first_day
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.holds.open_hold import SOURCES, OpenHold
@@ -118,6 +119,7 @@ class TrustHolds:
             kind = HoldKind.SUSPENSIONS if hold.day else hold.kind
             await hold_store.save_changes(uow.connection, vpd, kind, decided)
             await self._get_source(uow, kind).follow_decision(verdict, decided)
+            await copy_statuses.publish_hold(uow, vpd, kind, decided)
             details: Json = {hold.noun: len(chosen)}
             if hold.day:
                 details["day"] = hold.day.isoformat()

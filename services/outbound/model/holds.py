@@ -51,15 +51,12 @@ class HoldKind(StrEnum):
             "The completions go to ESR with the next file. To decide once about a course's unexplained dates or prior "
             "learning, add it to 'basis.courses' in the mappings (docs/reference/prior-learning.md)."
         ),
-        (
-            "They are not sent, but the LMS shows them until they are removed there. Unless their basis is in doubt, "
-            "they count for compliance until corrected or recalled."
-        ),
+        ("They are not sent, and do not count for compliance. The LMS shows them until they are removed there."),
     )
     LMS_COMPLETIONS = (
         "lms-completions",
         "The training is written to the LMS.",
-        "The LMS stays as it is. The training counts for compliance until ESR or the mapping is corrected.",
+        "The LMS stays as it is, and the training does not count for compliance.",
     )
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (

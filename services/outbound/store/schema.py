@@ -349,6 +349,12 @@ HELD_CHANGES: Final = _define_table(
     Index("held_changes_of_people", "vpd", "person_id"),
 )
 
+COPY_STATUSES: Final = _define_table(
+    "copy_statuses",
+    *_text_keys("person_id", "source", "key"),
+    Column("revision", BigInteger, nullable=False),
+    Column("status", JSONB, nullable=False, comment="as last published"),
+)
 
 HOLD_LISTS: Final = _define_table(
     "hold_lists",

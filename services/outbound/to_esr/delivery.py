@@ -12,6 +12,7 @@ from typing import Final
 
 import structlog
 
+from services.outbound.holds.copy_statuses import republish_statuses
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.to_esr import completion_store, outfile_store
 from services.outbound.store.to_esr.outfile_store import OutFile, SentRecord
@@ -190,4 +191,8 @@ async def republish_withheld(uow: UnitOfWork, vpd: str, after: str, limit: int) 
     return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].key)) if len(rows) == limit else ""
 
 
-PUBLISHERS: Final[dict[str, StatePublisher]] = {"sent": republish_sent, "kept-back": republish_withheld}
+PUBLISHERS: Final[dict[str, StatePublisher]] = {
+    "sent": republish_sent,
+    "kept-back": republish_withheld,
+    "copy-statuses": republish_statuses,
+}

@@ -80,7 +80,7 @@ _PHRASES: Final = {
     MissReason.NOT_IN_LMS: "has training in ESR that the LMS does not show",
     MissReason.NOT_CARRIED_OVER: "passed an earlier course, which does not count for this one yet",
     MissReason.WRONG_VALIDITY: "is valid in the LMS for longer or less long than in ESR",
-    MissReason.STILL_VALID: "is valid in the LMS by training that ESR has removed",
+    MissReason.STILL_VALID: "is valid in the LMS by training that was removed or rejected",
     MissReason.NOT_SENT: "has training that was not sent to ESR",
     MissReason.REJECTED: "has training that ESR rejected",
     MissReason.UNANSWERED: "has training that ESR has not confirmed",

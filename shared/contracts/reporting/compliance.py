@@ -139,6 +139,7 @@ class ComplianceReport(ResponseModel):
     subject_name: str = ""
     covers: str = Field(default="", description="Whose figures these are. Empty for the whole trust.")
     post_gaps: PostGaps = Field(default_factory=PostGaps)
+    held_note: str = Field(default="", description="The one of `notes` that is about training on hold, if any.")
 
     @property
     def gap_note(self) -> str:
@@ -175,6 +176,7 @@ class ComplianceRow(ResponseModel):
     percent: float
     absent_people: int = 0
     exempt: int = Field(default=0, description="Requirements that exemptions lift. They are not in `required`.")
+    held: int = Field(default=0, description="Of `expired` and `never`, those that training on hold would meet.")
     rolls_up: bool = Field(default=False, description="The row includes organisations beneath this one.")
     direct: bool = Field(default=False, description="The organisations beneath this one have rows of their own.")
 

@@ -13,7 +13,7 @@ PersonIds = Annotated[str, Field(max_length=2000, pattern=STORABLE, description=
 
 TrainingState = Literal[
     "counts", "replaced", "not_accepted", "future", "removed_in_esr", "removed_in_lms", "parked_person",
-    "parked_competence", "unmapped", "one_way", "undated", "recalled", "doubted",
+    "parked_competence", "unmapped", "one_way", "undated", "recalled", "doubted", "held", "rejected",
 ]  # fmt: skip
 """Whether training counts for compliance, or why not. ``replaced``: other training of the same kind lasts longer."""
 

@@ -193,15 +193,14 @@ async def test_a_surge_of_completions_waits_and_its_removal_is_followed(tmp_path
         assert await read_state(trust) == ("closed", 0)
 
 
-async def test_a_month_that_counted_a_rejected_surge_is_in_doubt_once_the_lms_removes_it(tmp_path):
+async def test_a_month_without_a_rejected_surge_is_in_doubt_once_that_is_approved(tmp_path):
     trust = start_trust(tmp_path, surges={"max_completions_always": 2})
     completions = [(key, day(-1)) for key in TRAINED]
     async with trust.running(morning(-2)):
         await pass_night(trust, 1, completions=completions)
         await trust.decide_hold("esr-completions", "reject")
-        assert await read_state(trust) == ("closed", 90)
+        assert await read_state(trust) == ("closed", 0)
 
-        trust.send_lms("removed", completions, withdrawn=True)
-        await trust.run()
+        await trust.decide_hold("esr-completions", "approve", only=["1"])
 
-        assert await read_state(trust) == ("in_doubt", 90)
+        assert await read_state(trust) == ("in_doubt", 0)

@@ -40,7 +40,7 @@ _Row = TypeVar("_Row", bound=ComplianceRow)
 def to_table(report: Report) -> Table:
     """Return a report's headings and rows. Any total is the last row."""
     if isinstance(report, ComplianceStatistics):
-        columns = (*STATISTICS_COLUMNS, "exempt") if report.total.exempt else STATISTICS_COLUMNS
+        columns = (*STATISTICS_COLUMNS, *(name for name in ("exempt", "held") if getattr(report.total, name)))
         return columns, _pick(_add_total(report.rows, report.total), columns)
     if isinstance(report, ComplianceMatrix):
         return _tabulate_matrix(report)

@@ -20,7 +20,9 @@ from services.competency.reporting.requirements.versions import has_differing_ve
 from services.competency.reporting.statistics.counting import count_members
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.figures import Figures
+from services.competency.reporting.statistics.held import add_held
 from services.competency.reporting.statistics.scope import ComplianceScope, select_members
+from services.competency.training.store.copy_statuses import load_held_training
 from services.competency.training.store.definitions import load_catalogue, load_definitions
 from services.competency.training.store.mapping_versions import load_mappings_on
 from shared.config import BridgeConfig
@@ -56,10 +58,14 @@ async def count_people(
 ) -> Figures:
     """Count these people's figures, with the training that they had achieved by the scope's day."""
     members = await asyncio.to_thread(select_members, individuals, requirements, scope, keep_all=scope.subject is None)
+    held = {}
     if expiries is None:
+        held = await load_held_training(connection, vpd)
         counted = [member.individual for member in members]
         expiries = await load_expiries(connection, vpd, counted, scope.day, list_limits(requirements.variants))
     figures = await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
+    if held:
+        figures = await asyncio.to_thread(add_held, figures, members, expiries, held, requirements, scope.day)
     gaps = await asyncio.to_thread(find_post_gaps, individuals, requirements)
     return msgspec.structs.replace(figures, post_gaps=gaps.to_json())
 

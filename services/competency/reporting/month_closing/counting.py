@@ -3,16 +3,15 @@
 import asyncio
 import dataclasses
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
-from datetime import date
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
 from services.competency.reporting.compliance.loading import RecordedInputs, build_requirements, count_people
-from services.competency.reporting.month_closing.holds import reverse_training
+from services.competency.reporting.month_closing.holds import hold_training, reverse_training
 from services.competency.reporting.month_closing.store.inputs import add_other_records, iter_people, save_training
 from services.competency.reporting.month_closing.store.open_months import OpenMonth, Snapshot
 from services.competency.reporting.month_closing.terms import MonthTerms
@@ -20,12 +19,11 @@ from services.competency.reporting.month_closing.training import RecordedAchieve
 from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
 from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements, list_limits
 from services.competency.reporting.requirements.staff import Individual, combine_records, to_staff
-from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.starters.assessment import StarterAssessor
 from services.competency.reporting.starters.selection import select_starts
 from services.competency.reporting.starters.store import load_decisions
 from services.competency.reporting.starters.views import count_groups
-from services.competency.reporting.statistics.expiries import Column, ExpiryTable
+from services.competency.reporting.statistics.expiries import ExpiryTable, list_columns
 from services.competency.reporting.statistics.figures import Figures, StarterGroup
 from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.training.store import people as store
@@ -34,12 +32,12 @@ from services.competency.training.store.definitions import (
 )
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import Decision
-from services.competency.training.translation.holdings import Holding, compute_holdings, latest_expiries
+from services.competency.training.translation.holdings import Holding, compute_holdings
 from services.competency.training.translation.recall_rulings import NO_RULINGS
 from shared.contracts.reporting.starters import OtherStart
 from shared.db.engine import Connection
 from shared.events import Person
-from shared.events.month_ends import MonthPerson
+from shared.events.month_ends import HeldItem, MonthPerson
 
 _POSTS: Final = msgspec.json.Decoder(MonthPerson)
 _TRAINING: Final = msgspec.json.Decoder(list[RecordedAchievement])
@@ -82,7 +80,8 @@ class MonthCount:
         month, requirements = self.month, self.requirements
         people = self.people if holdings is None else dataclasses.replace(self.people, holdings=holdings)
         staff = combine_records(people.records)
-        expiries = await asyncio.to_thread(_tabulate_expiries, staff, people.holdings, requirements, month.day)
+        columns = await asyncio.to_thread(list_columns, people.holdings, list_limits(requirements.variants), month.day)
+        expiries = await asyncio.to_thread(ExpiryTable, staff, columns)
         scope = ComplianceScope(month.day)
         figures = await count_people(self.connection, month.vpd, staff, requirements, scope, expiries)
         starters = _count_starters(month, people, staff, requirements)
@@ -97,22 +96,28 @@ async def load_count(connection: Connection, month: OpenMonth, snapshot: Snapsho
         terms.mappings,
     )
     requirements = await build_requirements(connection, month.vpd, terms.settings, month.day, recorded=inputs)
-    people = await _load_people(connection, month, terms)
+    people = await _load_people(connection, month, terms, snapshot.holds.waiting if snapshot.holds else ())
     if snapshot.holds:
         people.holdings = reverse_training(snapshot.holds.kept, people.holdings, people.catalogue)
     return MonthCount(connection, month, requirements, people)
 
 
-async def _load_people(connection: Connection, month: OpenMonth, terms: MonthTerms) -> _MonthPeople:
+async def _load_people(
+    connection: Connection, month: OpenMonth, terms: MonthTerms, waiting: Sequence[HeldItem]
+) -> _MonthPeople:
     catalogue = await load_catalogue(connection, month.vpd, terms.mappings, terms.settings.base_framework)
     first_day = month.day.replace(day=1).isoformat()
     people = _MonthPeople(catalogue)
+    by_person = defaultdict(list)
+    for item in waiting:
+        by_person[item.person_id].append(item)
     async for rows in iter_people(connection, month):
         current = await load_decisions(connection, month.vpd, [row.person_id for row in rows])
         states = await store.load_people(connection, [(month.vpd, row.person_id) for row in rows])
         for row in rows:
             person = _POSTS.decode(row.posts)
             decided = join_training(_TRAINING.decode(row.training), current.get(row.person_id, ()))
+            decided = hold_training(decided, by_person[row.person_id])
             state = states.get((month.vpd, row.person_id))
             people.holdings[row.person_id] = compute_holdings(
                 catalogue, decided, state.recalls if state else NO_RULINGS
@@ -126,20 +131,6 @@ async def _load_people(connection: Connection, month: OpenMonth, terms: MonthTer
             people.ended_starts += [OtherStart.model_validate(start, from_attributes=True) for start in person.starts]
             people.estimated += person.is_estimated
     return people
-
-
-def _tabulate_expiries(
-    staff: Sequence[Individual], holdings: Mapping[str, list[Holding]], requirements: Requirements, day: date
-) -> ExpiryTable:
-    limits = list_limits(requirements.variants)
-    held: dict[Column, dict[str, int]] = defaultdict(dict)
-    for person_id, own in holdings.items():
-        for competence_id, until in latest_expiries(own, day).items():
-            held[competence_id][person_id] = until.toordinal()
-        for limit in limits:
-            if limited := latest_expiries(limit_holdings(own, [limit]), day).get(limit.competence_id):
-                held[limit][person_id] = limited.toordinal()
-    return ExpiryTable(staff, [(key, list(ends), list(ends.values())) for key, ends in held.items()])
 
 
 def _count_starters(

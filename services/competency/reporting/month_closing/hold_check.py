@@ -96,6 +96,7 @@ class HoldCheck:
 
     async def _weigh(self, report: HoldReport, terms: MonthTerms) -> None:
         snapshot = self._snapshot
+        report = replace(report, waiting=holds.select_waiting_training(report.items))
         doubts: list[str] = []
         notes: list[str] = []
         kept: tuple[HeldItem, ...] = ()
@@ -121,7 +122,7 @@ class HoldCheck:
             groups[item.matter, item.is_rejected].append(item)
         if not groups or not self._snapshot.is_complete:
             return list(groups.values())
-        count = await counting.load_count(self._connection, self._month, self._snapshot, terms)
+        count = await counting.load_count(self._connection, self._month, replace(self._snapshot, holds=report), terms)
         figures = await count.compute_figures()
         holdings = count.people.holdings
         catalogue = count.people.catalogue

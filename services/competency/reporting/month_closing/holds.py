@@ -6,9 +6,11 @@ from typing import Final, NamedTuple
 
 from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.copy_statuses import stop_counting
+from services.competency.training.translation.decision import Decision, PreviousDecisions
 from services.competency.training.translation.holdings import Holding
 from shared.common.counts import format_count
-from shared.events import Person
+from shared.events import CopyStatus, Person
 from shared.events.month_ends import HeldItem, HeldMatter, digest_posts
 
 
@@ -25,12 +27,12 @@ _WORDING: Final[dict[HeldMatter, _Wording]] = {
         "It counts training of {people} that ESR no longer had, because its removal was rejected",
     ),
     "lms-grant": _Wording(
-        "Training of {people} from the LMS was in doubt, and had not been decided",
-        "Training of {people} was rejected for ESR, but is counted, because it had not been corrected or recalled",
+        "Training of {people} from the LMS was on hold, and is not counted",
+        "Training of {people} from the LMS was rejected, and is not counted",
     ),
     "esr-grant": _Wording(
-        "Training of {people} from ESR was in doubt, and had not been decided",
-        "Training of {people} was rejected for the LMS, but is counted, because it had not been corrected or recalled",
+        "Training of {people} from ESR was on hold, and is not counted",
+        "Training of {people} from ESR was rejected, and is not counted",
     ),
     "doubted": _Wording("What may be training of {people} had not been decided, or not yet been loaded by ESR"),
     "leaver": _Wording(
@@ -49,7 +51,8 @@ FROM_ESR: Final[tuple[HeldMatter, ...]] = ("esr-removal", "esr-grant", "leaver",
 """ESR may correct these in a later file, which a month otherwise leaves out."""
 
 ABOUT_STAFF: Final[tuple[HeldMatter, ...]] = ("leaver", "post")
-_GRANTS: Final[tuple[HeldMatter, ...]] = ("lms-grant", "esr-grant")
+_GRANTS: Final[dict[HeldMatter, str]] = {"lms-grant": "lms", "esr-grant": "esr"}
+"""With the source of their decisions."""
 
 
 def describe_items(items: Sequence[HeldItem]) -> str:
@@ -74,6 +77,23 @@ def select_staff_changes(items: Iterable[HeldItem], working: Mapping[str, Person
     return shown
 
 
+def select_waiting_training(items: Iterable[HeldItem]) -> tuple[HeldItem, ...]:
+    """Return the training that is undecided."""
+    return tuple(item for item in items if item.matter in _GRANTS and not item.is_rejected)
+
+
+def hold_training(decided: PreviousDecisions, waiting: Iterable[HeldItem]) -> dict[tuple[str, str], Decision]:
+    """Return a person's decisions as they will be once the limits have held this training."""
+    held = dict(decided)
+    for item in waiting:
+        training = (_GRANTS[item.matter], item.achieved_on)
+        for identity, decision in decided.items():
+            is_same = item.competence in (decision.competence_id, decision.competence_name)
+            if is_same and (decision.source, decision.achieved_on) == training and not decision.provenance.hold:
+                held[identity] = stop_counting(decision, CopyStatus("held", item.achieved_on))
+    return held
+
+
 def reverse_training(
     items: Iterable[HeldItem], holdings: Mapping[str, list[Holding]], catalogue: Catalogue
 ) -> dict[str, list[Holding]]:
@@ -86,10 +106,8 @@ def reverse_training(
         day = date.fromisoformat(item.achieved_on)
         definition = catalogue.find(item.competence, "") or catalogue.find("", item.competence, day)
         competence_id = definition.competence_id if definition else item.competence
-        others = [held for held in own if (held.competence_id, held.achieved_on) != (competence_id, day)]
-        if item.matter in _GRANTS:
-            reversed_holdings[item.person_id] = others
-        elif item.is_ended_early or len(others) == len(own):
+        is_counted = any((held.competence_id, held.achieved_on) == (competence_id, day) for held in own)
+        if item.matter in _GRANTS or item.is_ended_early or not is_counted:
             restored = Holding(competence_id, day, parse_optional_day(item.expires_on))
             reversed_holdings[item.person_id] = [*own, restored]
     return reversed_holdings

@@ -1,12 +1,13 @@
 """Reduces ESR's achievements to what a month's count needs, and joins them with the LMS's training later. No I/O."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from datetime import date
 from typing import Final
 
 import msgspec
 
 from services.competency.training.translation.decision import Decision, Verdict
+from services.competency.training.translation.provenance import Provenance
 from shared.facts import Version
 
 _NO_LINE: Final = Version("", 0, 0)
@@ -41,12 +42,22 @@ def record_achievements(decisions: Iterable[Decision], day: date) -> Iterator[Re
 
 
 def join_training(
-    recorded: Iterable[RecordedAchievement], current: Iterable[Decision]
+    recorded: Iterable[RecordedAchievement], current: Collection[Decision]
 ) -> dict[tuple[str, str], Decision]:
     """Return the recorded achievements, with today's decisions on the LMS's training and on ESR's copies of it."""
-    decisions = [Decision(source="esr", version=_NO_LINE, **msgspec.structs.asdict(item)) for item in recorded]
+    originals = {item.key: item for item in current if _is_esr_original(item)}
+    decisions = [_to_decision(item, originals.get(item.key)) for item in recorded]
     decisions += [item for item in current if not _is_esr_original(item)]
     return {item.identity: item for item in decisions}
+
+
+def _to_decision(recorded: RecordedAchievement, current: Decision | None) -> Decision:
+    """A hold is decided after the month's data was recorded, so the current decision has it."""
+    decision = Decision(source="esr", version=_NO_LINE, **msgspec.structs.asdict(recorded))
+    if current is None or current.achieved_on != recorded.achieved_on:
+        return decision
+    provenance = Provenance(copy_status=current.provenance.copy_status)
+    return msgspec.structs.replace(decision, competence_name=current.competence_name, provenance=provenance)
 
 
 def _is_esr_original(decision: Decision) -> bool:

@@ -51,7 +51,7 @@ class TransferReader:
         for decision in decisions:
             if not decision.achieved_on or decision.verdict in _NOT_TRAINING:
                 continue
-            if decision.why in ("taken_back", "no_longer_mapped", RECALLED):
+            if decision.why in ("taken_back", "no_longer_mapped", RECALLED) or decision.provenance.hold:
                 continue
             is_local = decision.source == "lms" or decision.verdict == "mirror" or decision.provenance.is_copy
             if decision.achieved_on >= first_day or (is_local and not decision.provenance.shared_from):

@@ -1,7 +1,8 @@
 """Evaluates a requirement for many people at once."""
 
 from array import array
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
 from functools import cache
 from itertools import repeat
@@ -10,8 +11,8 @@ from typing import Final
 from services.competency.reporting.requirements.requirements import Requirement
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.requirements.subjects import Parts
-from services.competency.reporting.requirements.versions import Limit
-from services.competency.training.translation.holdings import NEVER_EXPIRES
+from services.competency.reporting.requirements.versions import Limit, limit_holdings
+from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding, latest_expiries
 
 _NOT_HELD: Final = 0
 """Stands in for an ordinal, and is lower than any."""
@@ -37,9 +38,14 @@ class ExpiryTable:
         # Arrays are faster to fill and read than a dictionary of dates for each competence.
         self._places = {key: place for place, person in enumerate(individuals) for key in person.person_ids}
         self._columns: dict[Column, array[int]] = {}
+        self._empty = array("i", [_NOT_HELD]) * (len(individuals) + 1)
         self._to_date = cache(_to_date)
+        self.add(held)
+
+    def add(self, held: Iterable[tuple[Column, Sequence[str], Sequence[int]]]) -> None:
+        """Add holdings, in the form that the constructor takes."""
         for competence, person_ids, ordinals in held:
-            column = self._columns[competence] = array("i", [_NOT_HELD]) * (len(individuals) + 1)
+            column = self._columns.setdefault(competence, self._empty[:])
             for place, until in zip(map(self._places.get, person_ids, repeat(-1)), ordinals, strict=True):
                 if column[place] < until:  # noqa: PLR1730 - max() is slower
                     column[place] = until
@@ -75,6 +81,20 @@ class ExpiryTable:
             column = self._columns[competence]
             by_competence.append([column[place] for place in places])
         return _find_latest(by_competence, len(places))
+
+
+def list_columns(
+    holdings: Mapping[str, Sequence[Holding]], limits: Collection[Limit], day: date
+) -> list[tuple[Column, list[str], list[int]]]:
+    """Return the training that people had achieved by a day, given by person ID, as a table takes it."""
+    held: dict[Column, dict[str, int]] = defaultdict(dict)
+    for person_id, own in holdings.items():
+        for competence_id, until in latest_expiries(own, day).items():
+            held[competence_id][person_id] = until.toordinal()
+        for limit in limits:
+            if limited := latest_expiries(limit_holdings(own, [limit]), day).get(limit.competence_id):
+                held[limit][person_id] = limited.toordinal()
+    return [(key, list(ends), list(ends.values())) for key, ends in held.items()]
 
 
 def _find_latest(columns: Sequence[Iterable[int]], length: int) -> Iterable[int]:

@@ -36,6 +36,8 @@ class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     without_requirements: int = 0
     exempt: int = 0
     """Requirements that an exemption lifts. They are in no status."""
+    held: int = 0
+    """Of the expired and never met requirements, those that training on hold would meet."""
 
     @property
     def valid(self) -> int:

@@ -53,6 +53,7 @@ class ReportHeader(TypedDict):
     subject_name: str
     covers: str
     post_gaps: PostGaps
+    held_note: str
 
 
 def copy_header(report: contract.ComplianceReport) -> ReportHeader:
@@ -67,6 +68,7 @@ def copy_header(report: contract.ComplianceReport) -> ReportHeader:
         subject_name=report.subject_name,
         covers=report.covers,
         post_gaps=report.post_gaps,
+        held_note=report.held_note,
     )
 
 
@@ -109,12 +111,22 @@ def describe_report(
         subject_name=subject_name,
         covers=_name_people(scope, tree),
         post_gaps=gaps,
+        held_note=_describe_held(total.held),
     )
+    if report.held_note:
+        report.notes.insert(1, report.held_note)
     if report.requirements.warning:
         report.notes.insert(1, report.requirements.warning)
     if report.gap_note:
         report.notes.append(report.gap_note)
     return report
+
+
+def _describe_held(requirements: int) -> str:
+    if not requirements:
+        return ""
+    more = format_count(requirements, "more requirement")
+    return f"Training that is on hold is not counted. Approving it would meet {more}."
 
 
 def _describe_basis(basis: Basis, stored_on: date | None) -> str:

@@ -209,6 +209,7 @@ def _to_row(label: _Label, counts: Counts) -> ComplianceRow:
         percent=compute_percent(counts.valid, counts.required),
         absent_people=counts.absent_people,
         exempt=counts.exempt,
+        held=counts.held,
     )
 
 

@@ -11,6 +11,7 @@ from services.competency.training.translation.acceptance import determine_origin
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.holdings import Holding
+from services.competency.training.translation.provenance import Provenance
 from services.competency.training.translation.training_records import Element
 from shared.contracts.reporting.training_record import RecordDecision, Training, TrainingState
 from shared.formats.cstf import shorten_competence_name
@@ -165,8 +166,8 @@ def _explain_uncounted(decisions: Sequence[Decision], expires_on: str, catalogue
     originals = [item for item in decisions if item.verdict != "removed" and not item.provenance.is_copy]
     if not originals:  # at most the LMS's copy is left, and a copy never counts by itself
         return "removed_in_esr"
-    if all(item.provenance.is_uncounted for item in originals) and originals[0].provenance.is_mapped:
-        return "doubted"
+    if doubt := _find_doubt([item.provenance for item in originals]):
+        return doubt
     if all(item.source == "lms" and not item.competence_id for item in originals):
         rows = [row for row in catalogue.mapping_set.mappings if row.certification == originals[0].certification]
         is_unconfirmed = any(row in catalogue.unconfirmed for row in rows)
@@ -176,6 +177,15 @@ def _explain_uncounted(decisions: Sequence[Decision], expires_on: str, catalogue
             return "one_way"
     is_undated = not expires_on or all(item.provenance.is_undated for item in originals)
     return "undated" if is_undated else "replaced"
+
+
+def _find_doubt(originals: Sequence[Provenance]) -> TrainingState | None:
+    holds = {item.hold for item in originals}
+    if "rejected" in holds:
+        return "rejected"
+    if all(item.is_doubted and item.is_uncounted for item in originals) and originals[0].is_mapped:
+        return "doubted"
+    return "held" if "held" in holds else None
 
 
 def _determine_origin(decisions: Sequence[Decision]) -> Literal["esr", "lms", "transfer", "other_record"]:

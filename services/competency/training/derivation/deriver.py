@@ -33,6 +33,7 @@ from services.competency.training.store.definitions import (
 )
 from services.competency.training.store.people import PersonKey, StoredDecision
 from services.competency.training.translation.arrival import keep_arrivals
+from services.competency.training.translation.copy_statuses import note_copy_status
 from services.competency.training.translation.domain import Catalogue, Decision, PersonState, decide
 from services.competency.training.translation.history import TrainingHistory, list_sent_competences, summarise_history
 from services.competency.training.translation.holdings import Holding, compute_holdings
@@ -289,10 +290,11 @@ async def _save_changes(uow: UnitOfWork, changes: _Changes, states: Dictionary[P
 
 def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
     """Return the decisions to derive the next ones from, including removed ones."""
-    return {
-        identity: _as_unseen(entry.decision) if entry.is_withdrawn_from_esr else entry.decision
-        for identity, entry in stored.items()
-    }
+    decisions = {}
+    for identity, entry in stored.items():
+        decision = _as_unseen(entry.decision) if entry.is_withdrawn_from_esr else entry.decision
+        decisions[identity] = note_copy_status(decision, entry.copy_status, entry.revision)
+    return decisions
 
 
 def list_refusals(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[str, str]:

@@ -132,8 +132,8 @@ class RenewalCode(codes.Code):
     ENDS_BEFORE_START = ("RW20", "the expiry date is before the date achieved", "Correct the record in ESR.")
     CERTIFIED_EARLIER = (
         "RW21",
-        "ESR's Certification Date is before Date From, which counts as the day of the training",
-        "If Certification Date is the real day, set 'dates.achieved: certification-date' in the mappings.",
+        "ESR's Certification Date is before Date From, so the day of the training is in doubt",
+        "Correct the record in ESR, or say which date is the real day with 'dates.achieved' in the mappings.",
     )
 
 

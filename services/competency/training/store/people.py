@@ -19,7 +19,7 @@ from services.competency.training.translation.recall_rulings import NO_RULINGS, 
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.contracts.completions.confirmation_codes.remedies import get_remedy
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
-from shared.events import AssignmentsChanged, Person, PersonEvent, UnmappableWork
+from shared.events import AssignmentsChanged, CopyStatus, Person, PersonEvent, UnmappableWork
 from shared.events.fates import FULL_COVERAGE, TrainingCoverage
 from shared.facts import Version
 
@@ -48,6 +48,8 @@ class StoredDecision(msgspec.Struct, frozen=True, gc=False):
     """The day of the training in that item, if ESR loaded it."""
     is_approved: bool = False
     """Whether this revision was published as needing no approval."""
+    copy_status: CopyStatus | None = None
+    """What ``outbound`` last said has stopped its copy."""
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -175,11 +177,13 @@ async def load_decisions(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     )
     by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
-    for vpd, person_id, revision, encoded, is_withdrawn, refused, answer, confirmed_day, is_approved in rows.all():
+    for vpd, person_id, revision, encoded, is_withdrawn, refused, status, *others in rows.all():
+        answer, confirmed_day, is_approved = others
         decision = _DECISION.decode(encoded)
         refusal = refused[1] if refused and get_remedy(refused[0]) == "content" else ""
+        copy_status = msgspec.convert(status, CopyStatus) if status else None
         by_person[vpd, person_id][decision.identity] = StoredDecision(
-            decision, revision, is_withdrawn, refusal, answer, confirmed_day, is_approved
+            decision, revision, is_withdrawn, refusal, answer, confirmed_day, is_approved, copy_status
         )
     return by_person
 
@@ -353,8 +357,8 @@ _CONFIRMED_DAY: Final = f"""CASE WHEN d.answer NOT LIKE 'confirmed%' AND d.answe
 """Only a completion that was re-dated needs the look-up."""
 
 _DECISIONS: Final = text(
-    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED}, d.answer, "
-    f"{_CONFIRMED_DAY}, d.approved_revision IS NOT DISTINCT FROM d.revision "
+    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED}, "
+    f"d.copy_status, d.answer, {_CONFIRMED_DAY}, d.approved_revision IS NOT DISTINCT FROM d.revision "
     f"FROM {_KEYS} CROSS JOIN LATERAL ("
     "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
 )

@@ -133,10 +133,9 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
         return any(not validity.known for _, validity in self.accepted)
 
     @property
-    def unused_certification_day(self) -> date | None:
-        """ESR's earlier Certification Date, if the achievement counts from Date From instead."""
-        certified = self.element.earlier_certification_day
-        return certified if certified != self.day and not self.is_copy else None
+    def has_two_days(self) -> bool:
+        """Whether ESR's own record has a Certification Date before its Date From."""
+        return self.element.earlier_certification_day is not None and not self.is_copy
 
     def find_written_expiry(self) -> str:
         """Return the expiry with which it stands in the LMS, if ESR has an earlier *Date To*."""
@@ -166,14 +165,21 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     definition = catalogue.find_achieved(element.competence_id, element.competency_name, day)
     if definition is None:
         return _undecided(fact, "parked_competence", previous, element.competence_id or element.competency_name)
-    uses_certification_date = catalogue.mapping_set.dates.achieved == "certification-date"
-    # ESR's copy of a completion is known by the day that was sent.
-    if uses_certification_date and not context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat()):
-        day = element.earlier_certification_day or day
+    certified = element.earlier_certification_day
+    if certified and not _is_date_from_right(definition.competence_id, day, context):
+        day = certified
     achievement = build_achievement(fact, element, definition, day, context)
     if achievement.lacks_validity:
         return _undecided(fact, "parked_competence", previous, definition.competence_id)
     return achievement
+
+
+def _is_date_from_right(competence_id: str, day: date, context: PersonContext) -> bool:
+    """Whether the trust has chosen Date From, or a completion bears it out. Otherwise the earlier date holds."""
+    choice = context.catalogue.mapping_set.dates.achieved
+    if choice == "date-from" or context.lineage.was_sent_to_esr(competence_id, day.isoformat()):
+        return True
+    return not choice and context.was_completed_in_lms(competence_id, day)
 
 
 def _is_echo(element: Element, competence_id: str, day: str, context: PersonContext) -> bool:

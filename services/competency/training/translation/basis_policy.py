@@ -25,13 +25,11 @@ def apply_basis_rules(
     if basis not in DOUBTS:
         return decision
     choice = rules.get_choice(basis, decision.certification)
+    if choice == "send":
+        return decision
     published = _find_published(decision, before)
     is_confirmed = confirmed.get(decision.key) == decision.achieved_on
     is_in_esr = published is not None and (is_confirmed or decision.provenance.seen_in_esr)
-    if choice == "send":
-        # An operator may have rejected it while it waited, which only the hold knows.
-        has_waited = published is not None and published.is_uncounted
-        return replace(decision, provenance=replace(decision.provenance, is_uncounted=has_waited and not is_in_esr))
     provenance = replace(
         decision.provenance,
         is_doubted=True,

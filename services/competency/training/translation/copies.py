@@ -30,8 +30,7 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
     valid_until = format_optional_day(validity.day)
     copies = _list_copies(decision, before, valid_until, context.day)
     review_on, conflict = _find_review(decision, before, achieved, validity, context)
-    is_valid = decision.certification and decision.verdict != "older" and not context.has_expired(validity)
-    if achieved.unused_certification_day and is_valid and not context.catalogue.mapping_set.dates.achieved:
+    if decision.certification and decision.verdict != "older" and _is_day_in_doubt(achieved, context):
         conflict = conflict or (ConflictCode.EARLIER_CERTIFICATION_DATE, _describe_certification_day(achieved))
     provenance = Provenance(
         is_copy=achieved.is_copy,
@@ -43,6 +42,15 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
     return replace(decision, provenance=provenance)
+
+
+def _is_day_in_doubt(achieved: Achievement, context: PersonContext) -> bool:
+    """Whether it counts from its Certification Date unasked, and would be valid by its Date From."""
+    element, catalogue = achieved.element, context.catalogue
+    if element.date_from is None or element.date_from == achieved.day or catalogue.mapping_set.dates.achieved:
+        return False
+    until = element.date_to or catalogue.esr_expiry(achieved.definition, element.date_from).day
+    return until is None or until >= context.day
 
 
 def _list_copies(decision: Decision, before: Decision | None, valid_until: str, today: date) -> tuple[LmsCopy, ...]:
@@ -119,9 +127,9 @@ def _describe_future_day(achieved: Achievement) -> str:
 
 def _describe_certification_day(achieved: Achievement) -> str:
     return (
-        f"ESR's achievement counts from its Date From, {achieved.day}, but its Certification Date is "
-        f"{achieved.unused_certification_day}. To choose for all such records, set 'dates.achieved' in the mappings "
-        "to certification-date or date-from."
+        f"ESR's achievement counts from its Certification Date, {achieved.day}, which is before its Date From, "
+        f"{achieved.element.date_from}. Correct it in ESR or, to choose for all such records, set 'dates.achieved' in "
+        "the mappings to certification-date or date-from."
     )
 
 

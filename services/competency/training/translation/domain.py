@@ -23,6 +23,7 @@ from services.competency.training.translation.certification_status import (
 )
 from services.competency.training.translation.combined import require_all_subjects
 from services.competency.training.translation.copies import mark_left_over
+from services.competency.training.translation.copy_statuses import hold_achievement, hold_completion, is_rejected
 from services.competency.training.translation.corrections import apply_corrections, decide_removals
 from services.competency.training.translation.decision import (
     IGNORED_OUTCOMES,
@@ -123,13 +124,15 @@ def decide(
     shared = [item for _, item in imported if context.is_plausible_date(item.day)]
     certifications = _describe_certifications([*counting, *shared], lms, context)
     for achievement in achievements:
-        decided += decide_achievement(achievement, context, certifications)
+        decided += hold_achievement(decide_achievement(achievement, context, certifications), achievement)
     for item, achievement in imported:
-        decided += shared_imports.decide_for_lms(item, achievement, context, certifications)
+        copied = shared_imports.decide_for_lms(item, achievement, context, certifications)
+        decided += hold_achievement(copied, achievement)
     if lms.live or imported:
         in_esr = _group_by_competence(item for item in counting if _stands_in_esr(item, context))
         completions = list(_decide_completions(lms, copies, context, in_esr, before, confirmed or {}))
         completions += shared_imports.decide_for_esr(imported, context, in_esr, before)
+        completions = [hold_completion(item, before, _list_esr_days(item, in_esr, catalogue)) for item in completions]
         completions = deduplicate_for_esr(completions, before, catalogue)
         newest = _find_newest_days(achievements)
         completions = [track_newer_records(decision, before, newest) for decision in completions]
@@ -159,6 +162,11 @@ def _decide_completions(
     for record in lms.live:
         for decision in decide_completion(record, context, in_esr, is_copy=record.completion.key in copies):
             yield apply_basis_rules(decision, context.catalogue.mapping_set.basis, before, confirmed)
+
+
+def _list_esr_days(completion: Decision, in_esr: EsrAchievements, catalogue: Catalogue) -> list[date]:
+    definition = catalogue.definitions.get(completion.competence_id)
+    return [item.day for item in in_esr.get(version_family(definition), ())] if definition else []
 
 
 def _find_newest_days(achievements: Iterable[Achievement]) -> dict[str, str]:
@@ -196,6 +204,8 @@ def _describe_certifications(
     for item in achievements:
         for row, validity in item.accepted:
             name = row.certification
+            if is_rejected(item, name):
+                continue
             newest[name] = max(newest.get(name, item.day), item.day)
             if not context.has_expired(validity):
                 newest_valid[name] = max(newest_valid.get(name, item.day), item.day)

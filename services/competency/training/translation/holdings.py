@@ -5,7 +5,7 @@
 * An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
   with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
   expiry has lost its dates and is ignored.
-* Recalled training does not count. Nor does a completion with a doubted basis, until ESR has it.
+* Recalled, held and rejected training does not count. Nor does a completion with a doubted basis, until ESR has it.
 * A copy never counts by itself. The LMS's copy of an achievement is ignored. ESR's copy of a completion stands in for
   it only while the LMS still has the completion.
 * The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
@@ -25,6 +25,7 @@ from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.domain import Decision
 from services.competency.training.translation.recall_rulings import NO_RULINGS, RECALLED, RecallRulings
+from shared.events import CopyStatus
 
 NEVER_EXPIRES: Final = date.max
 """The expiry date of training that does not expire."""
@@ -54,10 +55,11 @@ def compute_holdings(
         key = (decision.competence_id, date.fromisoformat(decision.achieved_on))
         if decision.provenance.is_copy and key in from_lms:
             continue
-        if decision.valid_until:
-            expiries[key].add(date.fromisoformat(decision.valid_until))
-        elif _never_expires(decision, key[1], catalogue):
-            expiries[key].add(None)
+        if not (decision.valid_until or _never_expires(decision, key[1], catalogue)):
+            continue
+        achieved = Holding(*key, parse_optional_day(decision.valid_until))
+        for holding in _apply_hold(achieved, decision.provenance.copy_status):
+            expiries[holding.competence_id, holding.achieved_on].add(holding.expires_on)
     records = (Holding(competence, day, _latest_expiry(dates)) for (competence, day), dates in expiries.items())
     return _drop_redundant(sorted(records, key=lambda holding: (holding.competence_id, holding.achieved_on)))
 
@@ -71,6 +73,16 @@ def latest_expiries(holdings: Iterable[Holding], day: date) -> dict[str, date]:
             if until >= expiries.get(holding.competence_id, until):
                 expiries[holding.competence_id] = until
     return expiries
+
+
+def _apply_hold(holding: Holding, status: CopyStatus | None) -> Iterator[Holding]:
+    """Yield what counts of training. While a correction is held or rejected, that is the version that ends sooner."""
+    if status is None:
+        yield holding
+    elif status.earlier_on:
+        day = date.fromisoformat(status.earlier_on)
+        earlier = Holding(holding.competence_id, day, parse_optional_day(status.earlier_until))
+        yield min(holding, earlier, key=lambda version: version.expires_on or NEVER_EXPIRES)
 
 
 def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
@@ -93,6 +105,11 @@ def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls
         for decision in decisions
         if decision.provenance.is_uncounted and decision.verdict == "to_esr"
     }
+    corrections = {
+        (decision.certification, decision.provenance.day, decision.competence_id): decision.provenance.copy_status
+        for decision in decisions
+        if decision.provenance.copy_status and decision.verdict == "to_esr"
+    }
     for certification, completed_on, lms_expiry in completions:
         day = date.fromisoformat(completed_on)
         for row in catalogue.mapping_set.mappings:
@@ -101,12 +118,13 @@ def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls
             definition = catalogue.definition_for(row)
             if definition is None or (certification, completed_on, definition.competence_id) in uncounted:
                 continue
-            if not recalls.covers_completion(certification, completed_on, definition.competence_id):
-                expiry = catalogue.expiry(row, definition, day, parse_optional_day(lms_expiry))
-                if expiry.known:
-                    yield Holding(definition.competence_id, day, expiry.day)
-                elif lms_expiry:  # the only validity that anyone can see
-                    yield Holding(definition.competence_id, day, date.fromisoformat(lms_expiry))
+            training = (certification, completed_on, definition.competence_id)
+            if recalls.covers_completion(*training):
+                continue
+            expiry = catalogue.expiry(row, definition, day, parse_optional_day(lms_expiry))
+            if expiry.known or lms_expiry:  # without ESR's period, the LMS's is the only validity that anyone can see
+                until = expiry.day if expiry.known else date.fromisoformat(lms_expiry)
+                yield from _apply_hold(Holding(definition.competence_id, day, until), corrections.get(training))
 
 
 def _latest_expiry(expiries: Iterable[date | None]) -> date | None:

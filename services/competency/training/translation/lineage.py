@@ -29,6 +29,10 @@ class Lineage:
         """Sent days whose record ESR still has to show, or may keep."""
         self._withdrawn_elements: dict[_Day, set[str]] = defaultdict(set)
         """ESR's records of what the bridge sent and then withdrew."""
+        self._sent_passes: set[_Day] = set()
+        """The certification and day of each completion that was sent."""
+        self._doubted_passes: set[_Day] = set()
+        """The same for each that was doubted, held or rejected."""
         self._by_completion: dict[str, Provenance] = {}
         self._by_day: dict[_Day, list[Provenance]] = defaultdict(list)
         # Where several decisions are about one completion, an active one that was sent takes precedence.
@@ -46,9 +50,19 @@ class Lineage:
                 self._by_completion.setdefault(provenance.completion, provenance)
                 if decision.verdict != "removed":
                     self.counting.add(provenance.completion)
-                self._by_day[decision.certification, provenance.day].append(provenance)
+                self._note_pass(decision)
             if decision.was_sent and (provenance.identity or provenance.shared_from):
                 self._note_sent(decision)
+
+    def _note_pass(self, decision: Decision) -> None:
+        provenance = decision.provenance
+        key = (decision.certification, provenance.day)
+        self._by_day[key].append(provenance)
+        if decision.was_sent:
+            self._sent_passes.add(key)
+        if provenance.is_doubted or provenance.hold:
+            self._doubted_passes.add(key)
+        self._doubted_passes.update((decision.certification, day) for day in provenance.unsent_days)
 
     def _note_sent(self, decision: Decision) -> None:
         provenance = decision.provenance
@@ -64,6 +78,16 @@ class Lineage:
     def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
         """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""
         return (competence_id, day) in self._sent_days
+
+    def is_disputed_by_removal(self, certification: str, day: str, *, was_mirror: bool) -> bool:
+        """Whether the LMS's removal of a day's completion calls ESR's record of that day into question.
+
+        Only what was sent can echo. Otherwise the removal counts if both records had stood for the same training.
+        """
+        key = (certification, day)
+        if key in self._sent_passes:
+            return True
+        return key not in self._doubted_passes and (was_mirror or key not in self._by_day)
 
     def was_entered_again(self, element_id: str, competence_id: str, day: str, in_esr: Collection[str]) -> bool:
         """Whether a record is someone's own entry, because the bridge's copy for that day has left ESR.
@@ -94,6 +118,8 @@ class Lineage:
         """Whether the bridge wrote a completion as a copy of an ESR achievement, in any version ever written."""
         certification, day = record.certification_day
         same_day = self._by_day.get((certification, day.isoformat()), ())
+        if self._has_replaced_unsent(record):
+            same_day = [known for known in same_day if known.is_copy]
         edited = self._list_known(certification, record.earlier_days)
         # The bridge also writes the LMS's own completions, after a restore. The steps of an edit arrive in any order,
         # so one that seemed to be a copy can turn out to descend from such a completion.
@@ -108,6 +134,13 @@ class Lineage:
         # The bridge writes only a day, which the LMS stores as midnight in some time zone.
         time = record.completion.completed_at
         return (certification, day.isoformat()) in self._copied_days and not (time.minute or time.second)
+
+    def _has_replaced_unsent(self, record: LmsRecord) -> bool:
+        """Whether the LMS removed the completions of this day unsent, and ESR's own record was then copied to it."""
+        key = (record.completion.certification_idnumber, record.day.isoformat())
+        if key not in self._copied_days or key in self._sent_passes:
+            return False
+        return all(known.is_copy or known.completion not in self.counting for known in self._by_day.get(key, ()))
 
     def is_removed_copy(self, record: LmsRecord) -> bool:
         """Whether a day that the LMS has removed held only a copy."""

@@ -5,7 +5,8 @@ from typing import Final
 import msgspec
 
 from services.competency.training.translation.acceptance import AcceptanceBasis
-from shared.events import TrainingCopy, UncountedWork
+from shared.events import CopyStatus, TrainingCopy, UncountedWork
+from shared.events.outbound import Hold
 
 
 class LmsCopy(msgspec.Struct, frozen=True, order=True, array_like=True, gc=False):
@@ -36,6 +37,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The key of the record that it came from, if that is another record of the same person."""
     arrived_in: int = 0
     """The number of the file that brought it, if nothing else shows that. Read it with ``get_arrival``."""
+    copy_status: CopyStatus | None = None
+    """Set while its copy is held or rejected. An earlier version that the other side has goes on counting."""
 
     # ESR achievements
     copies: tuple[LmsCopy, ...] = ()
@@ -59,7 +62,7 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     is_doubted: bool = False
     """Whether the trust sends nothing with this basis unasked."""
     is_uncounted: bool = False
-    """Whether it has been doubted and ESR lacks it. It is then not counted, shared or written back to the LMS."""
+    """Whether it is doubted, held or rejected, and ESR lacks it. It is not counted, shared or written to the LMS."""
     is_kept_back: bool = False
     """Whether the trust sends nothing with this basis at all."""
     is_doubted_late: bool = False
@@ -69,6 +72,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     is_mapped: bool = False
     earlier_days: tuple[str, ...] = ()
     """The days under which it was sent to ESR before it was corrected."""
+    unsent_days: tuple[str, ...] = ()
+    """The days that it had while it was held or rejected, and under which ESR never got it."""
     earlier_competences: tuple[str, ...] = ()
     """The other versions of its competence that it was sent as."""
     refusal: str = ""
@@ -83,6 +88,11 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """How often such a newer record has gone."""
     uncounted_work: UncountedWork | None = None
     """Later work in its course that may have been a renewal, but that the LMS has not counted."""
+
+    @property
+    def hold(self) -> Hold:
+        """Whether its copy is held or rejected."""
+        return self.copy_status.hold if self.copy_status else ""
 
 
 NO_PROVENANCE: Final = Provenance()

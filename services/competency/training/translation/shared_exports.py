@@ -62,7 +62,8 @@ def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[Sha
     returned = _list_returned_passes(source, link)
     for decision in source.decisions:
         is_own = not (decision.provenance.is_copy or decision.provenance.shared_from) or decision.key in returned
-        if decision.source == "esr" and decision.achieved_on and is_own and decision.why not in _NO_LONGER_TRUE:
+        is_true = decision.why not in _NO_LONGER_TRUE and not _is_rejected(decision)
+        if decision.source == "esr" and decision.achieved_on and is_own and is_true:
             element = decision.key.partition("|")[0]
             by_element[element] = SharedTraining(
                 source=source.key,
@@ -125,12 +126,17 @@ def _find_shareable(decisions: Sequence[Decision], earlier: Sequence[SharedTrain
     uncounted = set()
     for decision in decisions:
         provenance = decision.provenance
-        if provenance.completion and not (provenance.is_copy or provenance.is_undated):
+        if provenance.completion and not (provenance.is_copy or provenance.is_undated or _is_rejected(decision)):
             identities[provenance.completion] = provenance.identity
         if provenance.is_uncounted:
             uncounted.add(provenance.identity)
-    kept_back = uncounted - {training.identity for training in earlier}  # only a recall takes back what was shared
+    kept_back = uncounted - {training.identity for training in earlier}  # doubt alone takes nothing back
     return {key: identity for key, identity in identities.items() if identity not in kept_back}
+
+
+def _is_rejected(decision: Decision) -> bool:
+    status = decision.provenance.copy_status
+    return status is not None and status.hold == "rejected" and not status.earlier_on
 
 
 def _describe_completion(source: TrainingSource, link: RecordLink, record: LmsRecord, identity: str) -> SharedTraining:

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from services.competency.training.renewal.periods import format_optional_day, parse_optional_day
 from services.competency.training.translation.achievements import PersonContext
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.translation.copy_statuses import stop_counting
 from services.competency.training.translation.decision import Decision, PreviousDecisions
 from services.competency.training.translation.lms_records import LmsRecord
 from services.competency.training.translation.provenance import NO_PROVENANCE, Provenance
@@ -27,7 +28,7 @@ from services.competency.training.translation.validity import (
     find_expiry_warnings,
 )
 from shared.config.mappings import MappingRow
-from shared.events import NON_STAFF_PREFIX, ConflictCode
+from shared.events import NON_STAFF_PREFIX, ConflictCode, CopyStatus
 
 
 class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
@@ -181,9 +182,7 @@ def _decide_competence(
     completion, catalogue = record.completion, context.catalogue
     sent = previous if previous is not None and previous.was_sent else None
     if sent is not None:
-        days = {*sent.provenance.earlier_days, sent.achieved_on} - {base.provenance.day}
-        provenance = replace(base.provenance, is_mapped=True, earlier_days=tuple(sorted(days)))
-        base = replace(base, provenance=provenance)
+        base = replace(base, provenance=_track_days(replace(base.provenance, is_mapped=True), sent))
     if definition is None:
         return replace(base, verdict="parked_competence", need=_name_missing_competence(row, previous))
     outgoing = replace(
@@ -205,6 +204,22 @@ def _decide_competence(
     if sent is not None:  # ESR's record may be the one that we sent
         return check_esr_copy(track_versions(outgoing, sent, context), sent, achievements, context.day)
     return _decide_unsent(outgoing, record.day, achievements, context)
+
+
+def _track_days(provenance: Provenance, published: Decision) -> Provenance:
+    """Note the other days that a completion has been published with, and whether ESR got them."""
+    earlier = published.provenance
+    sent_days, unsent_days = set(earlier.earlier_days), set(earlier.unsent_days)
+    status = earlier.copy_status
+    if status and status.unsent_revision and status.achieved_on == published.achieved_on:
+        unsent_days.add(published.achieved_on)
+    else:
+        sent_days.add(published.achieved_on)
+    return replace(
+        provenance,
+        earlier_days=tuple(sorted(sent_days - {provenance.day})),
+        unsent_days=tuple(sorted(unsent_days - sent_days - {provenance.day})),
+    )
 
 
 def _name_missing_competence(row: MappingRow | None, previous: Decision | None) -> str:
@@ -315,7 +330,7 @@ def deduplicate_for_esr(
     """Send a completion to ESR only once when several certifications map to the same competence.
 
     One module may count towards two such certifications. A completion sent earlier takes precedence. One that may
-    be a waiver never stands in for training.
+    be a waiver, or was rejected, never stands in for training. One that is held has the others wait with it.
     """
 
     def is_new(decision: Decision) -> bool:
@@ -326,7 +341,7 @@ def deduplicate_for_esr(
         return (is_new(decision), decision.provenance.is_uncounted, decision.key)
 
     tolerance = timedelta(days=catalogue.mapping_set.dates.same_within_days)
-    sent_days: dict[tuple[str, ...], list[date]] = defaultdict(list)
+    sent_days: dict[tuple[str, ...], dict[date, CopyStatus | None]] = defaultdict(dict)
     results: list[Decision] = []
     for decision in sorted(decisions, key=order):
         if decision.verdict != "to_esr":
@@ -337,9 +352,14 @@ def deduplicate_for_esr(
         same = [other for other in sent_days[family] if abs(other - day) <= tolerance]
         if same and is_new(decision):
             reason = f"another completion already sends {same[0]} to ESR"
-            results.append(replace(decision, verdict="held_by_esr", why="told", reason=reason))
+            repeat = replace(decision, verdict="held_by_esr", why="told", reason=reason)
+            status = sent_days[family][same[0]]
+            results.append(stop_counting(repeat, status) if status else repeat)
             continue
-        if not decision.provenance.is_uncounted:
-            sent_days[family].append(day)
+        provenance = decision.provenance
+        if not provenance.is_uncounted:
+            sent_days[family][day] = None
+        elif provenance.hold == "held" and not provenance.is_doubted:
+            sent_days[family].setdefault(day, provenance.copy_status)
         results.append(decision)
     return results

@@ -73,9 +73,10 @@ def _finish(
             achieved.day, achieved.expiry, achieved.definition, row, context.catalogue, from_lms=False
         )
         decision = replace(decision, warnings=(*decision.warnings, *warnings))
-    certified = achieved.unused_certification_day
-    if certified:
-        warning = f"{RenewalCode.CERTIFIED_EARLIER} Certification Date is {certified}, but {achieved.day} counts."
+    if achieved.has_two_days and context.catalogue.mapping_set.dates.achieved != "certification-date":
+        element = achieved.element
+        dates = f"Certification Date is {element.earlier_certification_day}, and Date From is {element.date_from}"
+        warning = f"{RenewalCode.CERTIFIED_EARLIER} {dates}. {achieved.day} counts."
         decision = replace(decision, warnings=(*decision.warnings, warning))
     return record_provenance(decision, achieved, validity, context)
 
@@ -182,7 +183,11 @@ def _find_mirror(
             warnings=expiry_mismatch_warnings(achieved.expiry, status.expiry_of(day)),
         )
     withdrawn_on = _matching_day(achieved.day, status.withdrawn_days, context)
-    if withdrawn_on and (withdrawn_on == achieved.day or not was_published):
+    if withdrawn_on is None or (was_published and withdrawn_on != achieved.day):
+        return None
+    before = achieved.previous.get(decision.key)
+    was_mirror = before is not None and before.verdict == "mirror"
+    if context.lineage.is_disputed_by_removal(decision.certification, withdrawn_on.isoformat(), was_mirror=was_mirror):
         return _as_taken_back(decision, withdrawn_on)
     return None
 

@@ -19,6 +19,8 @@ from shared.lms.writer_port import ObservedTraining
 
 _VALIDITY_CONFLICTS: Final = (ConflictCode.VALIDITY_DIFFERS, ConflictCode.NOT_CURRENT)
 
+_NEVER: Final = date.max.isoformat()
+
 _RETURN_TIME: Final = timedelta(days=5)
 """A pass has been sent to ESR and has come back within this time, even over a weekend."""
 
@@ -42,6 +44,8 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     shown = find_newest_shown(records)
     faults = list(_compare_valid(valid, shown))
     faults += _find_removed(records, valid, shown, site.iso_day)
+    rejected = list(_find_rejected(records, valid, shown, site.iso_day))
+    faults += rejected
     repaired = {repair.reference for repair in facts.repairs}
     for conflict in records.conflicts:
         if conflict.code in _VALIDITY_CONFLICTS and conflict.certification not in repaired:
@@ -53,6 +57,8 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
             continue
         due = date.fromisoformat(fault.completed_on or site.iso_day)
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
+        if fault in rejected:
+            miss = replace(miss, cause=IssueKind.REJECTION_UNCORRECTED, is_ordinary=True)
         misses.setdefault(fault.certification, miss)
     misses = _find_repeats(facts, site) | misses
     fates = count_achievements(facts, site, misses)
@@ -174,3 +180,17 @@ def _find_removed(
             continue
         if not any(_is_same_training(record, item) for item in valid):
             yield _Fault(MissReason.STILL_VALID, copy.certification, copy.completed_on)
+
+
+def _find_rejected(
+    records: PersonRecords, valid: list[_Training], shown: Mapping[str, ObservedTraining], today: str
+) -> Iterator[_Fault]:
+    """Yield the rejected completions by which the LMS shows the person as valid for longer than they should be."""
+    for own in records.completions:
+        record = shown.get(own.certification)
+        if own.hold != "rejected" or record is None or record.completed_on != own.completed_on:
+            continue
+        until = own.expires_on or _NEVER
+        others = [item.expires_on or _NEVER for item in valid if item.certification == own.certification]
+        if today <= until and max(others, default="") < until:
+            yield _Fault(MissReason.STILL_VALID, own.certification, own.completed_on)

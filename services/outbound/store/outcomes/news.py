@@ -39,7 +39,7 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
         elif isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue):
             answered.add(event.vpd)
         elif isinstance(event, events.TrainingHistoryChanged):
-            if event.coverage.gaps or event.coverage.deleted:
+            if event.coverage.gaps or event.coverage.deleted or any(own.hold for own in event.completions):
                 answered.add(event.vpd)
             learners.setdefault(event.vpd, []).append(event.person_id)
     for vpd in answered | learners.keys():

@@ -20,15 +20,15 @@ def _select_last_day(record: str) -> str:
 
 
 _IN_LMS: Final = f"""
-SELECT h.vpd, h.kind, h.person_id, c.content->>'certification' AS subject
-FROM outbound.held_changes h
-JOIN outbound.completions c ON (c.vpd, c.person_id, c.key) = (h.vpd, h.person_id, {_OWN_KEY})
-WHERE {_REJECTED} AND h.kind = '{HoldKind.ESR_COMPLETIONS}' AND NOT c.withdrawn AND {_IS_STAFF} AND (
+SELECT h.vpd, '{HoldKind.ESR_COMPLETIONS}' AS kind, h.person_id, c.content->>'certification' AS subject
+FROM outbound.copy_statuses h JOIN outbound.completions c USING (vpd, person_id, key)
+WHERE h.vpd = ANY(CAST(:vpds AS text[])) AND h.source = 'lms' AND h.status->>'hold' = 'rejected'
+    AND h.status->>'achieved_on' = c.content->>'achieved_on' AND NOT c.withdrawn AND {_IS_STAFF} AND (
     SELECT own->>'completed_on' = c.content->>'achieved_on' AND {_select_last_day("own")} >= {_TODAY}
     FROM outbound.training_history t, jsonb_array_elements(t.completions) own
     WHERE (t.vpd, t.person_id) = (h.vpd, h.person_id) AND own->>'certification' = c.content->>'certification'
     ORDER BY {_select_last_day("own")} DESC, own->>'completed_on' DESC LIMIT 1)"""
-"""Rejected completions that are valid in the LMS for longer than any other of the person's passes."""
+"""Completions that an operator rejected or withdrew, and that outlast the person's other passes in the LMS."""
 
 _IN_ESR: Final = f"""
 SELECT h.vpd, h.kind, h.person_id, d.content->>'certification'

@@ -6,7 +6,7 @@ from typing import Final, Literal
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import decision_store
+from services.outbound.store import copy_status_store, decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import COMPLETION_CASES
 from shared.common.json_types import Json
@@ -74,6 +74,7 @@ class CompletionCommands:
             updated = (await uow.connection.execute(_DECIDE[verdict], key_params)).first()
             if updated is None:
                 raise DecisionError(_NOT_APPLICABLE_MESSAGES[verdict])
+            await copy_status_store.publish_changed(uow, vpd, "lms", [(person_id, key)])
             details = {"person_id": person_id, "key": key, "reference": reference}
             await self._audit(uow.connection, vpd, reference or person_id, verdict, why, details, [person_id])
         return CompletionResult(decision=verdict, person_id=person_id, key=key, state=updated.state)

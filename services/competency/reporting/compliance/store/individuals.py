@@ -16,7 +16,7 @@ from services.competency.reporting.requirements.personal import ActiveExemption
 from services.competency.reporting.requirements.staff import Individual, Staff, combine_records
 from services.competency.reporting.requirements.versions import Limit
 from services.competency.reporting.statistics.expiries import Column, ExpiryTable
-from services.competency.schema import EXEMPTIONS
+from services.competency.schema import EXEMPTIONS, IS_HELD
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
 from shared.common.json_types import Json
 
@@ -166,10 +166,11 @@ FROM competency.holdings WHERE vpd = :vpd AND achieved_on <= :day {condition} GR
 _ROW_VERSIONS: Final = text(
     " UNION ALL ".join(
         f"SELECT '{table}', count(*), sum(hashtextextended(CAST(xmin AS text), hashtid(ctid))) "
-        f"FROM competency.{table} WHERE vpd = :vpd"
+        f"FROM competency.{table} WHERE vpd = :vpd AND {IS_HELD if table == 'decisions' else 'true'}"
         for table in (
             "staff",
             "holdings",
+            "decisions",
             "organisations",
             "org_unit_names",
             "exemptions",

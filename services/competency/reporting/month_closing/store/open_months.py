@@ -42,6 +42,8 @@ class HoldReport(msgspec.Struct, frozen=True):
     notes: list[str] = []
     kept: tuple[HeldItem, ...] = ()
     """Training that counts although ESR removed it, because that was rejected."""
+    waiting: tuple[HeldItem, ...] = ()
+    """Training that is on hold, or will be when the limits are next applied."""
     is_early: bool = False
     """Whether the month still waited for something else, so that it has to ask again before it closes."""
 

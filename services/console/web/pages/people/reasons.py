@@ -14,6 +14,8 @@ from shared.contracts.reporting.training_record import Deliveries, SubjectRow, T
 
 _ORIGINS: Final = {"esr": "ESR", "lms": "LMS", "transfer": "Earlier employer", "other_record": "Linked record"}
 
+_APPROVALS: Final = Fix(("approvals",), "View the approvals")
+
 _NOT_COUNTING: Final[dict[str, tuple[str, Fix | None]]] = {
     "not_accepted": (
         "ESR has training {day} from before they joined, but the trust's rules do not accept it.",
@@ -46,8 +48,10 @@ _NOT_COUNTING: Final[dict[str, tuple[str, Fix | None]]] = {
     ),
     "doubted": (
         "The completion {day} rests on prior learning or has an unexplained date, so it counts only once ESR has it.",
-        Fix(("approvals",), "View the approvals"),
+        _APPROVALS,
     ),
+    "held": ("The training {day} is on hold, so it counts only once it is approved.", _APPROVALS),
+    "rejected": ("The training {day} was rejected, so it does not count.", _APPROVALS),
     "one_way": ("The LMS has a completion {day}, but its mapping only goes from ESR to the LMS.", notes.MAPPINGS),
     "undated": ("The training {day} has no expiry date that can be worked out, so it does not count.", notes.MAPPINGS),
 }

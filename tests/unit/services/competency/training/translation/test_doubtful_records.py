@@ -151,7 +151,7 @@ def test_an_achievement_far_in_the_future_needs_attention_until_its_day_is_near(
 @pytest.mark.parametrize(
     ("setting", "certified", "counted", "warnings", "conflicts"),
     [
-        ("", "2025-06-01", "2026-03-03", 1, ["earlier-certification-date"]),
+        ("", "2025-06-01", "2025-06-01", 1, ["earlier-certification-date"]),
         ("date-from", "2025-06-01", "2026-03-03", 1, []),
         ("certification-date", "2025-06-01", "2025-06-01", 0, []),
         ("certification-date", "2026-03-04", "2026-03-03", 0, []),
