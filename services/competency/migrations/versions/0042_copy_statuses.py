@@ -4,8 +4,8 @@ import sqlalchemy as sa
 from alembic import op
 from sqlalchemy.dialects.postgresql import JSONB
 
-revision = "competency_0041"
-down_revision = "competency_0040"
+revision = "competency_0042"
+down_revision = "competency_0041"
 branch_labels = None
 depends_on = None
 
