@@ -52,6 +52,8 @@ class JobsRow:
     """The edits of jobs whose repair is on hold or was undone."""
     existing: Mapping[str, ExistingJob] = field(default_factory=dict)
     """What the LMS holds in place of the jobs that are about to be written, by the bridge's idnumber."""
+    lost: Collection[str] = ()
+    """The written jobs that the LMS is known not to have."""
     held_updates: Mapping[str, str] = field(default_factory=dict)
     """The fingerprint of each update that is held or rejected, by key."""
     rejected_updates: Mapping[str, str] = field(default_factory=dict)

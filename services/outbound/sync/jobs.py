@@ -224,7 +224,8 @@ async def decide_after_reading(
         row = find_targets(trust, sought[account], desired[person_id], jobs, today.isoformat())
         row = replace(row, written_teams=teams)
         if not may_be_stale:
-            row = replace(row, existing={existing.job.idnumber: existing for existing in jobs})
+            existing = {found.job.idnumber: found for found in jobs}
+            row = replace(row, existing=existing, lost=row.jobs.keys() - existing.keys() - row.targets.keys())
         changes[person_id] = decide_jobs(row, desired[person_id], references, today)
         adoptable |= {(person_id, idnumber): existing for idnumber, existing in list_adopted(row).items()}
     return JobDecision(desired, list(chain.from_iterable(changes.values())), adoptable, references.obstacles)

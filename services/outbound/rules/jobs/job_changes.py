@@ -58,7 +58,8 @@ def decide_jobs(
     for key, job in row.jobs.items():
         if key not in desired and not _awaits_successor(row, key, desired):
             changes.append(_decide_removal(row, job, desired, today))
-    return [change for change in changes if change]
+    # A lost job has no earlier value, so a rollback does not bring it back.
+    return [structs.replace(change, before=None) if change.key in row.lost else change for change in changes if change]
 
 
 def _awaits_successor(row: JobsRow, key: str, desired: Mapping[str, JobAssignment]) -> bool:

@@ -62,6 +62,13 @@ ROUGH_WEEK = [
 """Completions are corrected and removed while files and answers go astray and the process dies."""
 
 IN_EVERY_RUN = {
+    "a rollback does not bring back a job that an administrator had removed": [
+        ("remove_jobs", "23"),
+        NIGHT,
+        ("decide", "repairs", "reject"),
+        ("correct_details", "23", "assignment", "c"),
+        ("roll_back_a_night",),
+    ],
     "a completion that is removed a second time leaves ESR again": [
         ("train_in_lms", "4", None),
         NIGHT,
