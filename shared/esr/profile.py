@@ -22,7 +22,7 @@ from shared.esr.rows import RowFormat
 from shared.esr.specification.control import ConfirmDetail, Control, TrailerCount, read_control
 from shared.esr.specification.defaults import DEFAULTS
 from shared.esr.specification.extension import EXTENDS, merge_settings, require_complete
-from shared.esr.specification.feed_digest import digest_feed_settings
+from shared.esr.specification.feed_digest import FEED_ABILITIES, describe_layout, digest, digest_feed_settings
 from shared.esr.specification.file_names import FileNames, read_file_names
 from shared.esr.specification.kinds import read_kinds
 from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout, Role, ValueList
@@ -188,7 +188,22 @@ def _parse_profile(text: str, location: str, *, is_built_in: bool = False) -> Pr
         source = extend_profile(source, {name: _read_built_in(name) for name in list_profiles()})
     require_complete(source, "profile")
     profile = _build_profile(source)
-    return replace(profile, feed_digest=digest_feed_settings(written, profile.kinds))
+    parts = (digest_feed_settings(written, profile.kinds), *_digest_reading(profile))
+    return replace(profile, feed_digest=" ".join(parts))
+
+
+def _digest_reading(profile: Profile) -> list[str]:
+    """Return the digest of what is taken from the feed's lines, and then the places of each layout's columns."""
+    values: dict[str, object] = {"abilities": [getattr(profile.abilities, name) for name in FEED_ABILITIES]}
+    places = {}
+    for code, kind in profile.kinds.items():
+        for name in kind.records if kind.is_feed else ():
+            rules = [rule for rule in profile.dialect.incoming.get(name, ()) if rule.record or rule.conditions]
+            if rules:
+                used = frozenset[str]().union(*(rule.inputs for rule in rules))
+                layout, syntax = profile.records[name], profile.for_kind(code).syntax
+                values[f"{code} {name}"], places[name] = describe_layout(layout, used, syntax, rules)
+    return [digest(values), *(places[name] for name in sorted(places))]
 
 
 def list_profiles() -> list[str]:

@@ -28,7 +28,7 @@ from tests.dialects.misreading import (
     write_profile,
 )
 from tests.e2e import story as sample
-from tests.e2e.trusts import open_folder, write_settings
+from tests.e2e.trusts import open_folder, open_lms, write_settings
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
 from tests.support.personal_data import search_tables
@@ -195,6 +195,40 @@ async def test_a_held_correction_follows_the_replays_of_its_failed_records(site)
     counts = [[finding.partition(",")[0] for finding in findings] for findings in shown]
     assert counts == [["2 training records added"], ["1 training record added"], []]
     assert issues == set()
+
+
+async def test_an_edited_record_is_corrected_and_keeps_only_its_edit(site):
+    lines = [
+        line.replace("04/02/1980", "04/02/1980X").replace("~20/01/2020~", "~32/01/2020~") for line in misreading.FULL
+    ]
+    edit = {"effective_start": "20/01/2020", "date_of_birth": "04/02/1980", "office_email": "edited@trust.example"}
+    site.write_profile(swap_columns("PRA", "last_name", "first_name"))
+    async with site.open():
+        await site.run_nights(lines, *misreading.CHANGES)
+        (letter,) = await site.client.call(dead_letters.LIST_LETTERS.at(VPD))
+        await site.client.call(dead_letters.EDIT_AND_REPLAY_LETTER.at(VPD, letter.id), columns=edit, **REASON)
+        await site.bridge.until_idle()
+    site.write_profile()
+    async with site.open():
+        await site.release()
+        await site.client.call(ingest.REREAD_FILES.at(VPD), **REASON)
+        await site.bridge.until_idle()
+        assert (await site.get_rereading()).findings == []
+
+    assert describe_lms(site.folder, VPD) == RIGHT_LMS
+    assert edit["office_email"] in {account["email"] for account in open_lms(site.folder, VPD).accounts()}
+
+
+async def test_a_new_column_that_is_ignored_asks_for_nothing(site):
+    await misread(site)
+    site.write_profile(lambda profile: profile["records"]["PRA"].insert(2, "pronouns X(30) I"))
+    async with site.open():
+        await site.run_nights([misreading.FULL[2].replace("~9001~", "~9001~she~")])
+        await site.client.call(ingest.REREAD_FILES.at(VPD), **REASON)
+        await site.bridge.until_idle()
+        assert await site.list_issues() == set()
+
+    assert describe_lms(site.folder, VPD) == RIGHT_LMS
 
 
 async def test_a_mistyped_profile_changes_nothing_and_its_correction_ends_with_it(site):

@@ -28,7 +28,10 @@ from shared import records
 from shared.audit.hashes import get_or_create_staff_key
 from shared.audit.scope import note_hashes
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.esr.specification.layout import FEED_STREAM
+from shared.esr.translation.failed_lines import LineEdit
 from shared.messaging.message import Message
+from shared.platform.erasure.rules import read_fields
 
 CHUNK_SIZE: Final = 500
 """Dead letters that are changed in one transaction."""
@@ -229,7 +232,13 @@ def build_replay_message(row: store.AnyRow, schemas: RecordValidator) -> Message
     """Return a dead letter's message, routed only to the queue where it failed. Raises DeadLetterError."""
     if not row.queue:
         raise DeadLetterError(f"dead letter {row.id} has no source queue, so it cannot be replayed. Discard it instead")
-    message = schemas.translate(store.decode_current(row))
+    current = store.decode_current(row)
+    message = schemas.translate(current)
+    if row.edited is not None and message.stream == FEED_STREAM:
+        first, edited = read_fields(store.decode_original(row)), read_fields(current)
+        columns = {name: edited.get(name, "") for name in first | edited if first.get(name) != edited.get(name)}
+        marked = LineEdit(row.file_no, row.line, columns).mark(read_fields(message))
+        message = msgspec.structs.replace(message, body=records.encode(marked))
     fresh = msgspec.structs.replace(message, code="", reason="", queue="", replay=row.replay + 1)
     return fresh.to("", row.queue)
 

@@ -28,11 +28,10 @@ def _build_rereader(context: Context) -> ArchiveRereader:
 
 
 async def _reread(context: Context, vpd: str) -> bool:
-    from services.ingest.esr.files import EsrFileSource
     from services.ingest.rereading.rereader import TrustFeed
 
     profile = context.share(load_usable_profiles)[vpd]
-    feed = TrustFeed(EsrFileSource(profile), context.share(build_policies)[vpd].kinds)
+    feed = TrustFeed(profile, context.share(build_policies)[vpd].kinds)
     return await context.share(_build_rereader).reread(vpd, profile.feed_digest, feed)
 
 

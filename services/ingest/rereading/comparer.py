@@ -12,6 +12,7 @@ from services.ingest.esr.corrections import CorrectionLine, CorrectionWriter
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.rereading.comparison import ELEMENT_ENTITY, correct_record
 from services.ingest.rereading.earlier_definitions import EarlierDefinitions
+from services.ingest.rereading.edits import LineEdits
 from services.ingest.rereading.erased import ErasedPeople
 from services.ingest.rereading.model import ArchivedFile, Coverage, RecordPair
 from services.ingest.rereading.preview import Preview
@@ -52,6 +53,7 @@ class ArchiveComparer:
     erased: ErasedPeople
     preview: Preview
     report_progress: ReportProgress
+    edits: LineEdits
     definitions: EarlierDefinitions = field(default_factory=EarlierDefinitions)
 
     async def load_stored(self, client: ServiceClient, estimate: int) -> None:
@@ -60,7 +62,7 @@ class ArchiveComparer:
         for entity, service in SERVICES_BY_ENTITY.items():
             async with read_ahead(self._fetch_pages(client, service, entity)) as pages:
                 async for records in pages:
-                    await asyncio.to_thread(self.workspace.add, self._convert_stored(entity, records))
+                    await asyncio.to_thread(self._add_stored, entity, records)
                     done += len(records)
                     await self.report_progress("loading stored records", done, max(done + 1, estimate))
         async for records in self._fetch_pages(client, "competency", DEFINITION_STATES):
@@ -76,7 +78,9 @@ class ArchiveComparer:
 
     async def read_files(self, source: EsrFileSource, files: Sequence[ReadableFile], *, has_gaps: bool) -> None:
         """Read the files, which are given oldest first. ``has_gaps`` means that some lines cannot be read again."""
-        reader = ArchiveReader(self.vpd, source, self.workspace, self.erased, self.preview, self.definitions)
+        reader = ArchiveReader(
+            self.vpd, source, self.workspace, self.erased, self.preview, self.definitions, self.edits
+        )
         done, total = 0, sum(file.checked.records for file in files)
         for file in files:
             read_step = reader.open_file(file, has_gaps=has_gaps)
@@ -108,6 +112,11 @@ class ArchiveComparer:
             page = await client.call(LIST_STORED_RECORDS.at(self.vpd).on(service), entity=entity, after=after)
             yield page.records
             after = page.next
+
+    def _add_stored(self, entity: str, records: Sequence[StoredRecord]) -> None:
+        stored = list(self._convert_stored(entity, records))
+        self.workspace.add(stored)
+        self.edits.add_stored(fact for _, fact in stored)
 
     def _convert_stored(self, entity: str, records: Sequence[StoredRecord]) -> Iterator[tuple[Side, Fact]]:
         for record in records:

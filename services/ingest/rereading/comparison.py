@@ -34,7 +34,7 @@ def correct_record(pair: RecordPair, coverage: Coverage) -> RecordCorrection | N
 
 def _compare(pair: RecordPair, coverage: Coverage) -> RecordCorrection | None:
     known = [*pair.stored.facts, *filter(None, [pair.stored.deletion])]
-    # What a failed line once said may be right, for example because an operator edited it.
+    # What a failed line once said may be right, because the profile may now be wrong.
     if any(coverage.has_failed(fact.version) for fact in known):
         return None
     if _is_newest_line_unread(known, pair.read, coverage):

@@ -10,6 +10,7 @@ from services.ingest.domain import FEED_STREAM, FeedKind
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.rereading.comparison import ELEMENT_ENTITY
 from services.ingest.rereading.earlier_definitions import EarlierDefinitions
+from services.ingest.rereading.edits import LineEdits
 from services.ingest.rereading.erased import ErasedPeople
 from services.ingest.rereading.model import ArchivedFile
 from services.ingest.rereading.preview import Preview
@@ -77,6 +78,7 @@ class ArchiveReader:
         erased: ErasedPeople,
         preview: Preview,
         definitions: EarlierDefinitions,
+        edits: LineEdits,
     ) -> None:
         self._vpd = vpd
         self._source = source
@@ -84,6 +86,7 @@ class ArchiveReader:
         self._erased = erased
         self._preview = preview
         self._definitions = definitions
+        self._edits = edits
 
     def open_file(self, readable: ReadableFile, *, has_gaps: bool) -> Callable[[], int]:
         """Return a function that reads the file's next lines, and returns their number.
@@ -97,7 +100,8 @@ class ArchiveReader:
     def _read_step(self, readable: ReadableFile, lines: Sequence[SourceLine], lists_training: bool) -> int:
         records: list[tuple[Side, Fact]] = []
         failed: list[Version] = []
-        for line in lines:
+        for read in lines:
+            line = self._edits.apply(readable.file.number, read)
             version = Version(readable.file.name, readable.file.number, line.line)
             if not readable.is_whole:
                 readable.mark_read(line.line)

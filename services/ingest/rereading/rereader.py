@@ -17,6 +17,7 @@ from services.ingest.esr.corrections import CorrectionWriter, WrittenCorrection,
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.rereading import store
 from services.ingest.rereading.comparer import ArchiveComparer
+from services.ingest.rereading.edits import LineEdits
 from services.ingest.rereading.erased import ErasedPeople
 from services.ingest.rereading.model import ArchivedFile
 from services.ingest.rereading.preview import Preview
@@ -29,6 +30,8 @@ from shared import events
 from shared.common.counts import format_count
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
+from shared.esr.profile import Profile
+from shared.esr.specification.feed_digest import alters_values
 from shared.network.service_client import ServiceClient
 
 PROGRESS_SECONDS: Final = 0.5
@@ -44,7 +47,7 @@ class ClaimLostError(Exception):
 class TrustFeed:
     """How a trust's files are read now."""
 
-    source: EsrFileSource
+    profile: Profile
     kinds: Mapping[str, FeedKind]
 
 
@@ -98,7 +101,13 @@ class ArchiveRereader:
             applied = await store.list_applied(connection, claim.vpd, FEED_STREAM)
             earlier = await store.list_applied(connection, claim.vpd, CORRECTION_STREAM)
             erased = await ErasedPeople.load(connection, claim.vpd)
-        files = await self._list_readable(claim, feed.source, applied)
+            before = await store.load_state(connection, claim.vpd)
+            is_held = await store.find_held(connection, claim.vpd) is not None
+        # Only then can the lines that cannot be read again have been misread.
+        is_in_doubt = not before or bool(before.full_file_needed_since) or alters_values(before.profile, claim.profile)
+        is_requested = bool(before and before.is_requested)
+        source = EsrFileSource(feed.profile)
+        files = await self._list_readable(claim, source, applied)
         has_gaps = sum(file.is_whole for file in files) < len(applied)
         preview = Preview()
 
@@ -107,14 +116,18 @@ class ArchiveRereader:
 
         if files:
             with open_workspace(self._archive.folder(claim.vpd), claim.vpd) as workspace:
-                comparer = ArchiveComparer(claim.vpd, workspace, erased, preview, report_progress)
+                comparer = ArchiveComparer(
+                    claim.vpd, workspace, erased, preview, report_progress, LineEdits(feed.profile)
+                )
                 await comparer.load_stored(self._get_client(), max(file.records for file in applied))
                 await comparer.load_dead_letters(self._work, files)
-                await comparer.read_files(feed.source, files, has_gaps=has_gaps)
+                await comparer.read_files(source, files, has_gaps=has_gaps and (is_in_doubt or is_requested or is_held))
                 await comparer.write_correction(writer, files, earlier)
-        is_complete = not has_gaps or has_full_files(files, feed.kinds)
+        written = await asyncio.to_thread(writer.finish)
+        is_in_doubt |= is_requested and written.records > 0
+        is_complete = not (has_gaps and is_in_doubt) or has_full_files(files, feed.kinds)
         failed_lines = sum(file.failed_records for file in applied)
-        return _Reading(up_to, failed_lines, files, is_complete, preview, await asyncio.to_thread(writer.finish))
+        return _Reading(up_to, failed_lines, files, is_complete, preview, written)
 
     async def _list_readable(
         self, claim: Claim, source: EsrFileSource, applied: Sequence[ArchivedFile]

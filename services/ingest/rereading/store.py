@@ -44,7 +44,7 @@ async def list_due(connection: AsyncConnection, profiles: Mapping[str, str]) -> 
     """Return the trusts whose files are to be read again. A trust that is seen for the first time is not."""
     if not profiles:
         return []
-    await connection.execute(text(f"{_ADOPT} {_list_profiles(profiles)} ON CONFLICT DO NOTHING"))
+    await connection.execute(text(_ADOPT.format(profiles=_list_profiles(profiles))))
     return list(await connection.scalars(text(_select_due(profiles))))
 
 
@@ -200,7 +200,8 @@ def _list_profiles(profiles: Mapping[str, str]) -> str:
 def _select_due(profiles: Mapping[str, str]) -> str:
     return (
         f"SELECT vpd FROM {_list_profiles(profiles)} LEFT JOIN ingest.rereadings r USING (vpd) "
-        f"WHERE r.profile IS NULL OR {_IS_OUTDATED} AND {_IS_UNCLAIMED} AND NOT {_IS_APPLYING}"
+        f"WHERE r.profile IS NULL OR r.profile <> t.profile AND {_IS_UNEDITED} "
+        f"OR {_IS_OUTDATED} AND {_IS_UNCLAIMED} AND NOT {_IS_APPLYING}"
     )
 
 
@@ -210,7 +211,10 @@ _POSITION: Final = f"(SELECT max(number) FROM ingest.files f WHERE f.vpd = {{vpd
 _FAILED_LINES: Final = f"""(SELECT COALESCE(sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS bigint)), 0)
     FROM ingest.files f WHERE (f.vpd, f.stream) = (r.vpd, '{FEED_STREAM}') AND {_IS_ACCEPTED})"""
 
-_IS_OUTDATED: Final = f"""(r.profile <> t.profile OR r.is_requested
+_IS_UNEDITED: Final = "split_part(r.profile, ' ', 1) = split_part(t.profile, ' ', 1)"
+"""An upgrade may change the rest of a digest, which is then only stored."""
+
+_IS_OUTDATED: Final = f"""(NOT {_IS_UNEDITED} OR r.is_requested
     OR EXISTS (SELECT FROM ingest.files h WHERE (h.vpd, h.stream, h.status) = (r.vpd, '{CORRECTION_STREAM}', 'held'))
         AND (r.up_to < {_POSITION.format(vpd="r.vpd")} OR r.failed_lines <> {_FAILED_LINES})
     OR r.full_file_needed_since IS NOT NULL AND EXISTS (SELECT FROM ingest.files f
@@ -224,7 +228,12 @@ _IS_APPLYING: Final = (
     "AND f.status IN ('ready', 'splitting', 'split'))"
 )
 
-_ADOPT: Final = "INSERT INTO ingest.rereadings (vpd, profile) SELECT * FROM"
+_ADOPT: Final = f"""
+INSERT INTO ingest.rereadings (vpd, profile)
+SELECT t.* FROM {{profiles}} LEFT JOIN ingest.rereadings r USING (vpd)
+WHERE r.profile IS NULL OR r.profile <> t.profile AND {_IS_UNEDITED}
+ON CONFLICT (vpd) DO UPDATE SET profile = excluded.profile
+"""
 _REQUEST: Final = text(
     "INSERT INTO ingest.rereadings (vpd, profile, is_requested) VALUES (:vpd, :profile, true) "
     "ON CONFLICT (vpd) DO UPDATE SET is_requested = true"

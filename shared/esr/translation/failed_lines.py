@@ -1,16 +1,35 @@
 """Checks and translates a line that failed, after its columns or its profile have been corrected."""
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, NamedTuple
+
+import msgspec
 
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import RecordLayout
 from shared.esr.translation.incoming import LineTranslator, Translation
-from shared.esr.translation.vocabulary import FROM_ESR, RENEWS_IN_PLACE, REPLACES_EARLIER, SUMMARY, UNTRANSLATED
+from shared.esr.translation.vocabulary import EDITED, FROM_ESR, RENEWS_IN_PLACE, REPLACES_EARLIER, SUMMARY, UNTRANSLATED
 
 _DERIVED_FACTS: Final = ("file_status", "records_listed")
 """What a summary got from the rest of its file, which is not at hand any more."""
+
+
+class LineEdit(NamedTuple):
+    """The columns that an operator changed in a line, with their new values. An empty one was removed."""
+
+    file_no: int
+    line: int
+    columns: dict[str, str]
+
+    @classmethod
+    def parse(cls, text: str) -> "LineEdit":
+        """Return the edit in a record's field ``EDITED``."""
+        return msgspec.json.decode(text, type=cls)
+
+    def mark(self, fields: Mapping[str, str]) -> dict[str, str]:
+        """Return a record's fields with this edit among them."""
+        return {**fields, EDITED: msgspec.json.encode(self, order="sorted").decode()}
 
 
 def find_layout_name(profile: Profile, routing: str, fields: Mapping[str, str]) -> str:

@@ -11,6 +11,7 @@ from services.ingest.esr.corrections import CorrectionWriter, read_correction
 from services.ingest.rereading.comparer import ArchiveComparer
 from services.ingest.rereading.comparison import correct_record
 from services.ingest.rereading.earlier_definitions import EarlierDefinitions
+from services.ingest.rereading.edits import LineEdits
 from services.ingest.rereading.erased import ErasedPeople
 from services.ingest.rereading.model import Coverage, RecordPair, RecordState
 from services.ingest.rereading.preview import Preview
@@ -19,6 +20,7 @@ from services.ingest.source import FileOffset
 from shared.contracts.feeds.stored_records import StoredRecord
 from shared.esr import load_profile
 from shared.esr.date_slices import find_slice
+from shared.esr.specification.feed_digest import alters_values
 from shared.facts import Fact, Version
 from tests.dialects import misreading
 
@@ -96,7 +98,9 @@ async def compare(folder, entity, stored, read):
             for line, data in enumerate(records, 2):
                 fact = Fact("901", entity, data[f"{entity}_id"], "", "", Version("full", 1, line), data)
                 workspace.add([(side, fact)])
-        comparer = ArchiveComparer("901", workspace, ErasedPeople("901", {}, {}), preview, AsyncMock())
+        comparer = ArchiveComparer(
+            "901", workspace, ErasedPeople("901", {}, {}), preview, AsyncMock(), LineEdits(load_profile("esr-cstf"))
+        )
         await comparer.write_correction(writer, [], [])
         return list(read_correction(writer.finish().path, FileOffset())), preview.list_sentences()
 
@@ -156,3 +160,36 @@ def test_only_an_edit_about_the_feed_has_files_read_again(tmp_path, edit, is_rea
     misreading.write_profile(tmp_path / "after.yaml", edit)
     before, after = (load_profile(tmp_path / name).feed_digest for name in ("before.yaml", "after.yaml"))
     assert (before != after) is is_read_again
+
+
+def replace_column(layout, name, text):
+    def edit(profile):
+        profile["records"][layout] = [
+            text if line.startswith(f"{name} ") else line for line in profile["records"][layout]
+        ]
+
+    return edit
+
+
+@pytest.mark.parametrize(
+    ("edit", "alters"),
+    [
+        (lambda profile: profile["records"]["PRA"].append("pronouns X(30) I"), False),
+        (lambda profile: profile["records"]["PRA"].insert(3, "pronouns X(30) O"), False),
+        (lambda profile: profile["records"]["CMD"].pop(), False),
+        (lambda profile: profile.update(kinds_records={"ignore_silently": ["NEW"]}), False),
+        (replace_column("PRA", "last_name", "last_name X(240) O"), False),
+        (replace_column("PRA", "middle_names", "middle_names X(150) I"), True),
+        (misreading.swap_columns("CMD", "competency_element_id", "person_id"), True),
+        (misreading.swap_columns("PRA", "last_name", "first_name"), True),
+        (misreading.swap_day_and_month, True),
+        (misreading.forget_record_type("CMD"), True),
+        (misreading.take_as_current_state, True),
+    ],
+)
+def test_an_edit_alters_values_only_if_it_concerns_a_column_that_is_kept(tmp_path, edit, alters):
+    misreading.write_profile(tmp_path / "before.yaml")
+    misreading.write_profile(tmp_path / "after.yaml", edit)
+    before, after = (load_profile(tmp_path / name).feed_digest for name in ("before.yaml", "after.yaml"))
+    assert alters_values(before, after) is alters
+    assert alters_values(before.split()[0], after)  # as an earlier release stored it
