@@ -25,6 +25,7 @@ create table if not exists course (
     id integer primary key autoincrement, idnumber text not null, shortname text not null, criteria text not null,
     aggregation integer not null, tracks_completion integer not null, has_manual_enrolment integer not null,
     created integer not null default 0, is_hidden integer not null default 0);
+create table if not exists course_copy (course integer primary key, original integer not null);
 create table if not exists enrolment (
     course integer not null, user integer not null, method text not null,
     created integer not null default 0, primary key (course, user, method));
@@ -125,6 +126,10 @@ class Courses:
                 "insert into course select null, '', shortname || ' copy', criteria, aggregation, tracks_completion, "
                 "has_manual_enrolment, ?, is_hidden from course where id = ?",
                 (int(self._clock()), course),
+            )
+            db.execute(
+                "insert into course_copy select ?1, coalesce(max(original), ?2) from course_copy where course = ?2",
+                (cursor.lastrowid, course),
             )
             return int(cursor.lastrowid or 0)
 

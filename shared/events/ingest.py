@@ -132,6 +132,8 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     """Whether learners cannot find or open it."""
     renamed_to: str = ""
     """Its ID number in the LMS, if that is no longer ``idnumber``."""
+    content: str = ""
+    """A digest of its activities, which a copy shares. Empty if the LMS gives none."""
 
 
 class CertificationLink(msgspec.Struct, frozen=True, gc=False):
@@ -158,6 +160,8 @@ class UnmappableEntry(msgspec.Struct, frozen=True, gc=False):
     name: str
     idnumber: str = ""
     is_hidden: bool = False
+    content: str = ""
+    """As in ``ListedCertification``."""
 
 
 class UnmappableWork(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):

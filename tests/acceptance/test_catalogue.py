@@ -399,3 +399,20 @@ def test_mappings_may_follow_an_edited_id_number(trust):
     assert (list_tasks(trust), list_misses(trust)) == ([], set())
     assert (trust.lms.checksum(), trust.received_by_esr()) == before
     assert count_fates(trust, TO_LMS) == {"counts": 2}
+
+
+def test_copy_with_another_name_is_one_question_although_its_learners_keep_the_original(trust):
+    people = [trust.employ() for _ in range(4)]
+    trust.run_nights()
+    assign(trust, people, "FIRE", "RESUS")
+    trust.run_nights()
+    trust.lms.copy_certification("FIRE", "SS26", "Stay Safe 2026")
+    trust.lms.add_certification("VALUES", name="Our Values")
+    assign(trust, people, "SS26", "VALUES")
+    trust.lms.complete(trust.account(people[0]), "SS26", trust.ago(1))
+    trust.run_nights()
+    assert "Our Values" not in get_only_task(trust)["text"]
+
+    settle(trust, "SS26 replaces")
+    trust.run_nights()
+    assert trust.received_by_esr() == [("NEW", trust.ago(1))]

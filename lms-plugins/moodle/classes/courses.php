@@ -108,6 +108,27 @@ final class courses {
     }
 
     /**
+     * Returns a digest of the kinds and names of each course's graded activities, by course id.
+     *
+     * Digits are left out, because a copy's activities are often given another year.
+     *
+     * @return string[]
+     */
+    public static function digest_activities(): array {
+        global $DB;
+        $names = [];
+        $items = $DB->get_recordset('grade_items', ['itemtype' => 'mod'], '', 'id, courseid, itemmodule, itemname');
+        foreach ($items as $item) {
+            $names[$item->courseid][] = $item->itemmodule . preg_replace('/[\d\s]+/', '', (string) $item->itemname);
+        }
+        $items->close();
+        return array_map(function (array $own): string {
+            sort($own);
+            return md5(implode("\n", $own));
+        }, $names);
+    }
+
+    /**
      * Returns the courses as load() would with other periods.
      *
      * @param array $months the new periods by course id

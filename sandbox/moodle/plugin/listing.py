@@ -47,6 +47,8 @@ def get_site(context: Context) -> Json:
 def list_courses(context: Context, *, withunmappable: bool = False) -> list[Json]:
     """Return the courses that have an idnumber and track completion, and the others if asked."""
     mappable = {course.id: course for course in context.courses_by_idnumber.values() if course.tracks_completion}
+    # Activities here have no names of their own, so only a copy counts as having the same.
+    originals = dict(context.db.execute("select course, original from course_copy").fetchall())
     listed = []
     for row in context.db.execute(f"select *, {IS_UNMAPPABLE} as is_unmappable from course order by id"):  # noqa: S608
         course = mappable.get(row["id"])
@@ -58,6 +60,7 @@ def list_courses(context: Context, *, withunmappable: bool = False) -> list[Json
                 "created": row["created"],
                 "visible": not row["is_hidden"],
                 "mappable": bool(course),
+                "activities": f"{originals.get(row['id'], row['id']):032x}",
             }
             listed.append(names | {"period": period} | link)
     return listed

@@ -5,6 +5,7 @@
 import pytest
 
 from tests.acceptance.test_catalogue import (
+    test_copy_with_another_name_is_one_question_although_its_learners_keep_the_original,
     test_copy_without_an_id_number_is_seen_and_everyone_can_be_made_to_retrain,
     test_course_whose_id_number_is_cleared_is_called_that_and_keeps_its_passes,
     test_deleted_certification_is_one_task_and_nothing_remains_of_it,

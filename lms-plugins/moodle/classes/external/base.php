@@ -35,6 +35,7 @@ use core_external\external_value;
 abstract class base extends external_api {
     /** @var array The type and description of each value, which are the same in every function. */
     private const VALUES = [
+        'activities' => [PARAM_ALPHANUM, 'Digest of the graded activities, which a copy shares; empty if there are none'],
         'auth' => [PARAM_RAW, 'Authentication method. If it is empty, an account keeps the one it has'],
         'basis' => [PARAM_ALPHAEXT, 'One of attempt, mark, attendance, sign-off and unknown, or empty if nothing records it'],
         'calculated' => [PARAM_BOOL, 'Whether the expiry comes from the period of the course instead of from the bridge'],

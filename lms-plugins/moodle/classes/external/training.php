@@ -57,8 +57,10 @@ final class training extends base {
         [$withunmappable] = self::begin(__FUNCTION__, func_get_args());
         $mappable = array_map(fn($course) => $course + ['mappable' => true], courses::describe());
         $others = array_map(fn($course) => $course + ['mappable' => false], $withunmappable ? unmappable::describe() : []);
+        $digests = courses::digest_activities();
         // The protocol spares each read of the feed a check of the whole site.
-        return array_map(fn($course) => $course + ['protocol' => site::PROTOCOL], [...$mappable, ...$others]);
+        $complete = fn($course) => $course + ['activities' => $digests[$course['id']] ?? '', 'protocol' => site::PROTOCOL];
+        return array_map($complete, [...$mappable, ...$others]);
     }
 
     /**
@@ -67,7 +69,7 @@ final class training extends base {
      * @return external_multiple_structure
      */
     public static function list_courses_returns(): external_multiple_structure {
-        return self::rows(['id', 'idnumber', 'name', 'period', 'created', 'visible', 'mappable', 'protocol']);
+        return self::rows(['id', 'idnumber', 'name', 'period', 'created', 'visible', 'mappable', 'activities', 'protocol']);
     }
 
     /**

@@ -28,6 +28,8 @@ class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether only a part of its name points to ESR."""
     has_taken_over: bool = False
     """Whether it was seen to take their learners. It then stays unsettled, whatever it is called."""
+    is_lookalike: bool = False
+    """Whether it was seen with their learners and content or terms, while they kept those learners. It stays so too."""
     is_one_way: bool = False
     """Whether an earlier answer has mapped it, but only from the LMS to ESR."""
     has_passed_on_idnumber: bool = False

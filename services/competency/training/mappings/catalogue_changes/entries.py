@@ -101,10 +101,15 @@ class Entries:
 def _list_entries(observed: Observation) -> dict[str, CatalogueEntry]:
     entries = {key: CatalogueEntry(key, idnumber=key, is_listed=False) for key in observed.learners}
     for key, item in (observed.catalogue.listed or {}).items():
-        entries[key] = CatalogueEntry(key, item.name, item.renamed_to or key, item.id, is_hidden=item.is_hidden)
+        terms = (item.renewal, item.active_period, item.window_period) if item.renewal else ()
+        entries[key] = CatalogueEntry(
+            key, item.name, item.renamed_to or key, item.id, is_hidden=item.is_hidden, content=item.content, terms=terms
+        )
     for other in observed.unmappable:
         key = make_entry_key(other.kind, other.id)
-        entries[key] = CatalogueEntry(key, other.name, other.idnumber, other.id, other.kind, other.is_hidden)
+        entries[key] = CatalogueEntry(
+            key, other.name, other.idnumber, other.id, other.kind, other.is_hidden, content=other.content
+        )
     # Someone's work in an entry may be reported for a day after it has gone, or has been given an ID number.
     stale = [key for key, entry in entries.items() if not entry.is_listed and is_entry_key(key)]
     return {key: entries[key] for key in sorted(entries.keys() - stale)}

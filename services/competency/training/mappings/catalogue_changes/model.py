@@ -37,6 +37,10 @@ class CatalogueEntry:
     unmappable_kind: str = ""
     is_hidden: bool = False
     is_listed: bool = True
+    content: str = ""
+    """A digest of its activities, if the LMS gives one."""
+    terms: tuple[str, ...] = ()
+    """How it is renewed, if it is: the method, the active period and the window."""
 
 
 class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):

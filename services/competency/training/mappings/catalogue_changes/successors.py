@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from services.competency.training.mappings.catalogue_changes.entries import Entries, Observation
 from services.competency.training.mappings.catalogue_changes.learner_moves import MappedCourse
+from services.competency.training.mappings.catalogue_changes.lookalikes import Original, OriginalFinder
 from services.competency.training.mappings.catalogue_changes.model import CatalogueEntry, CatalogueMemory
 from services.competency.training.mappings.catalogue_changes.names import NameReader, NameReading, list_subjects
 from services.competency.training.mappings.catalogue_changes.predecessors import (
@@ -57,10 +58,23 @@ class SuccessorFinder:
                 keys = [key for key in keys if not self._finder.list_remaining(key, parts)]
             candidates.append(self._describe_candidate(entry, readings[entry.key], keys, entry.key in local))
         takeovers = find_takeovers(candidates, self._mapped)
+        established = [entry for entry in entries if self._is_established_local(entry, readings[entry.key])]
+        in_use = [entry for entry in established if not entry.is_hidden]
+        originals = OriginalFinder(self._catalogue, self._entries, self._mapped, in_use)
         for entry in entries:
             reading = readings[entry.key]
             if reading.is_whole or entry.key not in local:
-                yield from self._judge(entry, reading, names[entry.key], takeovers, parts)
+                found = list(self._judge(entry, reading, names[entry.key], takeovers, parts))
+                yield from found or self._judge_lookalike(entry, originals)
+
+    def _judge_lookalike(self, entry: CatalogueEntry, originals: OriginalFinder) -> Iterator[UnsettledEntry]:
+        earlier, original = self._entries.get_earlier(entry), originals.find(entry)
+        if earlier.is_lookalike and earlier.predecessors[0] in self._mapped and not self._observed.is_planning:
+            original = Original(earlier.predecessors[0], has_same_content=not earlier.is_doubtful)
+        if original and (subjects := list_subjects(original.key, self._catalogue)):
+            is_change = self._entries.first_seen[entry.key] is not None
+            found = self._describe(entry, [self._mapped[original.key]], subjects, is_change=is_change)
+            yield replace(found, is_doubtful=not original.has_same_content, is_lookalike=True)
 
     def _judge(
         self,
@@ -126,18 +140,17 @@ class SuccessorFinder:
     def _read_name(self, entry: CatalogueEntry) -> NameReading:
         return self._reader.read(entry.idnumber, entry.name or self._entries.get_earlier(entry).name)
 
+    def _is_established_local(self, entry: CatalogueEntry, reading: NameReading) -> bool:
+        earlier = self._entries.get_earlier(entry)
+        is_plain = not (reading.is_whole or reading.has_full_name or earlier.has_taken_over or earlier.is_lookalike)
+        return is_plain and not self._entries.is_starting(entry)
+
     def _find_local_editions(self, entries: Sequence[CatalogueEntry], readings: Mapping[str, NameReading]) -> set[str]:
         """Return the entries that are only a later edition of a local course, or of one that is not for ESR."""
         originals = [
             self._entries.by_key[key] for key in self._catalogue.mapping_set.not_for_esr if key in self._entries.by_key
         ]
-        for entry in entries:
-            reading = readings[entry.key]
-            is_plain = not (
-                reading.is_whole or reading.has_full_name or self._entries.get_earlier(entry).has_taken_over
-            )
-            if is_plain and not self._entries.is_starting(entry):
-                originals.append(entry)
+        originals += [entry for entry in entries if self._is_established_local(entry, readings[entry.key])]
         stems = set[Words]().union(*(self._reader.list_stems(entry.idnumber, entry.name) for entry in originals))
         later = {entry.key: entry for entry in entries if self._entries.is_starting(entry)}
         return {key for key, entry in later.items() if stems & self._reader.list_stems(entry.idnumber, entry.name)}

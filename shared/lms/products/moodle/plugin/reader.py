@@ -103,9 +103,10 @@ def _to_certification(course: Course) -> ListedCertification:
         id=course.id,
         created=course.created,
         is_hidden=not course.visible,
+        content=course.activities,
     )
     return replace(listed, renewal="completion", window_period="1 day") if course.period else listed
 
 
 def _to_unmappable(course: Course) -> UnmappableEntry:
-    return UnmappableEntry("course", course.id, course.name, course.idnumber, is_hidden=not course.visible)
+    return UnmappableEntry("course", course.id, course.name, course.idnumber, not course.visible, course.activities)

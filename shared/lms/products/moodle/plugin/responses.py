@@ -58,6 +58,7 @@ class Course(msgspec.Struct, frozen=True):
     created: int
     visible: bool
     mappable: bool
+    activities: str = ""
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):

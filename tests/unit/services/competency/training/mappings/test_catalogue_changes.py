@@ -159,7 +159,7 @@ def test_unrelated_course_is_no_successor_while_a_namesake_is_or_after_the_answe
 def test_of_several_courses_that_take_the_same_people_the_more_telling_name_wins():
     site = Site()
     site.unassign("FIRE")
-    for key, name in (("PARK", "Car Parking"), ("SAFE", "Staying Safe")):
+    for key, name in (("PARK", "Car Parking"), ("SAFE", "Ready for Work")):
         site.add(key, name, STAFF)
     assert (site.check(), [entry.is_doubtful for entry in site.unsettled]) == ([["PARK", "SAFE"]], [True, True])
     site.add("DAY", "Mandatory Core Skills Day", STAFF)
@@ -175,7 +175,7 @@ def test_next_edition_of_a_local_course_takes_nothing_over_and_a_late_successor_
     assert site.check() == []
     site.add("PARK", "Car Parking", STAFF)
     assert site.check() == [["PARK"]]
-    site.add("SAFE", "Staying Safe", STAFF)
+    site.add("SAFE", "Ready for Work", STAFF)
     assert site.check() == [["PARK", "SAFE"]]
     site.mappings = site.answer("PARK", "not-for-esr")
     assert (site.check(), site.find("SAFE").is_doubtful) == ([["SAFE"]], False)
@@ -236,7 +236,7 @@ def test_course_that_gives_its_id_number_to_a_copy_is_an_old_version():
 
 def test_copy_that_takes_an_id_number_has_a_night_to_get_its_learners():
     site = Site()
-    site.add("SAFE", "Staying Safe", STAFF)
+    site.add("SAFE", "Ready for Work", STAFF)
     site.check()
     site.edit("FIRE", id=99)
     site.unassign("FIRE")
@@ -549,3 +549,32 @@ def test_deleting_a_successor_revives_nothing_that_it_replaced():
     del site.listed["FIRE27"]
     site.add("SAFE", "Staying Safe", STAFF)
     assert (site.check(days=20), site.find("SAFE").predecessors) == ([["FIRE27", "SAFE"]], ("FIRE27",))
+
+
+@pytest.mark.parametrize(
+    ("name", "people", "values", "original"),
+    [
+        ("Stay Safe 2026", STAFF, {}, "FIRE"),
+        ("Ready for Work", STAFF, {}, "FIRE"),
+        ("Ready for Work", STAFF, {"renewal": "", "content": "fire"}, "FIRE"),
+        ("Stay Safe 2026", STAFF[:20], {"content": "fire"}, None),
+        ("Stay Safe 2026", STAFF, {"active_period": "5 year"}, None),
+        ("Our Values 2026", STAFF, {"active_period": "1 year"}, None),
+        ("Fire Warden 2026", STAFF, {}, None),
+        ("Our Values", STAFF, {"renewal": "", "content": "values"}, None),
+    ],
+)
+def test_course_with_the_learners_of_a_mapped_one_is_asked_about_only_with_a_second_sign(
+    name, people, values, original
+):
+    site = Site()
+    site.edit("FIRE", content="fire")
+    site.edit("C0007", active_period="3 year")
+    site.edit("GAS", active_period="1 year")
+    site.add("NEW", name, people)
+    site.edit("NEW", **values)
+    expected = [["NEW"]] if original else []
+    assert site.check() == expected
+    site.learners["NEW"] = Learners(list(STAFF[:10]), first_pass="2026-09-03")
+    assert site.check(days=90) == expected
+    assert [entry.predecessors for entry in site.unsettled] == [(original,)] * len(expected)
