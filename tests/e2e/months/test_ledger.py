@@ -143,7 +143,7 @@ async def test_a_month_waits_for_a_rule_that_stopped_matching_and_then_follows_i
     async with trust.running(morning(0)):
         trust.send_esr(day(1), [feed.assignment(2, assignment_category="Locum")])
         await trust.run(morning(1))
-        assert "no longer matches anybody" in (await trust.read_month()).notes[0]
+        assert "matches nobody" in (await trust.read_month()).notes[0]
     trust.settings |= {"compliance": require_of("Permanent", "Locum")}
     async with trust.running(morning(2)):
         month = await trust.read_month()

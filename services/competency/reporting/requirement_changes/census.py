@@ -5,19 +5,28 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from itertools import chain
+from typing import Final
 
 import msgspec
 
+from services.competency.reporting.requirement_changes.group_renames import count_groups, follow_renames
 from services.competency.reporting.requirements.audiences import list_conditions, list_named_traits, list_value_traits
 from services.competency.reporting.requirements.post_gaps import find_missing_facts
 from services.competency.reporting.requirements.renames import list_used_names
 from services.competency.reporting.requirements.requirements import Requirements
 from services.competency.reporting.requirements.rule_warnings import find_unresolved_esr_requirements
-from services.competency.reporting.requirements.staff import Individual, make_trait
+from services.competency.reporting.requirements.staff import EVERYONE, Individual, make_trait
 from services.competency.reporting.statistics.scope import ComplianceScope, select_members
 from shared.config.compliance import AUDIENCE_FIELDS
 from shared.config.mappings import MappingRow
+from shared.contracts.staff.post_gaps import FACT_LABELS
 from shared.formats.framework.meanings import load_built_in
+
+_NATIONAL_STAFF_GROUPS: Final = (
+    "Add Prof Scientific and Technic", "Additional Clinical Services", "Administrative and Clerical",
+    "Allied Health Professionals", "Estates and Ancillary", "Healthcare Scientists", "Medical and Dental",
+    "Nursing and Midwifery Registered", "Students",
+)  # fmt: skip
 
 
 class Selector(msgspec.Struct, frozen=True):
@@ -29,6 +38,8 @@ class Selector(msgspec.Struct, frozen=True):
     """What a rule requires. Empty for a value."""
     values: list[str] = []
     """The keys of a rule's values."""
+    is_unknown: bool = False
+    """Whether it is a value that ESR does not have at all, rather than one whose posts are vacant."""
 
 
 class NameUse(msgspec.Struct, frozen=True):
@@ -63,12 +74,22 @@ class Census(msgspec.Struct, frozen=True, kw_only=True):
     """For each subject in ``counts``, a checksum of the mappings that settled changes of the catalogue have made."""
     handed_over: dict[str, date] = {}
     """The last day on which each subject's course was replaced, or its learners began to move to the successor."""
+    groups: dict[str, int] = {}
+    """The number of people in each staff group, job role and category, by trait."""
+    renamed: dict[str, list[str]] = {}
+    """As ``UnitNames.renamed_groups``. Their people keep their requirements."""
     empty_files: dict[str, str] = {}
     """The names of full files without requirements, by the name of the last one of their kind that had some."""
 
 
-def take_census(requirements: Requirements, individuals: Sequence[Individual], day: date) -> Census:
-    """Return what the requirements come to for these people."""
+def take_census(
+    requirements: Requirements, individuals: Sequence[Individual], day: date, before: Census | None = None
+) -> Census:
+    """Return what the requirements come to for these people, following the groups renamed since ``before``."""
+    groups, renamed = count_groups(individuals), {}
+    if before:
+        renamed = follow_renames(list_named_traits(requirements.rules), before.renamed, before.groups, groups)
+    requirements.expander.names.renamed_groups = renamed
     counts, titles = Counter[str](), dict[str, str]()
     members = select_members(individuals, requirements, ComplianceScope(day))
     for needs, people in Counter(member.needs for member in members).items():
@@ -97,6 +118,8 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
         rules=compute_checksum(requirements.settings.to_json()),
         day=day,
         settled=_identify_settled(requirements),
+        groups=groups,
+        renamed=renamed,
     )
 
 
@@ -135,16 +158,23 @@ def compute_checksum(content: object) -> str:
 def _list_selectors(requirements: Requirements, individuals: Sequence[Individual]) -> Iterator[tuple[str, Selector]]:
     """Yield each rule and value, under a key that does not depend on the order of the rules."""
     combinations = _list_trait_combinations(requirements, individuals)
-    held = set(chain.from_iterable(combinations))
+    renamed = requirements.expander.names.renamed_groups
+    held = set(chain.from_iterable(combinations)) - renamed.keys()
+    has_staff = any(EVERYONE in person.traits for person in individuals)
+    known_facts = FACT_LABELS.keys() - find_missing_facts(individuals) if has_staff else set()
     for number, rule in enumerate(requirements.rules, start=1):
         target = requirements.subjects.resolve_rule(rule)
         name = f"Rule {number} ({target.describe(requirements.subjects.titles)})"
         values = {}
         for field in AUDIENCE_FIELDS:
             for value in getattr(rule, field):
-                message = f"{name} names '{value}' in {field.replace('_', ' ')}, which no longer matches anybody."
-                has_people = not held.isdisjoint(list_value_traits(field, value))
-                values[make_trait(field, value)] = Selector(has_people, message)
+                traits = list_value_traits(field, value)
+                message = f"{name} names '{value}' in {field.replace('_', ' ')}, which matches nobody."
+                if new_names := " and ".join(f"'{new.partition(':')[2]}'" for new in renamed.get(traits[0], ())):
+                    message += f" It seems to be called {new_names} now, and the rule applies to that meanwhile."
+                has_people = not held.isdisjoint(traits)
+                is_unknown = field in known_facts and not (has_people or _exists(field, value, requirements))
+                values[make_trait(field, value)] = Selector(has_people, message, is_unknown=is_unknown)
         if not values:
             continue
         yield from values.items()
@@ -155,6 +185,18 @@ def _list_selectors(requirements: Requirements, individuals: Sequence[Individual
         training = target.competence_id or target.describe(load_built_in().titles)
         key = compute_checksum([training, rule.match, sorted(values)])
         yield key, Selector(bool(matching), f"{name} no longer applies to anybody.", training, list(values))
+
+
+def _exists(field: str, value: str, requirements: Requirements) -> bool:
+    """Whether ESR has a value although nobody works there."""
+    traits = list_value_traits(field, value)
+    if field == "staff_groups":
+        return any(make_trait("staff_group", name) in traits for name in _NATIONAL_STAFF_GROUPS)
+    holders = requirements.expander.names.find_holders(traits)
+    ids = {make_trait("organisation", key) for key in requirements.organisations.ids}
+    return (
+        bool(holders.current or holders.renamed) or requirements.expander.names.has_unit(traits[0]) or traits[0] in ids
+    )
 
 
 def _list_trait_combinations(requirements: Requirements, individuals: Sequence[Individual]) -> set[frozenset[str]]:

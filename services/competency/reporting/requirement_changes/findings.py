@@ -85,6 +85,8 @@ def allow_for_starters(before: Census, after: Census) -> Census:
 def _list_new_findings(before: Census | None, unapproved: Census, after: Census, now: datetime) -> Iterator[Finding]:
     for message in after.unusable:
         yield Finding(IssueKind.REQUIREMENT_UNUSABLE, compute_checksum(message), message, now)
+    reported = {key for key, selector in before.selectors.items() if selector.is_unknown} if before else set()
+    unknown = {key for key, selector in after.selectors.items() if selector.is_unknown} - reported
     if before is None:
         for key in after.empty_files:
             yield Finding(IssueKind.REQUIREMENTS_EMPTY, key, "", now)
@@ -92,15 +94,20 @@ def _list_new_findings(before: Census | None, unapproved: Census, after: Census,
         for key in after.empty_files:
             if key not in before.empty_files:
                 yield Finding(IssueKind.REQUIREMENTS_EMPTY, key, "", now, before.day)
-        yield from _list_unapproved_changes(before, unapproved, now)
+        yield from _list_unapproved_changes(before, unapproved, unknown, now)
+    for key in sorted(unknown):
+        was_lost = before is not None and key in before.selectors and before.selectors[key].has_people
+        if not was_lost:
+            yield Finding(IssueKind.RULE_UNMATCHED, key, "", now, now.date())
 
 
-def _list_unapproved_changes(before: Census, unapproved: Census, now: datetime) -> Iterator[Finding]:
+def _list_unapproved_changes(before: Census, unapproved: Census, unknown: set[str], now: datetime) -> Iterator[Finding]:
     first_day = before.day if before.undated == unapproved.undated else None
     if before.rules != unapproved.rules:
         first_day = now.date()
     for key in _find_lost_selectors(before, unapproved):
-        yield Finding(IssueKind.RULE_UNMATCHED, key, "", now, first_day)
+        if unknown.isdisjoint(unapproved.selectors[key].values):
+            yield Finding(IssueKind.RULE_UNMATCHED, key, "", now, first_day)
     for key in _find_reused_names(before, unapproved):
         yield Finding(IssueKind.RULE_NAME_REUSED, key, "", now, first_day)
     is_first_load = not before.counts or before.lacking - unapproved.lacking

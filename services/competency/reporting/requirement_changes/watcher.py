@@ -81,7 +81,7 @@ class RequirementWatcher:
         settings = await load_version(connection, trust.vpd, self._config, version)
         requirements = await loading.build_requirements(connection, trust.vpd, settings, today)
         individuals = await loading.load_started(connection, trust.vpd, today, details=False)
-        census = await asyncio.to_thread(take_census, requirements, individuals, today)
+        census = await asyncio.to_thread(take_census, requirements, individuals, today, state.census)
         census = note_handovers(census, state.census, requirements, state.handed_over)
         earlier_titles = state.census.titles if state.census else {}  # for a subject that nobody needs any more
         return msgspec.structs.replace(

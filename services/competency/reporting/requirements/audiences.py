@@ -22,6 +22,9 @@ TRAIT_KINDS: Final = {
 UNIT_KINDS: Final = {"organisations": "organisation", "positions": "position"}
 """The lists whose values have an ID in ESR, so that a new name can be told from a new thing."""
 
+GROUP_FIELDS: Final = ("staff_groups", "job_roles", "assignment_categories")
+"""The lists whose values are only names."""
+
 
 def list_value_traits(field: str, value: str) -> list[str]:
     """Return the traits that one value in a rule's list stands for."""
@@ -63,6 +66,7 @@ class TraitExpander:
     def expand(self, trait: str) -> Iterator[str]:
         """Yield the trait, the organisations above an organisation, the parts of a position's name, and other names."""
         yield trait
+        yield from self.names.list_former_names(trait)
         kind, _, value = trait.partition(":")
         if kind == "organisation" and value in self._ids:
             for ancestor in self._organisations.ancestors(self._ids[value]):

@@ -1,7 +1,7 @@
 """Lets a rule name an organisation or position by any name that it has had. No I/O."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
@@ -48,6 +48,8 @@ class UnitNames:
     """The units that have had the names in ``wanted``, which are the traits that a trust's rules use."""
 
     def __init__(self, names: Iterable[UnitName] = (), wanted: Collection[str] = (), day: date = date.max) -> None:
+        self.renamed_groups: Mapping[str, Sequence[str]] = {}
+        """The traits that seem to have replaced each staff group, job role or category that a rule names."""
         self._latest: dict[str, UnitName] = {}
         by_then: dict[str, set[str]] = defaultdict(set)
         self._ever: dict[str, set[str]] = defaultdict(set)
@@ -70,6 +72,14 @@ class UnitNames:
     def list_aliases(self, unit: str) -> Iterable[str]:
         """Return the traits by which rules name a unit, given the trait of its ID."""
         return self._aliases.get(unit, ())
+
+    def has_unit(self, unit: str) -> bool:
+        """Whether ESR has sent a unit, given the trait of its ID."""
+        return unit in self._latest
+
+    def list_former_names(self, trait: str) -> list[str]:
+        """Return the traits by which rules name a group that seems to have been renamed to this."""
+        return [old for old, new in self.renamed_groups.items() if trait in new]
 
     def find_holders(self, traits: Collection[str]) -> NameHolders:
         """Return the units that have or had a name with one of these traits."""

@@ -184,15 +184,51 @@ async def test_an_applied_version_is_no_jump_and_its_rules_are_watched(trust):
     await trust.employ(range(30))
     await trust.employ([30], staff_group="Estates")
     await trust.run_night()
-    draft = requirements_from_yaml("rules: [{subject: fire_safety, staff_groups: [Estates, Vacant]}]")
+    draft = requirements_from_yaml("rules: [{subject: fire_safety, staff_groups: [Estates, Students]}]")
     await trust.commands.store_draft(VPD, draft, "sam", "a test", None)
     await trust.commands.apply(VPD, "ali", "agreed")
     assert await trust.run_night() == []
     await trust.employ([30], staff_group="Facilities")
     assert await trust.run_night() == ["rule-unmatched"]
-    message = "Rule 1 (Fire safety) names 'Estates' in staff groups, which no longer matches anybody."
+    message = (
+        "Rule 1 (Fire safety) names 'Estates' in staff groups, which matches nobody. It seems to be called "
+        "'facilities' now, and the rule applies to that meanwhile."
+    )
     assert await trust.list_doubts() == [message]
     assert message in await trust.list_warnings()
+
+
+async def test_people_of_a_renamed_group_keep_their_requirement_until_the_rule_is_corrected(trust):
+    trust.configure(FIRE_RULE | {"staff_groups": ["Estates"]})
+    await trust.employ(range(25), staff_group="Estates")
+    await trust.employ([30], staff_group="Admin")
+    await trust.run_night()
+    required_before = await trust.rig.statuses()
+    await trust.employ([30], staff_group="Clerical")
+    for name in ("Facilities", "Estates and Facilities"):
+        await trust.employ(range(25), staff_group=name)
+        assert await trust.run_night() == ["rule-unmatched"]
+        assert await trust.rig.statuses() == required_before
+    trust.configure(FIRE_RULE | {"staff_groups": [name]})
+    assert await trust.run_night() == []
+
+
+@pytest.mark.parametrize(
+    ("audience", "is_asked"),
+    [
+        ({"staff_groups": ["Nursing", "Medical & Dental"]}, True),
+        ({"staff_groups": ["Nursing", "Medical and Dental"]}, False),
+        ({"organisations": ["W1", "Ash Wrad"]}, True),
+        ({"organisations": ["Ash Ward", "W2"]}, False),
+        ({"non_staff": ["volunteer"]}, False),
+    ],
+)
+async def test_a_value_that_esr_has_never_had_is_asked_about_and_a_vacant_one_is_not(trust, audience, is_asked):
+    trust.configure(FIRE_RULE | audience)
+    await trust.name("W2", "Ash Ward")
+    assert await trust.run_night() == []
+    await trust.employ([1])
+    assert await trust.run_night() == ["rule-unmatched"] * is_asked
 
 
 async def test_a_whole_rule_can_stop_matching(trust):

@@ -8,12 +8,12 @@ import msgspec
 from sqlalchemy import Table, TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.requirements.audiences import UNIT_KINDS, list_named_traits
+from services.competency.reporting.requirements.audiences import GROUP_FIELDS, UNIT_KINDS, list_named_traits
 from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
 from services.competency.reporting.requirements.requirements import EsrRequirement
 from services.competency.reporting.requirements.staff import to_staff
 from services.competency.reporting.requirements.unit_names import UnitName, UnitNames
-from services.competency.schema import ORG_UNIT_NAMES, ORGANISATIONS, STAFF
+from services.competency.schema import ORG_UNIT_NAMES, ORGANISATIONS, REQUIREMENT_WATCH, STAFF
 from shared.config.compliance import ComplianceRule
 from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.events import HierarchyChanged, Person
@@ -64,14 +64,18 @@ async def remember_unit_names(connection: AsyncConnection, changes: Iterable[Hie
 async def load_unit_names(
     connection: AsyncConnection, vpd: str, rules: Sequence[ComplianceRule], day: date
 ) -> UnitNames:
-    """Return what the rules' names of organisations and positions stand for on ``day``."""
+    """Return what the rules' names of organisations, positions and groups stand for on ``day``."""
     kinds = {kind for field, kind in UNIT_KINDS.items() for rule in rules if getattr(rule, field)}
-    if not kinds:
-        return UnitNames()
-    columns = ORG_UNIT_NAMES.c
-    query = select(*(columns[name] for name in UnitName._fields)).where(columns.vpd == vpd, columns.kind.in_(kinds))
-    rows = (await connection.execute(query)).all()
-    return UnitNames(map(UnitName._make, rows), list_named_traits(rules), day)
+    names = UnitNames()
+    if kinds:
+        columns = ORG_UNIT_NAMES.c
+        query = select(*(columns[name] for name in UnitName._fields))
+        rows = await connection.execute(query.where(columns.vpd == vpd, columns.kind.in_(kinds)))
+        names = UnitNames(map(UnitName._make, rows), list_named_traits(rules), day)
+    if any(getattr(rule, field) for field in GROUP_FIELDS for rule in rules):
+        renamed = select(REQUIREMENT_WATCH.c.census["renamed"]).where(REQUIREMENT_WATCH.c.vpd == vpd)
+        names.renamed_groups = await connection.scalar(renamed) or {}
+    return names
 
 
 async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterable[EsrRequirement]:
