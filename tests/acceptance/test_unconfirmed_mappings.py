@@ -1,7 +1,9 @@
 """A mapping between different training carries nothing until someone confirms it."""
 
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
 from tests.acceptance.trust import FIRE, SAFEGUARDING
 from tests.support.acceptance.holds import WHY
+from tests.support.acceptance.plans import apply, list_items
 
 SAFEGUARDING_2 = "3100016"
 
@@ -76,3 +78,29 @@ def test_new_name_stops_a_mapping_and_takes_nothing_back(trust):
     trust.run_nights()
     assert [day for _, day in trust.received_by_esr()] == [trust.ago(9), trust.ago(2)]
     assert list_tasks(trust) == []
+
+
+def test_what_a_plan_had_listed_is_not_carried_once_the_names_differ(trust):
+    trained, learner = trust.employ(), trust.employ()
+    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER}
+    users = {person: add_old_account(trust, person) for person in (trained, learner)}
+    trust.esr.add(trained, FIRE, trust.ago(100))
+    trust.lms.complete(users[learner], "FIRE", trust.ago(9))
+    trust.run_nights()
+    trust.run("go-live plan", "--json")
+    apply(trust, "accounts")
+    trust.run_nights()
+    assert list_items(trust.run("go-live plan", "--json"), "certification", "subject") == [("FIRE",)]
+
+    trust.lms.rename("FIRE", "Conflict Resolution")
+    trust.run_nights()
+    trust.run("go-live plan", "--json")
+    for stage in ("training", "completions"):
+        apply(trust, stage)
+    trust.run_nights()
+    assert (trust.received_by_esr(), trust.lms.certified_on(users[trained], "FIRE")) == ([], None)
+
+    trust.settings["mappings"][0]["confirmed"] = True
+    trust.run_nights(2)
+    assert trust.received_by_esr() == [("NEW", trust.ago(9))]
+    assert trust.lms.certified_on(users[trained], "FIRE") == trust.ago(100)

@@ -33,7 +33,7 @@ from services.competency.training.store.definitions import (
 )
 from services.competency.training.store.people import PersonKey, StoredDecision
 from services.competency.training.translation.arrival import keep_arrivals
-from services.competency.training.translation.copy_statuses import note_copy_status
+from services.competency.training.translation.copy_statuses import UNSENT, note_copy_status
 from services.competency.training.translation.domain import Catalogue, Decision, PersonState, decide
 from services.competency.training.translation.history import TrainingHistory, list_sent_competences, summarise_history
 from services.competency.training.translation.holdings import Holding, compute_holdings
@@ -185,6 +185,8 @@ class DecisionDeriver:
         """Decide on one person's facts, publish what changed, and note what has to be stored."""
         stored, changes = person.stored, publisher.changes
         earlier = all_decisions(stored)
+        if person.catalogue.unconfirmed:
+            earlier |= _stop_unconfirmed(stored, person.catalogue, is_planning=self.is_planning(person.vpd))
         confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
         decide_person = partial(
             decide,
@@ -295,6 +297,22 @@ def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[t
         decision = _as_unseen(entry.decision) if entry.is_withdrawn_from_esr else entry.decision
         decisions[identity] = note_copy_status(decision, entry.copy_status, entry.revision)
     return decisions
+
+
+def _stop_unconfirmed(
+    stored: Dictionary[tuple[str, str], StoredDecision], catalogue: Catalogue, *, is_planning: bool
+) -> dict[tuple[str, str], Decision]:
+    """Return as never sent the completions that wait for a plan or an approval, under a mapping that is in doubt."""
+    definitions = [(row, catalogue.definition_for(row)) for row in catalogue.unconfirmed]
+    doubted = {(row.certification, found.competence_id) for row, found in definitions if found}
+    stopped = {}
+    for identity, entry in stored.items():
+        decision = entry.decision
+        is_waiting = is_planning or (entry.copy_status is not None and entry.copy_status.hold == "held")
+        is_unsent = decision.verdict == "to_esr" and not (entry.answer or decision.provenance.seen_in_esr)
+        if is_waiting and is_unsent and (decision.certification, decision.competence_id) in doubted:
+            stopped[identity] = replace(decision, verdict="removed", why=UNSENT)
+    return stopped
 
 
 def list_refusals(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[str, str]:
