@@ -629,7 +629,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a requirement rule, or one of its values, no longer matches anybody ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: a requirement rule, or one of its values, matches nobody ({{ $value }} in total)"
           description: "Correct the rule. If nobody should match it for now, acknowledge this issue."
           runbook_url: docs/runbook.md#ruleunmatched
       - alert: RuleNameReused

@@ -416,3 +416,23 @@ def test_copy_with_another_name_is_one_question_although_its_learners_keep_the_o
     settle(trust, "SS26 replaces")
     trust.run_nights()
     assert trust.received_by_esr() == [("NEW", trust.ago(1))]
+
+
+def test_combined_course_joins_the_training_of_a_returners_two_records(trust):
+    trust.lms.add_certification("BASICS", 2, name="Induction")
+    combined = [{"competence_id": key, "certification": "BASICS", "combined": True} for key in (FIRE, SAFEGUARDING)]
+    trust.settings["mappings"] += combined
+    leaver = trust.employ()
+    trust.esr.add(leaver, FIRE, trust.ago(300))
+    trust.run_nights()
+    account = trust.lms.account(trust.account(leaver)).id
+    trust.esr.terminate(leaver, trust.clock.today())
+    trust.run_nights()
+    returner = trust.esr.add_likely_duplicate(leaver)
+    trust.esr.add(returner, SAFEGUARDING, trust.ago(10))
+    trust.run_nights()
+    assert trust.lms.certified_on(account, "BASICS") is None
+
+    trust.run("people same", leaver, returner, *WHY)
+    trust.run_nights(3)
+    assert trust.lms.completions(account, "BASICS") == {trust.ago(300)}

@@ -116,11 +116,10 @@ def decide(
     )
     parsed = [parse_achievement(fact, msgspec.convert(fact.data, Element), context) for fact in elements]
     decided = [item for item in parsed if isinstance(item, Decision)]
-    achievements = require_all_subjects([item for item in parsed if isinstance(item, Achievement)], context)
+    achievements, imported = _combine_records(
+        [item for item in parsed if isinstance(item, Achievement)], imports, context
+    )
     counting = [item for item in achievements if context.is_plausible_date(item.day) and not item.is_outdated_copy]
-    imported = shared_imports.parse_imports(imports, achievements, context) if imports else []
-    # Training that another record shares is never combined with this one's, and does not count alone.
-    imported = [(item, require_all_subjects([found], context)[0]) for item, found in imported]
     shared = [item for _, item in imported if context.is_plausible_date(item.day)]
     certifications = _describe_certifications([*counting, *shared], lms, context)
     for achievement in achievements:
@@ -148,6 +147,15 @@ def decide(
     for decision in retire_orphaned_copies(decisions, before, person.recalls):
         decisions[decision.identity] = decision
     return decisions
+
+
+def _combine_records(
+    own: Sequence[Achievement], imports: Sequence[shared_imports.Import], context: PersonContext
+) -> tuple[list[Achievement], list[tuple[shared_imports.Import, Achievement]]]:
+    """Return a record's own and imported achievements. A combined course may take its subjects from either."""
+    imported = shared_imports.parse_imports(imports, own, context) if imports else []
+    combined = require_all_subjects([*own, *(achieved for _, achieved in imported)], context)
+    return combined[: len(own)], list(zip((item for item, _ in imported), combined[len(own) :], strict=True))
 
 
 def _decide_completions(

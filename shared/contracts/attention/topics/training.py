@@ -249,7 +249,7 @@ REQUIREMENTS_JUMP: Final = Declaration(
 
 RULE_UNMATCHED: Final = Declaration(
     "rule-unmatched",
-    meaning="a requirement rule, or one of its values, no longer matches anybody",
+    meaning="a requirement rule, or one of its values, matches nobody",
     advice="Correct the rule. If nobody should match it for now, acknowledge this issue.",
     page="requirements",
     section="requirements",
@@ -259,8 +259,8 @@ RULE_UNMATCHED: Final = Declaration(
     alert=Alert("RuleUnmatched"),
     topic=Topic.TRAINING,
     runbook="""
-    `esrbridge requirements check TARGET` names the rule. Its people may have moved to a new ward, or their job role
-    may have a new name, so that they need nothing now. Correct the rule. If the post is only vacant, [accept
+    `esrbridge requirements check TARGET` names the rule. The value may be mistyped, its people may have moved to a new
+    ward, or their job role may have a new name. Correct the rule. If the post is only vacant, [accept
     it](reference/requirements.md#changes-that-need-attention).
     """,
 )

@@ -72,6 +72,20 @@ def test_completion_counts_for_the_successor_of_its_course_too():
     assert [item.certification for item in decided if item.verdict == "certification"] == ["FIRE", "FIRE27"]
 
 
+@pytest.mark.parametrize("is_shared_older", [True, False])
+def test_combined_course_joins_the_training_of_both_records(is_shared_older):
+    rows = [MappingRow(competence=name, certification="BASICS", combined=True) for name in (FIRE_NAME, MOVING_NAME)]
+    mappings = Catalogue(MAPPED.definitions, rows)
+    first = date(2025, 6, 1)
+    exports = export(
+        element("1", day=first, date_to="2026-06-01" if is_shared_older else "2029-06-01"), mappings=mappings
+    )
+    own = element("2", MOVING_NAME, date_to="2027-01-01")
+    assert Recipient(mappings=mappings).receive(exports).list_days("certification") == []
+    expected = first if is_shared_older else DAY
+    assert Recipient(mappings=mappings).receive(exports, own).list_days("certification") == [str(expected)]
+
+
 @pytest.mark.parametrize("fact", [completion(), element()], ids=["completion", "achievement"])
 @pytest.mark.parametrize("renamed_at", ["source", "recipient"])
 def test_training_crosses_between_trusts_when_only_one_has_renamed_its_competence(fact, renamed_at):
