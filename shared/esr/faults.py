@@ -165,6 +165,11 @@ class FileCode(Code):
             "trailer, remove that from the profile."
         ),
     )
+    F026 = (
+        "F026",
+        "A list or report with a later date in its name has already come",
+        "No action is needed. If the date in this file's name is wrong, rename it and send it again.",
+    )
 
 
 class RecordCode(Code):
@@ -254,6 +259,11 @@ class RecordCode(Code):
         "A row of a staff list contradicts itself or another row",
         "Correct the list and send it again. Until then, the assignment stays as it was.",
     )
+    R116 = (
+        "R116",
+        "An invalid value was left out, and the rest of its record was loaded (warning)",
+        "Correct the value in the source system. If many records have this warning, check the profile's column.",
+    )
     B201 = (
         "B201",
         "Person is not known to the receiver",
@@ -336,8 +346,8 @@ class RecordCode(Code):
 
 _WARNINGS = frozenset(
     {
-        RecordCode.R105, RecordCode.R109, RecordCode.R112, RecordCode.R113, RecordCode.R114, RecordCode.B208,
-        RecordCode.B209, LmsCode.L301, LmsCode.L302, LmsCode.L303, LmsCode.L304,
+        RecordCode.R105, RecordCode.R109, RecordCode.R112, RecordCode.R113, RecordCode.R114, RecordCode.R116,
+        RecordCode.B208, RecordCode.B209, LmsCode.L301, LmsCode.L302, LmsCode.L303, LmsCode.L304,
     }
 )  # fmt: skip
 _WARNING_VALUES = frozenset(code.value for code in _WARNINGS)

@@ -12,6 +12,7 @@ from pathlib import Path
 import msgspec
 
 from shared.errors import FileRefusedError
+from shared.esr.dispensable import leave_out_invalid, list_dispensable_columns
 from shared.esr.faults import Fault, FaultList, FileCode, RecordCode
 from shared.esr.framing import START, Form, Frame, Position, Row, read_rows
 from shared.esr.header import Header, read_header
@@ -181,6 +182,10 @@ def _read_columns(
         for code, name in frame.layout_names.items()
         if layouts is None or name in layouts
     }
+    dispensable = {
+        name: list_dispensable_columns(profile.records[name], profile.dialect.incoming.get(name, ()))
+        for name in (kind.records if kind.is_feed else ())
+    }
     encoding, ordinary, position = profile.encoding, Form.RECORD, start.position
     with open_content(content) as file:
         file.seek(start.offset)
@@ -191,6 +196,8 @@ def _read_columns(
                 if code in formats:
                     row_format, text, routing = formats[code]
                     fields, faults = row_format.read(body.decode(encoding, "replace"), line)
+                    if faults and text in dispensable and end_line == line:  # a line break may have joined two records
+                        faults = leave_out_invalid(fields, faults, dispensable[text])
                     yield Record(line, position, text, routing, fields, faults, end, end_line)
             elif form is Form.TRAILER:
                 return

@@ -88,8 +88,8 @@ class RowFormat:
                 else:
                     parts[index] = iso
         faults = self._collect_errors(parts, bad_dates, line)
-        if not bad_dates:
-            faults += tuple(self._full_row_plausibility.explain(parts, line))
+        doubts = self._full_row_plausibility.explain(parts, line)
+        faults += tuple(doubt for doubt in doubts if not (bad_dates and doubt.code == RecordCode.R113))
         return self._non_empty_fields(self._kept_values(parts)), faults
 
     def _non_empty_fields(self, values: Sequence[str]) -> dict[str, str]:

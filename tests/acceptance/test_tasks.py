@@ -133,7 +133,7 @@ def test_a_resend_does_not_end_the_incident_of_an_esr_that_does_not_answer(trust
 def test_hr_is_told_the_name_of_a_starter_whose_only_record_failed(trust):
     start(trust)
     starter = trust.esr.add_employee(trust.ago(-2))
-    trust.esr.edit_person(starter, date_of_birth="19900231")
+    trust.esr.edit_person(starter, hire_date="20260231")
     trust.run_nights()
     details = trust.esr.details(starter)
     (masked,), (revealed,) = list_tasks(trust), list_tasks(trust, "--reveal")

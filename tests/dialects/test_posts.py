@@ -80,7 +80,7 @@ async def test_lists_move_people_but_never_hire_or_suspend_them(trust):
     assert [list_jobs(trust, person) for person in (3, 21)] == [["ward-b 21"], ["ward-b 1"]]
     assert (await trust.get_file("staff (2).csv"))["accounted"]["parked"] == 0
 
-    trust.put_list([*others, row(2), row(2, "Bank", "-2"), *map(row, (3, 4, 21, 22)), row(5, "Ward B", start="soon")])
+    trust.put_list([*others, row(2), row(2, "Bank", "-2"), *map(row, (3, 4, 21, 22)), row(5, "#N/A")])
     assert await trust.run() == {"posts-unmatched unreadable-row": 1, "posts-unmatched no-row": 1}
     assert [list_jobs(trust, person) for person in (2, 3, 5)] == [["bank 1", "ward-a 1"], ["ward-a 1"], ["ward-a 1"]]
 

@@ -159,7 +159,9 @@ def _read_item(parser: RowParser, vpd: str, index: int, item: object) -> tuple[d
     fields, errors = parser.parse(values)
     reported = {"user_idnumber" if fault.field in ("person_id", "employee_number") else fault.field for fault in faults}
     faults += [
-        BatchFault(index, error.field, error.code, error.text) for error in errors if error.field not in reported
+        BatchFault(index, error.field, error.code, error.text)
+        for error in errors
+        if error.field not in reported and not error.warning
     ]
     return fields, faults
 

@@ -90,7 +90,7 @@ class LmsFileSource:
                 # Its faults are that trust's to fix. It has no key, so it takes no part in comparing reports.
                 yield SourceLine(row.line, kind, {}, after, ignored=Fate.IGNORED_NOT_USED)
                 continue
-            faults = row.faults
+            faults = tuple(fault for fault in row.faults if not fault.warning)
             if self._neighbours and PREFIX in row.fields.get("user_idnumber", ""):
                 faults += (Fault(LmsCode.L112, row.line, "user_idnumber", LmsCode.L112.meaning),)
             yield SourceLine(
@@ -100,6 +100,7 @@ class LmsFileSource:
                 after=after,
                 faults=faults,
                 ignored=Fate.IGNORED_NOT_USED if row.ignored else None,
+                warned=any(fault.warning for fault in row.faults),
                 key=_row_key(profile, row.fields) if _is_report(profile) else None,
             )
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final
 
+from shared.esr.dispensable import describe_left_out
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.reports.columns import STAFF_LIST, ReportRow
 from shared.esr.reports.numbers import find_employee_number, fold_number
@@ -30,6 +31,10 @@ _COPIED_FACTS: Final = {
     "earliest_assignment_start": "start",
     "assignment_end_date": "end",
 }
+_DISPENSABLE: Final = frozenset(
+    {"primary", "pay_scale", "start", "manager_employee_number", "manager_assignment_number"}
+)
+"""The other columns say whose post it is, whether it has ended, and what training it requires."""
 
 
 @dataclass(slots=True)
@@ -92,7 +97,8 @@ def _list_content(row: ReportRow) -> tuple[str, ...]:
 
 
 def _translate_row(row: ReportRow, key: str, tree: OrganisationTree, ids_by_number: Mapping[str, str]) -> ListedPost:
-    values, faults = row.values, row.faults
+    values = row.values
+    faults = tuple(describe_left_out(fault) if fault.column in _DISPENSABLE else fault for fault in row.faults)
     organisations = tree.get_branch(values)
     ward_id = organisations[-1]["organisation_id"] if organisations else ""
     position = build_position(values, ward_id)

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from shared.esr.dispensable import DISPENSABLE_FACTS, describe_left_out
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.specification.syntax import END_OF_TIME
@@ -212,7 +213,8 @@ class _RecordReader:
         """Return an error that names ESR's columns, because those are what an operator sees and edits."""
         source = self.rule.sources.get(fact)
         columns = source.names if source and source.names else (fact,)
-        return Fault(code, line, columns[0], f"{' with '.join(columns)} {text}")
+        fault = Fault(code, line, columns[0], f"{' with '.join(columns)} {text}")
+        return describe_left_out(fault) if fact in DISPENSABLE_FACTS and not fault.warning else fault
 
 
 def _list_constants(rule: Rule, facts: Mapping[str, FactType], dialect: Dialect) -> dict[str, str]:

@@ -158,7 +158,8 @@ def _parse_row(
         if errors
         else ()
     )
-    ignored = "status" not in fields and not faults and profile.subject.record == "certification"
+    is_sound = all(fault.warning for fault in faults)
+    ignored = "status" not in fields and is_sound and profile.subject.record == "certification"
     return Completion(row.line, row.last_line, row.offset, position, fields, faults, ignored=ignored)
 
 

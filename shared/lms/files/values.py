@@ -23,6 +23,8 @@ _WITHDRAWN_VALUES: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "
 _KEY: Final = re.compile(r"[0-9]{3,4}-(N-.+|[0-9]{4,})")
 """An account's key, which people without an employee number have. No assignment number has so long a suffix."""
 
+_DISPENSABLE: Final = ("course_idnumber", "method", "window_opens_on")
+
 _DERIVED_FROM: Final = ("user_idnumber", "certification_idnumber", "completed_at")
 
 
@@ -72,11 +74,12 @@ class RowParser:
                     errors.append(self._field_error(LmsCode.L103, name))
         if WITHDRAWN in fields:
             self._normalise_withdrawn(fields, errors)
+        warnings = _leave_out_invalid(fields, errors) if errors else []
         # A completion with a wrong date can be withdrawn or removed, and an edit to one must not look like a removal.
         is_change = WITHDRAWN in fields or "replaces" in fields or fields.get("status") == "removed"
         if not errors and "completed_at" in fields and not is_change:
             errors += self._check_dates(fields)
-        return fields, errors
+        return fields, errors + warnings
 
     def _check_dates(self, fields: Mapping[str, str]) -> list[FieldError]:
         completed = date.fromisoformat(fields["completed_at"][:10])
@@ -128,6 +131,16 @@ class RowParser:
         header = self._headers.get(name, "")
         shown = f"{name} (column '{header}')" if header not in ("", name) else name
         return FieldError(code, name, f"{shown}: {code.meaning}" + (f": it {detail}" if detail else ""))
+
+
+def _leave_out_invalid(fields: dict[str, str], errors: list[FieldError]) -> list[FieldError]:
+    """Remove the invalid values that a row can do without, and their errors. Return a warning for each."""
+    dispensable = (*_DISPENSABLE, "expires_on") if fields.get(WITHDRAWN) == "yes" else _DISPENSABLE
+    texts = {error.field: error.text for error in errors if error.field in dispensable}
+    errors[:] = [error for error in errors if error.field not in texts]
+    for name in texts:
+        del fields[name]
+    return [FieldError(RecordCode.R116, name, f"{text}. It was left out") for name, text in texts.items()]
 
 
 def derived_reference(fields: Mapping[str, str]) -> str:

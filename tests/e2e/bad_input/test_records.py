@@ -111,7 +111,7 @@ async def test_invalid_completions_do_not_affect_the_others(trust: Trust) -> Non
     header, *good = story.completions(trust.vpd).splitlines(keepends=True)
     person = f",{trust.vpd}-9000002,".encode()
     invalid = [
-        ("R106", good[1].replace(b"Course Attendance", b"Course\0Attendance")),
+        ("R106", b"\0" + good[1]),
         ("L102", good[1].replace(person, b",998-9000002,")),
         ("L113", good[1].replace(person, b",,")),
         ("L103", good[1].replace(b"2027-03-03", b"2027-W09-3")),

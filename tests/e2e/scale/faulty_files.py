@@ -163,8 +163,8 @@ def _set(**attributes: object) -> Callable[[random.Random, DraftFile], None]:
     return fault
 
 
-def _bad_date(_: random.Random, draft: DraftFile) -> None:
-    draft.rows[FREE_TEXT_ROW] = draft.rows[FREE_TEXT_ROW].replace(b"20251103", b"20260231")
+def _over_long_id(_: random.Random, draft: DraftFile) -> None:
+    draft.rows[FREE_TEXT_ROW] = draft.rows[FREE_TEXT_ROW].replace(b"~", b"~" + b"0" * 30, 1)
 
 
 def _fewer_columns(rng: random.Random, draft: DraftFile) -> None:
@@ -253,7 +253,7 @@ FAULTS: dict[str, Callable[[random.Random, DraftFile], None]] = {
     "backslash and quotes": _add_free_text(b"\\\"'"),
     "high bytes": _add_free_text(b"\xe9\xff"),
     "over-long field": _insert(b"x" * 800),
-    "bad date": _bad_date,
+    "over-long ID": _over_long_id,
     "unknown type": _unknown_type,
     "line without type": _untyped,
     "blank line": _blank_line,
@@ -282,5 +282,5 @@ HARMLESS = {
 }  # fmt: skip
 """Harmless irregularities: a file with no other fault has no dead letter."""
 
-RECORD_FAULTS = {"bad date", "over-long field", "NUL"}
+RECORD_FAULTS = {"over-long ID", "over-long field", "NUL"}
 """Faults in a single record, which is dead-lettered if the file is applied."""

@@ -15,16 +15,18 @@ def header(name: str, vpd: str, day: str = DAY) -> bytes:
     return f"HDR~{name}~{day} 031500~{vpd}~00000000 000000~{day} 000000~01".encode()
 
 
-def location(number: int | str, *, last_update: str = "20251103 091200", described: str = "Invented Site") -> bytes:
+def location(number: int | str, *, described: str = "Invented Site") -> bytes:
     """A record that its service stores without any further effect."""
-    return f"LCA~{number}~Site {number}~{described}~~1 Example Road~~~Exampleton~~~GB~~~~~~~~~~{last_update}".encode()
+    return f"LCA~{number}~Site {number}~{described}~~1 Example Road~~~Exampleton~~~GB~~~~~~~~~~20251103 091200".encode()
 
 
-def wide_location(number: int, *, last_update: str = "20251103 091200") -> bytes:
+def wide_location(number: int | str) -> bytes:
     """A record nearly as large as a location can be: some two kilobytes."""
     long = "Invented " * 26
     address = f"{long}~{long}~{long}"
-    return f"LCA~{number}~Site {number}~{long}~~{address}~Exampleton~~~GB~~~~~{long}~{address}~~{last_update}".encode()
+    return (
+        f"LCA~{number}~Site {number}~{long}~~{address}~Exampleton~~~GB~~~~~{long}~{address}~~20251103 091200".encode()
+    )
 
 
 def put_full(folder: Path, vpd: str, lines: Iterable[bytes], seq: int = 1) -> Path:

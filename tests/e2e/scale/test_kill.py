@@ -45,7 +45,7 @@ def records() -> Iterator[bytes]:
         if number in UNKNOWN:
             yield b"QXA~%d~something" % number
         else:
-            yield location(number, last_update="20260231 091200" if number in FAULTY else "20251103 091200")
+            yield location(f"{number:031}" if number in FAULTY else number)
 
 
 async def test_killed_split_loses_nothing_and_counts_nothing_twice(

@@ -53,7 +53,7 @@ async def test_dead_lettering_a_whole_large_file_stays_under_150_mib(
     tmp_path: Path, database: str, passwords: Mapping[str, str], broker_url: str
 ) -> None:
     count = MEGABYTES * 1_000_000 // 4 // len(wide_location(1))
-    put_full(tmp_path, VPD, (wide_location(number, last_update="20260231 091200") for number in range(1, count + 1)))
+    put_full(tmp_path, VPD, (wide_location(f"{number:031}") for number in range(1, count + 1)))
     ingest = IngestProcess(tmp_path, database, passwords["ingest"], broker_url, VPD)
     try:
         ingest.start()

@@ -33,7 +33,7 @@ async def test_poison_record_is_dead_lettered_and_all_others_are_applied(
 
     def records() -> Iterator[bytes]:
         for number in range(1, RECORDS + 1):
-            yield location(number, last_update="20260231 091200" if number == poison else "20251103 091200")
+            yield location(f"{number:031}" if number == poison else number)
 
     put_full(tmp_path, VPD, records())
     config = BridgeConfig(trusts=(build_trust_config(vpd=VPD),))
@@ -53,9 +53,9 @@ async def test_poison_record_is_dead_lettered_and_all_others_are_applied(
     assert sum(file["accounted"].values()) == file["records"]
 
     [letter] = letters
-    assert (letter.file, letter.line, letter.code) == (full_name(VPD), poison + HEADER_LINES, "R103")
-    assert "last_update" in letter.reason
-    assert "20260231" not in letter.reason
+    assert (letter.file, letter.line, letter.code) == (full_name(VPD), poison + HEADER_LINES, "R102")
+    assert "location_id" in letter.reason
+    assert f"{poison:031}" not in letter.reason
 
     outcomes = {outcome.line: outcome.fate for block in blocks for outcome in block.lines()}
     assert outcomes.pop(poison + HEADER_LINES) is Fate.DEAD_LETTERED

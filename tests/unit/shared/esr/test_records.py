@@ -77,9 +77,9 @@ def test_all_errors_of_a_record_are_reported_at_once(tmp_path: Path) -> None:
         ("R101", "assignment_id"),
         ("R103", "effective_start"),
         ("R104", "assignment_type"),
-        ("R107", "fte"),
-        ("R102", "grade"),
-        ("R103", "last_update"),
+        ("R116", "fte"),
+        ("R116", "grade"),
+        ("R116", "last_update"),
     ]
 
 
@@ -98,8 +98,28 @@ def test_invalid_date_is_r103_and_kept_unchanged(tmp_path: Path, wrong: str) -> 
 
 
 def test_two_invalid_dates_are_two_errors(tmp_path: Path) -> None:
-    record = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "x", "date_of_birth": "y"})
-    assert errors_of(record) == [("R103", "date_of_birth"), ("R103", "hire_date")]
+    record = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "x", "actual_termination_date": "y"})
+    assert errors_of(record) == [("R103", "hire_date"), ("R103", "actual_termination_date")]
+
+
+@pytest.mark.parametrize(
+    ("column", "wrong"),
+    [("date_of_birth", "19900231"), ("nhs_start_date", "x"), ("title", "t" * 31), ("middle_names", "A\0" * 99)],
+)
+def test_invalid_value_that_decides_nothing_is_left_out(tmp_path: Path, column: str, wrong: str) -> None:
+    record = read_one(tmp_path, "PRA", {**PERSON, column: wrong})
+    assert (errors_of(record), record.sound) == ([("R116", column)], True)
+    assert record.fields == read_one(tmp_path, "PRA", PERSON).fields
+
+
+@pytest.mark.parametrize("column", ["effective_end", "assignment_end_date", "organisation_id", "payroll_name"])
+def test_invalid_optional_value_on_which_access_rests_fails_the_record(tmp_path: Path, column: str) -> None:
+    assert not read_one(tmp_path, "ASA", {**ASSIGNMENT, column: "9" * 99}).sound
+
+
+def test_invalid_address_is_left_out_beside_an_invalid_date(tmp_path: Path) -> None:
+    record = read_one(tmp_path, "PRA", {**PERSON, "nhs_start_date": "x", "office_email": "none"})
+    assert errors_of(record) == [("R116", "nhs_start_date"), ("R112", "office_email")]
 
 
 def test_a_last_update_may_be_a_date_or_a_time(tmp_path: Path) -> None:
@@ -201,9 +221,9 @@ def test_implausible_birth_date_is_kept_with_a_warning(tmp_path: Path, born: str
 
 
 @pytest.mark.parametrize("wrong", ["1,0", "1e3", "123456.0", "0.12345", " 1"])
-def test_a_malformed_number_is_r107(tmp_path: Path, wrong: str) -> None:
+def test_a_malformed_number_is_left_out(tmp_path: Path, wrong: str) -> None:
     record = read_one(tmp_path, "ASA", {**ASSIGNMENT, "fte": wrong})
-    assert record.faults == (Fault("R107", 2, "fte", "fte is not in the format N(9,4)"),)
+    assert record.faults == (Fault("R116", 2, "fte", "fte is not in the format N(9,4), and was left out"),)
 
 
 def test_a_fixed_number_without_its_zeros_is_r107() -> None:
@@ -232,9 +252,9 @@ def test_a_record_type_without_layout_is_r110() -> None:
 def test_check_fields_agrees_with_the_reader(tmp_path: Path) -> None:
     good = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "20240401", "last_update": "20240401 101500"})
     assert check_fields(PROFILE, "PRA", good.fields) == ()
-    bad = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "20240431", "last_name": "", "title": "t" * 31})
+    bad = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "20240431", "last_name": "", "employee_number": "1" * 31})
     assert {error.code for error in check_fields(PROFILE, "PRA", bad.fields)} == {"R101", "R102", "R103"}
-    corrected = {**bad.fields, "hire_date": "2024-04-30", "last_name": "Sampleton", "title": "Ms."}
+    corrected = {**bad.fields, "hire_date": "2024-04-30", "last_name": "Sampleton", "employee_number": "1"}
     assert check_fields(PROFILE, "PRA", corrected) == ()
 
 
@@ -274,11 +294,11 @@ def test_bytes_the_encoding_cannot_decode_are_r106_in_their_column(tmp_path: Pat
     text = source.read_text(encoding="utf-8").replace("encoding: iso-8859-1", "encoding: utf-8", 1)
     (tmp_path / "trust.yaml").write_text(text, encoding="utf-8")
     path = tmp_path / NAMES["full"]
-    line = raw_line("PRA", {**PERSON, "last_name": "Zoë", "first_name": "Zo\udceb"})
+    line = raw_line("PRA", {**PERSON, "first_name": "Zoë", "last_name": "Zo\udceb"})
     path.write_bytes(f"HDR~x\n{line}\nTRL~1\n".encode("utf-8", "surrogateescape"))
     record = next(read_records(path, load_profile(tmp_path / "trust.yaml")))
-    assert errors_of(record) == [("R106", "first_name")]
-    assert record.fields["last_name"] == "Zoë"
+    assert errors_of(record) == [("R106", "last_name")]
+    assert record.fields["first_name"] == "Zoë"
 
 
 @pytest.mark.parametrize(
@@ -307,7 +327,8 @@ def test_columns_that_are_not_kept_never_leave_the_parser(tmp_path: Path, code: 
     dropped = [column.name for column in columns if not column.kept]
     path.write_text("HDR~x\n" + "~".join([code, *("secret" if not c.kept else "kept" for c in columns[1:])]) + "\n")
     record = next(read_records(path, PROFILE))
-    assert record.fields == {column.name: "kept" for column in columns if column.kept}
+    invalid = {fault.column for fault in record.faults if fault.code in ("R112", "R116")}
+    assert record.fields == {column.name: "kept" for column in columns if column.kept and column.name not in invalid}
     assert not set(dropped) & record.fields.keys()
     assert "secret" not in repr(record)
 
@@ -333,7 +354,7 @@ def test_every_code_has_a_meaning_and_advice() -> None:
         assert code == code.value == code.name
         assert code.meaning
         assert code.advice.endswith(".")
-    expected = {"R105", "R109", "R112", "R113", "R114", "B208", "B209"}
+    expected = {"R105", "R109", "R112", "R113", "R114", "R116", "B208", "B209"}
     assert {code for code in RecordCode if code.warning} == expected
     assert {code for code in RecordCode if Fault(code, 0, None, "").warning} == expected
     assert all("(warning)" in code.meaning for code in RecordCode if code.warning)

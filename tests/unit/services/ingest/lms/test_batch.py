@@ -127,7 +127,6 @@ def test_every_error_of_every_completion_is_reported() -> None:
         (2, "completed_at", "L101"),
         (3, "", "L105"),
         (4, "certification_idnumber", "L104"),
-        (4, "course_idnumber", "R106"),
     ]
 
 

@@ -163,10 +163,10 @@ def test_a_person_who_is_not_of_this_trust_is_l102(tmp_path: Path, value: str) -
     assert line_errors(read(tmp_path, HEADER, ROW.replace("999-9000001", value))[0]) == [("L102", "user_idnumber")]
 
 
-def test_nul_and_overlong_values_are_row_errors(tmp_path: Path) -> None:
-    rows = (HEADER, ROW.replace("C1", "C\x001"), ROW.replace("FIRE", "F" * 256), ROW)
+def test_nul_and_overlong_values_are_row_errors_unless_dispensable(tmp_path: Path) -> None:
+    rows = (HEADER, ROW.replace("FIRE", "FI\x00RE"), ROW.replace("FIRE", "F" * 256), ROW.replace("C1", "C\x001"))
     assert [line_errors(line) for line in read(tmp_path, *rows)] == [
-        [("R106", "course_idnumber")],
+        [("R106", "certification_idnumber")],
         [("L104", "certification_idnumber")],
         [],
     ]

@@ -81,8 +81,8 @@ def test_all_errors_of_a_completion_are_reported() -> None:
         ("L101", "reference"),
         ("L102", "user_idnumber"),
         ("L103", "completed_at"),
-        ("L104", "method"),
         ("R106", "certification_idnumber"),
+        ("R116", "method"),
     ]
     assert fields["completed_at"] == "soon"  # kept so that an operator can correct it
 
