@@ -17,6 +17,7 @@ from services.competency.reporting.month_closing.store.reports import save_repor
 from services.competency.reporting.requirement_changes import store as watch
 from services.competency.training.derivation import reinstatement
 from services.competency.training.derivation.affected_people import AffectedPeople
+from services.competency.training.derivation.corrected_rows import may_correct_rows, withdraw_corrected
 from services.competency.training.derivation.deriver import DecisionDeriver
 from services.competency.training.derivation.record_parsing import (
     add_misread_elements,
@@ -128,6 +129,7 @@ class CompetencyHandlers:
         listings = [event for event in received if isinstance(event, events.CertificationsListed)]
         if listings:
             await self._on_certifications_listed(listings)
+        await self._end_outdated(received)
         learners = await self._save_lms_assignments(received)
         reinstated = await self._save_rejections(received)
         await self._save_org_units(received)
@@ -222,6 +224,13 @@ class CompetencyHandlers:
             async with autocommit(self._work.engine) as connection:
                 await copy_statuses.save_statuses(connection, changes)
         return {(event.vpd, event.person_id) for event in changes}
+
+    async def _end_outdated(self, received: Sequence[events.Event]) -> None:
+        """End what only a whole file can show to be outdated."""
+        for event in received:
+            if isinstance(event, events.FileCompleted) and may_correct_rows(event):
+                async with self._work.engine.begin() as connection:
+                    await withdraw_corrected(connection, event)
 
     async def _save_org_units(self, received: Sequence[events.Event]) -> None:
         org_units = [event for event in received if isinstance(event, events.HierarchyChanged)]

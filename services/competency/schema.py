@@ -36,6 +36,8 @@ Index(
 )
 AWAITS_HOLDER: Final = f"starts_with(owner, '{PREFIX}')"
 Index("facts_by_number", FACTS.c.vpd, FACTS.c.owner, postgresql_where=text(AWAITS_HOLDER))
+FOLDED_REFERENCE: Final = "ltrim(lower(data ->> 'reference'), '0')"
+Index("facts_by_reference", FACTS.c.vpd, text(FOLDED_REFERENCE), postgresql_where=text("entity = 'completion'"))
 DELETIONS: Final = tables.deletions(METADATA)
 NIGHTS: Final = tables.nights(METADATA)
 NIGHT_RUNS: Final = tables.night_runs(METADATA)

@@ -27,8 +27,9 @@ INTERVAL: Final = timedelta(minutes=30)
 PAGE_SIZE: Final = 500
 
 _TYPES: Final = [f"{entity}.upsert" for entity in KEY_FIELDS]
-_UNIDENTIFIED_CODES: Final = (RecordCode.R111, LmsCode.L102, LmsCode.L111, LmsCode.L113)
-"""The columns may have slipped, or the row names nobody."""
+_NAMING_NOBODY: Final = (LmsCode.L102, LmsCode.L111, LmsCode.L113)
+_COMPLETION_IDENTITY: Final = frozenset({"reference", "completed_at"})
+"""With these, a completion is recognised although its person or its course is what is wrong."""
 _SERVICES: Final = ("people", "competency")
 
 
@@ -94,26 +95,34 @@ def _identify(row: AnyRow) -> FailedLine | None:
     if not fields:
         return None
     entity = row.type.partition(".")[0]
+    reference = fields.get("reference", "") if entity == "completion" else ""
     return FailedLine(
         file=row.file,
         file_no=row.newest_file_no,
         line=row.line,
         entity=entity,
-        key=fields[KEY_FIELDS[entity]],
+        key=fields.get(KEY_FIELDS[entity], ""),
         day=fields.get("effective_start") or fields.get("effective_from") or fields.get("completed_at", ""),
         certification=fields.get("certification_idnumber", ""),
+        reference=reference if reference.isprintable() else "",
     )
 
 
 def _read_identified(row: AnyRow) -> dict[str, str]:
     """Return a record's fields, or none if what identifies it is what is unreadable."""
-    if row.type not in _TYPES or row.code in _UNIDENTIFIED_CODES:
+    if row.type not in _TYPES or row.code == RecordCode.R111:  # its columns may have slipped
         return {}
     try:
         fields = msgspec.json.decode(decode_current(row).body, type=dict[str, str])
     except msgspec.DecodeError:
         return {}
+    if (
+        row.type == "completion.upsert"
+        and fields.keys() >= _COMPLETION_IDENTITY
+        and "".join(fields.values()).isprintable()
+    ):
+        return fields
     key_field = KEY_FIELDS[row.type.partition(".")[0]]
     key = fields.get(key_field, "")
     lacks_training = key_field == "user_idnumber" and "certification_idnumber" not in fields
-    return fields if key and key.isprintable() and not lacks_training else {}
+    return fields if key and key.isprintable() and not lacks_training and row.code not in _NAMING_NOBODY else {}

@@ -30,6 +30,8 @@ class FailedLine(RequestModel):
     key: str
     day: str = ""
     certification: str = ""
+    reference: str = ""
+    """A completion's, by which a later row is recognised even if its person is corrected. ``key`` may then be empty."""
 
 
 class FailedLines(RequestModel):

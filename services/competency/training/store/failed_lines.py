@@ -6,6 +6,7 @@ from datetime import date
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import SCHEMA
+from services.competency.training.store.references import list_later_rows
 from shared.contracts.feeds.failed_lines import FailedLine
 from shared.db.facts import FactStore
 from shared.lms.files.plausible import find_impossible_date
@@ -16,10 +17,19 @@ async def is_superseded(connection: AsyncConnection, vpd: str, line: FailedLine,
     """Return whether a later file has the same record."""
     if line.entity not in ("completion", "certification"):
         return await has_newer_fact(SCHEMA, connection, vpd, line, today)
+    later_rows = await list_later_rows(connection, vpd, line.reference, line.file_no) if line.reference else []
+    if any(_is_same_row(row, line) for row in later_rows):
+        return True
     person = (vpd, line.key.removeprefix(f"{vpd}-"))
     facts = (await FactStore(SCHEMA).load_live(connection, [person])).get(person, [])
     newer = [fact for fact in facts if fact.entity == line.entity and fact.version.file_no > line.file_no]
     return any(corrects_line(fact.data, line, today) for fact in newer)
+
+
+def _is_same_row(row: Mapping[str, str], line: FailedLine) -> bool:
+    """Whether a row with a failed one's reference differs from it at most in its person or its course."""
+    is_same_course = row["certification_idnumber"].casefold() == line.certification.casefold()
+    return row["completed_at"] == line.day and (is_same_course or row["user_idnumber"] == line.key)
 
 
 def corrects_line(row: Mapping[str, str], line: FailedLine, today: date) -> bool:

@@ -34,6 +34,18 @@ def apply_corrections(lms: LmsRecords, lineage: Lineage) -> None:
             others = (*lms.live, *lms.removed)
             if old.origin != "lms" and all(record.certification_day != old.certification_day for record in others):
                 lms.removed.append(LmsRecord(new.fact, old.completion, old.day))
+    _remove_withdrawn_days(lms, lineage)
+
+
+def _remove_withdrawn_days(lms: LmsRecords, lineage: Lineage) -> None:
+    """Count a withdrawn completion's day as removed, because reconciliation may have written it to the LMS."""
+    kept = {record.certification_day for record in (*lms.live, *lms.removed)}
+    own_rows = (row.completion for _, row in lms.rows if row.origin == "lms")
+    kept |= {(completion.certification_idnumber, completion.day) for completion in own_rows if completion}
+    for record in lms.withdrawals:
+        if record.certification_day not in kept and lineage.is_known(record.completion.key):
+            lms.removed.append(LmsRecord(record.fact, record.completion, record.day))
+            kept.add(record.certification_day)
 
 
 def _is_same(record: LmsRecord, corrected: LmsRecord) -> bool:
