@@ -14,6 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest import store
 from services.ingest.checking import roster
 from services.ingest.checking.cut_copies import close_cut_copies
+from services.ingest.checking.late_files import discard_if_outdated, sort_by_own_date
 from services.ingest.domain import (
     CORRECTION_STREAM,
     FEED_STREAM,
@@ -113,7 +114,7 @@ class AdmissionController:
         """Validate a trust's files in order, then decide on ``streams`` and on those of the valid files."""
         changed = 0
         failure: Exception | None = None
-        for row in unchecked:
+        for row in sort_by_own_date(unchecked):
             try:
                 text_bytes = await asyncio.to_thread(estimate_text_bytes, self._archive_path(vpd, row.sha256))
                 async with self._slots.hold(text_bytes):
@@ -178,6 +179,8 @@ class AdmissionController:
                     await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
                 elif checked.stream == LMS_STREAM:
                     await close_cut_copies(uow.connection, row, self._archive_path(row.vpd, row.sha256))
+                if not checked.faults:
+                    await discard_if_outdated(uow.connection, self._sources[row.vpd, row.origin], row, checked.kind)
 
     async def _add_number(self, uow: UnitOfWork, vpd: str, checked: FileCheckResult) -> FileCheckResult:
         files = await store.load_stream(uow.connection, vpd, checked.stream)

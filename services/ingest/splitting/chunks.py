@@ -1,7 +1,7 @@
 """Reads a file in chunks and converts its records to messages."""
 
 import itertools
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -10,7 +10,7 @@ from services.ingest.source import FileOffset, FileSource, ReportRowKey, SourceL
 from services.ingest.splitting.bundling import Bundler
 from services.ingest.splitting.leases import SplitLease
 from shared import records
-from shared.accounting import LineFate
+from shared.accounting import Fate, LineFate
 from shared.errors import RecordError
 from shared.messaging.message import Message, Origin
 from shared.messaging.tracing.tracer import TRACER
@@ -51,7 +51,11 @@ class RecordChunk:
 class ChunkReader:
     """Reads a file's records as messages, chunk by chunk, from the last checkpoint. Runs in a thread."""
 
-    def __init__(self, lease: SplitLease, source: FileSource, path: Path, timestamp: int) -> None:
+    def __init__(
+        self, lease: SplitLease, source: FileSource, path: Path, timestamp: int, outdated: Container[int] = ()
+    ) -> None:
+        """``outdated`` are the lines that a file with a later date has superseded."""
+        self._outdated = outdated
         self._lease = lease
         self._timestamp = timestamp
         self._exchange = source.exchange
@@ -82,6 +86,8 @@ class ChunkReader:
                 chunk.seen.append(line.key)
             if line.ignored:
                 chunk.ignored.append(LineFate(line.line, line.ignored, 0))
+            elif line.line in self._outdated:
+                chunk.ignored.append(LineFate(line.line, Fate.SUPERSEDED, 0))
             elif line.faults:
                 first = line.faults[0]
                 chunk.faulty.append((self._message(line), RecordError(first.code, first.text)))

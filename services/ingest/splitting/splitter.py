@@ -12,10 +12,13 @@ from pathlib import Path
 from typing import Final
 
 import structlog
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest import store
-from services.ingest.domain import is_correction
+from services.ingest.checking.late_files import find_outdated_lines
+from services.ingest.domain import LMS_STREAM, TRUST_STREAM, is_correction
 from services.ingest.erasure import screen_lines
+from services.ingest.file_names import OWN_PREFIXES
 from services.ingest.handlers import record_outcomes
 from services.ingest.source import FileSource, ReportSource, SnapshotReport, refresh_source
 from services.ingest.splitting import leases, report_diff
@@ -83,6 +86,8 @@ class FileSplitter:
         self._topology = Topology()
         self._vpds = sorted({vpd for vpd, _ in sources})
         self._unreadable_until: dict[str, float] = {}
+        self._outdated: dict[tuple[str, str], tuple[str, set[int]]] = {}
+        """By trust and stream, the last file and its outdated lines, which would otherwise be sought for each turn."""
 
     @property
     def waiting(self) -> dict[str, str]:
@@ -174,7 +179,8 @@ class FileSplitter:
         async with self._work.reading() as connection:
             has_erasures = await register.has_erasures(connection, [lease.vpd])
             await refresh_source(source, connection)
-        reader = ChunkReader(lease, source, path, int(self._work.clock.now().timestamp()))
+            outdated = await self._find_outdated(connection, lease, source)
+        reader = ChunkReader(lease, source, path, int(self._work.clock.now().timestamp()), outdated)
 
         async def read(limit: int) -> RecordChunk:
             if not has_erasures:
@@ -184,6 +190,17 @@ class FileSplitter:
             return await asyncio.to_thread(reader.convert, await screen_lines(self._work, lease.vpd, file_no, lines))
 
         return _RecordFeeder(read, row_filter, lease.resume_at.position, self._claim_seconds * TURN_SHARE_OF_LEASE)
+
+    async def _find_outdated(self, connection: AsyncConnection, lease: SplitLease, source: FileSource) -> set[int]:
+        if lease.stream not in (LMS_STREAM, TRUST_STREAM) or lease.name.startswith(OWN_PREFIXES):
+            return set()
+        name, lines = self._outdated.get((lease.vpd, lease.stream), ("", set()))
+        if name != lease.name:
+            lines = await find_outdated_lines(
+                connection, source, self._archive_path, lease.vpd, lease.name, lease.sha256
+            )
+            self._outdated[lease.vpd, lease.stream] = (lease.name, lines)
+        return lines
 
     async def _checkpoint(
         self, lease: SplitLease, sent: RecordChunk, seconds: float | None = None, *, ended: bool = False
