@@ -4,6 +4,8 @@ import sqlite3
 from collections.abc import Callable
 from typing import Final, Literal
 
+from sandbox import passwords
+
 SCHEMA: Final = """
 create table if not exists plugin_message (
     userid integer not null, kind text not null, said text not null, primary key (userid, kind));
@@ -21,4 +23,12 @@ def send_once(
     if not send():
         return "not-sent"
     db.execute("insert or replace into plugin_message values (?, ?, ?)", message)
+    if kind == "invitation":
+        passwords.record_sent(db, user_id)
     return "sent"
+
+
+def revoke(db: sqlite3.Connection, user_id: int) -> None:
+    """Remove a password. The invitation that had it no longer holds."""
+    passwords.remove(db, user_id)
+    db.execute("delete from plugin_message where (userid, kind) = (?, 'invitation')", (user_id,))

@@ -6,6 +6,7 @@ import sqlite3
 from collections.abc import Mapping
 from typing import Final
 
+from sandbox import passwords
 from sandbox.moodle import access, fields, mail
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import (
@@ -72,6 +73,7 @@ def _create_user(db: sqlite3.Connection, caller: Caller, user_data: Json, *, rac
     )
     if _emails_password(user_data):
         mail.send(db, user, mail.NEW_ACCOUNT)
+        passwords.record_sent(db, user)
     return {"id": user, "username": user_data["username"]}
 
 
@@ -174,6 +176,8 @@ def _update_user(db: sqlite3.Connection, caller: Caller, user_data: Json) -> str
     names = (*_COLUMNS, "suspended")
     user = save_user(db, row["id"], {name: user_data[name] for name in names if name in user_data})
     _save_fields_and_preferences(db, caller, user, user_data)
+    if "password" in user_data:
+        passwords.record_set(db, user)
     if user_data.get("suspended"):
         db.execute("delete from session where user = ?", (user,))
     return ""

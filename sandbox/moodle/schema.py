@@ -3,6 +3,7 @@
 import sqlite3
 from typing import Final
 
+from sandbox import passwords
 from sandbox.moodle.access import CAPABILITIES, FUNCTIONS
 from sandbox.moodle.badges import SCHEMA as BADGES
 from sandbox.moodle.competencies import SCHEMA as COMPETENCIES
@@ -40,7 +41,7 @@ create table if not exists capability (user integer not null, name text not null
 create table if not exists service (function text primary key);
 create table if not exists session (user integer primary key);
 """
-SCHEMA: Final = _ACCOUNTS + COMPETENCIES + COURSES + REPORTS + MAIL + BADGES + PLUGIN
+SCHEMA: Final = _ACCOUNTS + COMPETENCIES + COURSES + REPORTS + MAIL + BADGES + passwords.SCHEMA + PLUGIN
 
 
 def seed_site(db: sqlite3.Connection) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from sandbox import database
+from sandbox import database, passwords
 from sandbox.totara import state
 from sandbox.totara.state import FieldType, TotaraSettings
 from shared.common.atomic_files import write_atomically
@@ -32,7 +32,7 @@ class TotaraSite:
         self.settings = settings or TotaraSettings()
         self._path = path
         self._clock = clock
-        database.create_database(path, state.SCHEMA, {"product": "Totara 17.3"})
+        database.create_database(path, passwords.SCHEMA + state.SCHEMA, {"product": "Totara 17.3"})
         with database.transaction(path) as db:
             for number, username in enumerate(BUILT_IN_USERS, start=1):
                 db.execute(

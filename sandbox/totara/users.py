@@ -8,6 +8,7 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
 from zoneinfo import ZoneInfo
 
+from sandbox import passwords
 from sandbox.totara import bookings, state
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import AUTHS, USER_COLUMNS, USER_LIMITS, TotaraSettings
@@ -98,6 +99,7 @@ def create_user(db: sqlite3.Connection, settings: TotaraSettings, values: Json, 
     _store_fields(db, settings, userid, values)
     if values.get("generate_password"):
         state.insert(db, "mail", {"address": values["email"], "subject": state.PASSWORD_SUBJECT})
+        passwords.record_sent(db, userid)
     return state.find(db, "user", id=userid)[0]
 
 
@@ -114,6 +116,8 @@ def update_user(db: sqlite3.Connection, settings: TotaraSettings, target: Json, 
     columns: Json = {name: values[name] for name in USER_COLUMNS if values.get(name) is not None}
     state.update(db, "user", row["id"], columns | ({"timemodified": now} if values else {}))
     _store_fields(db, settings, row["id"], values)
+    if values.get("password"):
+        passwords.record_set(db, row["id"])
     if values.get("suspended"):
         bookings.cancel_future(db, row["id"], now)
     return state.find(db, "user", id=row["id"])[0]

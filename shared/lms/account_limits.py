@@ -1,6 +1,7 @@
 """Limits on account values that satisfy both Moodle 4.3 and Totara. Lengths come from Moodle's schema."""
 
 import re
+import secrets
 from collections.abc import Mapping
 from typing import Final
 
@@ -24,3 +25,8 @@ _EMAIL = re.compile(rf"{_ATOM}(?:\.{_ATOM})*@{_LABEL}(?:\.{_LABEL})+")
 def is_email(text: str) -> bool:
     """Whether Moodle accepts an address: ASCII, a domain with a dot, at most 64 characters before the ``@``."""
     return _EMAIL.fullmatch(text) is not None and len(text.partition("@")[0]) <= 64
+
+
+def make_unknown_password() -> str:
+    """Return a password that nobody is told, with every kind of character that a site's policy may require."""
+    return f"{secrets.token_urlsafe(24)}aA1!"

@@ -58,10 +58,13 @@ class ExistingJob:
 
 @dataclass(frozen=True, slots=True)
 class LoginMessage:
-    """An e-mail about how to sign in. ``invitation`` has a first password; ``username`` has the new user name."""
+    """An e-mail about how to sign in. ``invitation`` has a first password; ``username`` has the new user name.
+
+    ``revocation`` takes back an invitation: it removes the password, ends the sessions and sends nothing.
+    """
 
     idnumber: str
-    kind: Literal["invitation", "username"]
+    kind: Literal["revocation", "invitation", "username"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -62,6 +62,10 @@ class Account:
     """Whether it is a starter's, and gets the idnumber of the site's convention without approval."""
     replaceable_idnumber: str = field(default="", compare=False)
     """The idnumber that the operator who linked it agreed to replace, until that is done."""
+    revoked_on: str = field(default="", compare=False)
+    """The ISO day on which its password was revoked, while it has had no address since."""
+    revokes_password: bool = field(default=False, compare=False)
+    """Whether this update must also replace the password with one that nobody knows."""
 
     @property
     def lms_idnumber(self) -> str:

@@ -154,6 +154,9 @@ class SimulatedSite(Site):
         ]
         return [email for email in sent if not email.address.endswith(".invalid")]
 
+    def password_known_to(self, user_id):
+        return next((row["known_to"] or "" for row in self._find("password", id=user_id)), "")
+
     def checksum(self):
         with self._transaction() as db:
             rows = {name: [tuple(row) for row in db.execute(f"select * from {name}")] for name in CHECKED_TABLES}

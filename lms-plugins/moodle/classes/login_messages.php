@@ -29,10 +29,13 @@ final class login_messages {
     /** @var array The user preference for each kind of message. */
     public const PREFERENCES = ['invitation' => 'local_esrbridge_invitation', 'username' => 'local_esrbridge_username'];
 
+    /** @var string Stands in for a revoked password. It is no hash, so nothing matches it. */
+    private const NO_PASSWORD = 'revoked';
+
     /**
      * Sends messages.
      *
-     * @param array $rows user (the key) and kind: invitation or username
+     * @param array $rows user (the key) and kind: invitation, username or revocation
      * @return array outcomes: sent, skipped or refused
      */
     public static function send(array $rows): array {
@@ -42,18 +45,41 @@ final class login_messages {
                 return writes::refuse($code);
             }
             $user = \core_user::get_user($users[$row['user']]->id);
+            if ($row['kind'] === 'revocation') {
+                return self::revoke($user);
+            }
             return $row['kind'] === 'invitation' ? self::invite($user) : self::send_username($user);
         }, $rows);
     }
 
     /**
-     * E-mails a first password. That replaces the password, so only a manual account that was never used gets one.
+     * Shuts out whoever reads an address that the account no longer has. They may also have asked for a reset.
+     *
+     * @param \stdClass $user
+     * @return array
+     */
+    private static function revoke(\stdClass $user): array {
+        global $DB;
+        if ($user->auth !== 'manual' || is_siteadmin($user)) {
+            return writes::outcome('skipped');
+        }
+        $DB->set_field('user', 'password', self::NO_PASSWORD, ['id' => $user->id]);
+        $DB->delete_records('user_password_resets', ['userid' => $user->id]);
+        $DB->delete_records('external_tokens', ['userid' => $user->id]);
+        \core\session\manager::destroy_user_sessions($user->id);
+        return writes::outcome('sent');
+    }
+
+    /**
+     * E-mails a first password. That replaces the password, so only a manual account that is unused or has none gets one.
      *
      * @param \stdClass $user
      * @return array
      */
     public static function invite(\stdClass $user): array {
-        if ($user->firstaccess || $user->lastaccess || $user->currentlogin || $user->auth !== 'manual' || is_siteadmin($user)) {
+        $hassignedin = $user->firstaccess || $user->lastaccess || $user->currentlogin;
+        $isinuse = $hassignedin && $user->password !== self::NO_PASSWORD;
+        if ($isinuse || $user->auth !== 'manual' || is_siteadmin($user)) {
             return writes::outcome('skipped');
         }
         if (self::was_sent($user, 'invitation')) {

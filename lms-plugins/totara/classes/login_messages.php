@@ -12,10 +12,14 @@ defined('MOODLE_INTERNAL') || die();
  */
 final class login_messages {
 
+    /** Stands in for a revoked password. It is no hash, so nothing matches it. */
+    private const NO_PASSWORD = 'revoked';
+
     /**
-     * Sends messages. An invitation sets a new password, so only a manual account that has never been used gets one.
+     * Sends messages. An invitation sets a new password, so only a manual account that has never been used, or has
+     * no password, gets one. A revocation removes the password and sends nothing.
      *
-     * @param array $input rows: [{user, kind}]; the kind is invitation or username
+     * @param array $input rows: [{user, kind}]; the kind is invitation, username or revocation
      * @return array outcomes: sent, skipped or refused
      */
     public static function send(array $input): array {
@@ -25,6 +29,8 @@ final class login_messages {
         foreach ($rows as $row) {
             if (!isset($users[$row['user']])) {
                 $outcomes[] = operations::outcome('refused', 'unknown-account');
+            } else if ($row['kind'] === 'revocation') {
+                $outcomes[] = self::revoke(\core_user::get_user($users[$row['user']]->id));
             } else if (!in_array($row['kind'], ['invitation', 'username'], true)) {
                 $outcomes[] = operations::outcome('refused', 'value-invalid');
             } else {
@@ -34,9 +40,24 @@ final class login_messages {
         return ['outcomes' => $outcomes];
     }
 
+    /**
+     * Shuts out whoever reads an address that the account no longer has. They may also have asked for a reset.
+     */
+    private static function revoke(\stdClass $user): array {
+        global $DB;
+        if ($user->auth !== 'manual' || is_siteadmin($user)) {
+            return operations::outcome('skipped');
+        }
+        $DB->set_field('user', 'password', self::NO_PASSWORD, ['id' => $user->id]);
+        $DB->delete_records('user_password_resets', ['userid' => $user->id]);
+        \core\session\manager::kill_user_sessions($user->id);
+        return operations::outcome('sent');
+    }
+
     private static function send_one(\stdClass $user, bool $isinvitation): array {
         $hassignedin = $user->firstaccess || $user->lastaccess || $user->currentlogin;
-        if ($isinvitation && ($hassignedin || $user->auth !== 'manual' || is_siteadmin($user))) {
+        $isinuse = $hassignedin && $user->password !== self::NO_PASSWORD;
+        if ($isinvitation && ($isinuse || $user->auth !== 'manual' || is_siteadmin($user))) {
             return operations::outcome('skipped');
         }
         $preference = $isinvitation ? 'local_esrbridge_invitation' : 'local_esrbridge_username';

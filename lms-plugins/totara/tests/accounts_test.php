@@ -80,6 +80,17 @@ final class accounts_test extends tests\testcase {
         self::assertSame($nurse->password, \core_user::get_user($nurse->id)->password);
     }
 
+    public function test_a_revoked_password_is_replaced_by_the_next_invitation_although_it_was_used(): void {
+        $starter = $this->create_learner('RX1-1', ['lastaccess' => time(), 'password' => 'Sent-2-a-stranger']);
+        $emails = self::redirectEmails();
+
+        self::assertSame(['sent'], $this->mutate('send_login_messages', [['user' => 'RX1-1', 'kind' => 'revocation']]));
+        self::assertFalse(validate_internal_user_password(\core_user::get_user($starter->id), 'Sent-2-a-stranger'));
+        self::assertSame([], $emails->get_messages());
+
+        self::assertSame(['sent'], $this->mutate('send_login_messages', [['user' => 'RX1-1', 'kind' => 'invitation']]));
+    }
+
     private function list_jobs(): array {
         return $this->query('job_list', ['idnumbers' => ['RX1-1']])['items'];
     }

@@ -4,14 +4,16 @@ import json
 import sqlite3
 from typing import Final
 
+from sandbox import passwords
 from sandbox.moodle import mail, params
 from sandbox.moodle.accounts import MAX_LENGTHS, is_email, is_email_taken, save_user
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
 from sandbox.moodle.plugin.links import check_key, retire_merged, store_link
-from sandbox.plugin_messages import send_once
+from sandbox.plugin_messages import revoke, send_once
 from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
 
+_MANUAL_USER = "select lastaccess from user where id = ? and auth = 'manual' and not admin"
 _COLUMNS: Final = ("username", "firstname", "middlename", "lastname", "email", "auth")
 _MAX_AUTH_LENGTH: Final = 20
 
@@ -36,12 +38,14 @@ def set_suspended(context: Context, rows: list[Json], suspended: bool) -> list[J
 
 
 def send_login_messages(context: Context, rows: list[Json]) -> list[Json]:
-    """E-mail a first password or a new user name."""
+    """E-mail a first password or a new user name, or revoke a password."""
     outcomes = []
     for row in rows:
         user = context.find_user(row["user"])
         if isinstance(user, str):
             outcomes.append(refuse(user))
+        elif row["kind"] == "revocation":
+            outcomes.append(_revoke(context.db, user["id"]))
         elif row["kind"] == "invitation":
             outcomes.append(_invite(context.db, user["id"]))
         else:
@@ -144,10 +148,17 @@ def _check_field_value(field: sqlite3.Row, value: str) -> str:
 
 
 def _invite(db: sqlite3.Connection, user_id: int) -> Json:
-    """An invitation replaces the password, so only a manual account that was never used gets one."""
-    query = "select 1 from user where id = ? and auth = 'manual' and not lastaccess and not admin"
-    is_unused = db.execute(query, (user_id,)).fetchone()
-    return _send(db, user_id, mail.NEW_ACCOUNT) if is_unused else build_outcome("skipped")
+    """An invitation replaces the password, so only a manual account that was never used, or has none, gets one."""
+    user = db.execute(_MANUAL_USER, (user_id,)).fetchone()
+    is_due = user and (not user["lastaccess"] or passwords.is_removed(db, user_id))
+    return _send(db, user_id, mail.NEW_ACCOUNT) if is_due else build_outcome("skipped")
+
+
+def _revoke(db: sqlite3.Connection, user_id: int) -> Json:
+    if not db.execute(_MANUAL_USER, (user_id,)).fetchone():
+        return build_outcome("skipped")
+    revoke(db, user_id)
+    return build_outcome("sent")
 
 
 def _send(db: sqlite3.Connection, user_id: int, subject: str) -> Json:

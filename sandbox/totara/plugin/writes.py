@@ -3,7 +3,8 @@
 import sqlite3
 import time
 
-from sandbox.plugin_messages import send_once
+from sandbox import passwords
+from sandbox.plugin_messages import revoke, send_once
 from sandbox.totara import state
 from sandbox.totara.certifications import assignments, upload
 from sandbox.totara.certifications import state as certs
@@ -85,10 +86,14 @@ class UserWriter:
         return build_outcome("withdrawn")
 
     def send_login_message(self, row: Json) -> Json:
-        """Send a first password or the user name."""
+        """Send a first password or the user name, or revoke a password."""
         user, is_invitation = self._user, row["kind"] == "invitation"
-        if is_invitation and (user["lastaccess"] or user["auth"] != "manual"):
+        is_in_use = user["lastaccess"] and not passwords.is_removed(self._db, user["id"])
+        if (row["kind"] != "username" and user["auth"] != "manual") or (is_invitation and is_in_use):
             return build_outcome("skipped")
+        if row["kind"] == "revocation":
+            revoke(self._db, user["id"])
+            return build_outcome("sent")
 
         def send() -> bool:
             if user["suspended"] or not user["email"] or user["email"].endswith(".invalid"):

@@ -82,8 +82,12 @@ class AccountRow:
     """Whether several people have, or have had, the person's e-mail address."""
     has_been_grouped: bool = False
     """Whether the account may have been written from another of the person's records."""
-    borrowed_emails: Sequence[str] = ()
-    """The addresses that it was given from such records, in lower case."""
+    former_emails: Sequence[str] = ()
+    """The addresses that came from such records, or that the person's own record no longer has, in lower case."""
+    linked_email: str = ""
+    """With any of those, the address that a linked account had before the bridge."""
+    is_unused: bool = False
+    """Whether the LMS has just reported that nobody has ever signed in."""
     holder: str = ""
     """The key of the account that the person's records share."""
     merged_records: Sequence[Person] = ()

@@ -22,6 +22,7 @@ from services.outbound.rules.accounts.idnumber_convention import IdnumberTally
 from services.outbound.rules.accounts.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
 from services.outbound.rules.accounts.login_emails import (
     has_edited_address,
+    has_former_address_again,
     has_reclaimed_address,
     keeps_edited_address,
     may_have_lost_password,
@@ -266,6 +267,8 @@ class Reconciler(SiteObserver):
             tally.add(row.person, get_site_idnumber(row))
             if row.is_refreshed:
                 changed[row.person_id] = {name: getattr(row.seen, name) for name in _OBSERVED_VALUES}
+            if observed and has_former_address_again(row, observed):
+                changed[row.person_id] = {**changed.get(row.person_id, {}), "email": observed.email}
             if observed and is_renamed_by_import(self._trust, row, observed):
                 usernames[row.person_id] = observed.username
             is_edited = observed and has_edited_address(self._trust, row, observed, today)

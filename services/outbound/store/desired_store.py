@@ -164,13 +164,13 @@ def _to_member(row: Row[Any], policy: AccountPolicy) -> Member:
 async def _save_person(
     connection: AsyncConnection, row: Row[Any], role: Role, current: Row[Any], policy: AccountPolicy | None
 ) -> None:
-    borrowed = {*(row.borrowed_emails or ()), role.person.email.lower()} - {"", row.own_person.get("email", "").lower()}
+    borrowed = {*(row.former_emails or ()), role.person.email.lower()} - {"", row.own_person.get("email", "").lower()}
     values = {
         "vpd": row.vpd,
         "person_id": row.person_id,
         "person": to_json(role.person),
         "closes_on": policy and suspension_date(role.person, policy),
-        "borrowed_emails": sorted(borrowed),
+        "former_emails": sorted(borrowed),
         "file_no": current.file_no,
         "stream": current.stream,
         # A trust's own records are merged one by one. An agreement merges many at once, so admission applies.
@@ -246,6 +246,17 @@ async def _review_links(connection: AsyncConnection, trust: TrustConfig, now: da
         await match_store.save_matches(connection, vpd, doubtful, now)
 
 
+_NEW_ADDRESS: Final = "lower(COALESCE(excluded.person->>'email', ''))"
+_OWN: Final = "COALESCE(held.own_person, held.person)"
+_LOSES_ADDRESS: Final = f"""{_OWN}->>'email' <> '' AND lower({_OWN}->>'email') <> {_NEW_ADDRESS}
+    AND NOT ({_OWN} ? 'has_home_email' AND excluded.person ? 'email' AND NOT excluded.person ? 'has_home_email')
+    AND (excluded.person ? 'kind' OR 'leaver' NOT IN ({_OWN}->>'state', excluded.person->>'state')
+        AND ({_OWN}->>'state', excluded.person->>'state') <> ('employee', 'applicant'))"""
+"""SQL condition: the source has taken an address back.
+
+A first office address only outranks the home address. ESR removes a leaver's without its having been wrong.
+"""
+
 _ACCOUNTS: Final = text(f"""
 INSERT INTO outbound.accounts AS held (vpd, person_id, revision, file_no, stream, person, closes_on, look_on, dirty,
     jobs_dirty)
@@ -255,6 +266,8 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1
     own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
     stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
     dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', reviewed_until = NULL,
+    former_emails = array_remove(CASE WHEN {_LOSES_ADDRESS}
+        THEN array_append(held.former_emails, lower({_OWN}->>'email')) ELSE held.former_emails END, {_NEW_ADDRESS}),
     released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
     directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
         THEN '' ELSE held.directory_name END,
@@ -311,7 +324,7 @@ SELECT vpd || '-' || person_id FROM outbound.accounts WHERE related <> '{{}}' AN
 
 _LOCK: Final = text(f"""
 SELECT a.vpd, a.person_id, a.person, COALESCE(a.own_person, a.person) AS own_person, a.holder, a.related, a.file_no,
-    a.borrowed_emails, a.stream, a.matched,
+    a.former_emails, a.stream, a.matched,
     a.seen IS NOT NULL OR a.not_before IS NOT NULL OR a.matched IN ('linked', 'handed-over') AS has_account,
     CAST(a.seen->>'suspended' AS boolean) AS is_suspended,
     a.lms_suspends OR a.matched = 'linked' AND a.closed_on IS NULL AS is_locked_by_lms,
@@ -340,7 +353,7 @@ _SAVE_PERSON: Final = text("""
 UPDATE outbound.accounts SET own_person = COALESCE(own_person, person), person = CAST(:person AS jsonb),
     revision = revision + 1, file_no = :file_no, stream = :stream, closes_on = :closes_on, look_on = :closes_on,
     dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', directory_name = '',
-    borrowed_emails = :borrowed_emails,
+    former_emails = :former_emails,
     released = released AND CAST(:closes_on AS date) IS NOT NULL OR :is_released AND NOT EXISTS (
         SELECT FROM outbound.held_changes h
         WHERE (h.vpd, h.kind, h.key, h.fingerprint) = (:vpd, 'suspensions', :person_id, 'merged')),

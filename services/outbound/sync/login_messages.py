@@ -1,6 +1,7 @@
 """Has the LMS tell people how to sign in."""
 
 from collections.abc import Mapping
+from typing import Final
 
 import structlog
 
@@ -14,6 +15,8 @@ from services.outbound.store.accounts.people_store import AccountSelection
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import admit_and_execute
 from shared.lms.linking_port import LoginMessage
+
+_KINDS_IN_ORDER: Final = ("revocation", "invitation", "username")
 
 log = structlog.get_logger(__name__)
 
@@ -55,7 +58,6 @@ class LoginMessageSender(SyncWorker):
         for idnumber, row in rows.items():
             if list_unique_values(current.get(idnumber)) != list_unique_values(row.seen):
                 continue
-            for kind in sorted(set(row.login_messages)):
-                message = LoginMessage(idnumber, kind)  # type: ignore[arg-type]
-                changes.append(Change(row.person_id, "send_login_messages", message, NoLimit.MESSAGE))
+            messages = [LoginMessage(idnumber, kind) for kind in _KINDS_IN_ORDER if kind in row.login_messages]
+            changes += [Change(row.person_id, "send_login_messages", item, NoLimit.MESSAGE) for item in messages]
         return changes

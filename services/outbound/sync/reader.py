@@ -61,6 +61,7 @@ class AccountReader(SyncWorker):
             row = add_edits(trust, replace(decision, row=row), observed)
             if self._keeps_values(decision):
                 row = self._refresh(row, observed, day)
+            row = replace(row, is_unused=observed.last_login == "")
             decisions[row.person_id] = decide_account(trust, row, abilities, day)
         return decisions
 

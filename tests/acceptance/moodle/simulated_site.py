@@ -85,6 +85,9 @@ class SimulatedSite(MoodleSite):
     def emails(self):
         return [SiteEmail(*email) for email in self.moodle.emails()]
 
+    def password_known_to(self, user_id):
+        return next((row[0] or "" for row in self._select("select known_to from password where id = ?", user_id)), "")
+
     def checksum(self):
         rows = {name: [tuple(row) for row in self._select(f"select * from {name}")] for name in CHECKED_TABLES}
         return {name: hashlib.sha256(repr(content).encode()).hexdigest() for name, content in rows.items()}

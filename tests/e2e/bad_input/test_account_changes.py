@@ -81,9 +81,9 @@ async def test_addresses_and_user_names_can_be_rearranged(tmp_path, open_site):
             assert read_addresses() == wanted | {8: "8"}
 
             # The two halves of a swap arrive on different nights. In between, two people share an address.
-            assert await nights.run(with_addresses({1: "8"}), runs) == {"cannot-sign-in": 1}
+            assert await nights.run(with_addresses({1: "8"}), runs) == {"cannot-sign-in": 2}
             assert {user["username"]: user["email"] for user in list_users()}.items() >= {
-                ("p5@trust.example", "p5@trust.example"),
+                ("p5@trust.example", f"{VPD}-1@no-mail.invalid"),
                 ("p8@trust.example", f"{VPD}-8@no-mail.invalid"),
             }
             assert await nights.run(with_addresses({8: "5"}), runs) == {}

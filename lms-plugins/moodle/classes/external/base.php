@@ -58,7 +58,7 @@ abstract class base extends external_api {
         'id' => [PARAM_INT, 'Id of the user or course'],
         'idnumber' => [PARAM_RAW, 'ID number'],
         'key' => [PARAM_RAW, 'The key that the user is linked to, or else their ID number'],
-        'kind' => [PARAM_ALPHA, 'Of a message: invitation or username. Of training: certification or evidence'],
+        'kind' => [PARAM_ALPHA, 'Of a message: invitation, username or revocation. Of training: certification or evidence'],
         'lastlogin' => [PARAM_RAW, 'Day of the last access, or empty'],
         'lastname' => [PARAM_RAW, 'Last name'],
         'managed' => [PARAM_BOOL, 'Whether the bridge manages the training in the accounts'],

@@ -32,7 +32,7 @@ from services.outbound.rules.accounts.account_values import (
     list_owned_by_lms,
 )
 from services.outbound.rules.accounts.idnumbers import apply_idnumber_change, decide_idnumber
-from services.outbound.rules.accounts.login_emails import list_emails
+from services.outbound.rules.accounts.login_emails import add_revocation, list_emails, must_revoke_password
 from services.outbound.rules.accounts.ownership import (
     keeps_idnumber,
     list_lms_owned,
@@ -254,17 +254,17 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
 
 
 def _choose_update(trust: TrustConfig, row: AccountRow, desired: Account, day: date) -> AccountChange | None:
-    if row.person.state == "leaver" and row.person.returns_on:
-        return None  # a leaver's record lacks the address and the post that are about to come back
+    if row.person.state == "leaver" and row.person.returns_on and not row.person.kind:
+        return None  # ESR's record of a leaver lacks the address and the post that are about to come back
     # If another operation could not find the account, an update leads to a search for it.
     if desired == row.seen and row.refused not in NOT_FOUND_CODES and not row.has_failed_update:
         return None
     updates = list_account_updates(row, desired).values()
     depends_on = depend_on_updates(HoldKind.ACCOUNT_UPDATES, updates, row.reviewed_until, day)
     reason = NoLimit.REVIEWED if updates else NoLimit.ADDITION
-    return build_update(
-        row, desired, limit_by(depends_on, otherwise=reason), emails=list_emails(trust, row, desired, day)
-    )
+    emails = list_emails(trust, row, desired, day)
+    step = build_update(row, desired, limit_by(depends_on, otherwise=reason), emails=emails)
+    return add_revocation(trust, row, step, day) if must_revoke_password(row, desired, day) else step
 
 
 def _choose_closing_step(

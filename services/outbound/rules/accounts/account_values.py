@@ -48,9 +48,9 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
     if row.seen is not None:
         current = row.seen
         owned = list_owned_by_lms(trust, row) - _list_provisional_parts(row, current)
-        if "email" not in owned and current.email.lower() in row.borrowed_emails:
-            # It is not kept as the better address, because after an undo it is someone else's.
-            current = replace(current, email="", has_work_email=False)
+        if "email" not in owned and current.email.lower() in row.former_emails:
+            # It is not kept as the better address, because it may be someone else's.
+            current = replace(current, email=row.linked_email, has_work_email=bool(row.linked_email))
         desired = keep_lms_values(desired, current, owned, is_linked=row.is_linked)
         if row.is_linked and current.first_name and not row.person.first_name.strip():
             desired = replace(desired, first_name=current.first_name)
@@ -63,6 +63,8 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
         desired = replace(desired, awaits_idnumber=True)
     if row.seen is not None:
         desired = mark_cleared_account(desired, row.seen)
+    if row.seen is not None and is_stand_in_address(desired.email):
+        desired = replace(desired, revoked_on=row.seen.revoked_on)
     warnings = _drop_unused(warnings, source, desired)
     warnings += _list_login_warnings(
         trust, row, desired, directory_name, is_address_invalid=AccountCode.A104 in warnings
@@ -195,7 +197,9 @@ def keep_working_login(
     current = row.seen
     key = desired.idnumber.lower()
     lacks_directory_name = needs_directory_login(trust, row) and (not directory_name or desired.username == key)
-    if lacks_directory_name or is_name_unusable:
+    if current is not None and _keeps_earlier_login(row, current, desired):
+        desired = replace(desired, username=current.username, auth=current.auth)
+    elif lacks_directory_name or is_name_unusable:
         if current is not None and _has_chosen_name(current):
             desired = replace(desired, username=current.username, auth=current.auth)
         elif lacks_directory_name and not row.is_linked:
@@ -224,6 +228,18 @@ def _has_chosen_name(account: Account) -> bool:
     """Whether the user name is more than one of the bridge's stand-ins."""
     is_generated = account.username in (account.idnumber.lower(), TEMPORARY_NAME_PREFIX + account.idnumber.lower())
     return not is_generated and not is_retired(account)
+
+
+def _keeps_earlier_login(row: AccountRow, current: Account, desired: Account) -> bool:
+    """Whether an applicant or a volunteer keeps the login of an earlier job. The key is for those who have none."""
+    if row.person.state not in ("applicant", "non_staff") or desired.username.lower() != desired.idnumber.lower():
+        return False
+    # After an undone merge, the name is the other record's.
+    has_worked_here = bool(row.holder if row.has_been_grouped else row.person.termination_date or row.person.hire_date)
+    # The directory forgets those who have left.
+    still_works = row.closed_on is None or current.auth == desired.auth
+    is_own_name = _has_chosen_name(current) and current.username.lower() not in row.former_emails
+    return has_worked_here and still_works and is_own_name
 
 
 def _choose_interim_auth(trust: TrustConfig, current: Account | None) -> str:

@@ -1,8 +1,12 @@
-"""Decides which e-mails a person needs to be able to sign in with a password."""
+"""Decides which e-mails a person needs to be able to sign in with a password, and when a password is revoked."""
 
+from dataclasses import replace
 from datetime import date
 
+from msgspec import structs
+
 from services.outbound.model.accounts import AccountRow
+from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
 from services.outbound.rules.accounts.account_values import (
     is_work_address_from_esr,
@@ -13,6 +17,7 @@ from services.outbound.rules.accounts.ownership import is_working_address
 from services.outbound.rules.holds.dependencies import is_reviewed
 from services.outbound.rules.holds.surges import is_starter
 from shared.config import TrustConfig
+from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
 
 
@@ -34,6 +39,37 @@ def list_emails(trust: TrustConfig, row: AccountRow, after: Account, day: date) 
     return tuple(kind for kind, due in is_due.items() if due)
 
 
+def must_revoke_password(row: AccountRow, after: Account, day: date) -> bool:
+    """Whether an update takes away an address that was not the person's alone, and whose reader may have the password.
+
+    Whoever has signed in has chosen their own password, which stays. The exception is a newcomer whose address is
+    removed rather than corrected: the password went only there, so a stranger may have used it.
+    """
+    before = row.seen
+    if before is None or "manual" not in (before.auth, after.auth) or after.auth not in ("", "manual"):
+        return False
+    address = before.email.strip().lower()
+    if address == after.email.strip().lower() or not is_working_address(address):
+        return False
+    if address not in row.former_emails:
+        return row.is_unused and not row.is_linked and uses_shared_address(row, before)
+    is_newcomer = is_starter(row.person, day) and not (row.is_linked or row.has_been_grouped or row.closed_on)
+    is_removed = not row.person.email or (before.has_work_email and row.person.has_home_email)
+    return row.is_unused or (is_newcomer and is_removed)
+
+
+def add_revocation(trust: TrustConfig, row: AccountRow, step: AccountChange, day: date) -> AccountChange:
+    """Return an update that also revokes the password: by a message if the site has a plugin, or else by itself."""
+    written = replace(step.written, revoked_on=day.isoformat() if is_stand_in_address(step.written.email) else "")
+    if trust.lms.stores_links and row.is_unused and "invitation" in step.emails:
+        return step  # the invitation replaces it
+    if trust.lms.stores_links or Capability.IMPORTS in trust.lms.accounts_capabilities:
+        return structs.replace(step, unedited=written, emails=("revocation", *step.emails))
+    awaits_password = not written.revoked_on and is_starter(row.person, day) and "invitation" not in step.emails
+    emails = ("invitation", *step.emails) if awaits_password else step.emails
+    return structs.replace(step, after=replace(step.after, revokes_password=True), unedited=written, emails=emails)
+
+
 def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate, day: date) -> bool:
     """Whether the LMS has given a starter's unused account another address, to which no password has been sent.
 
@@ -48,7 +84,7 @@ def has_edited_address(trust: TrustConfig, row: AccountRow, observed: Candidate,
     is_new = is_working_address(address) and row.seen.email.strip().casefold() not in ("", address)
     is_shared = row.has_shared_address and address == row.person.email.strip().casefold()
     is_unused = observed.auth == "manual" and observed.last_login == "" and not observed.suspended
-    return is_new and is_unused and not is_shared
+    return is_new and is_unused and not is_shared and address not in row.former_emails
 
 
 def may_have_lost_password(trust: TrustConfig, row: AccountRow, observed: Candidate, day: date) -> bool:
@@ -65,12 +101,20 @@ def may_have_lost_password(trust: TrustConfig, row: AccountRow, observed: Candid
     return is_changed and is_unused and (is_stand_in_address(address) or is_replaced_for_starter)
 
 
+def has_former_address_again(row: AccountRow, observed: Candidate) -> bool:
+    """Whether an account has an address that its source took back, as after a restore. So has its password."""
+    if row.seen is None or observed.is_imported or not is_stand_in_address(row.seen.email):
+        return False
+    return observed.email.strip().lower() in row.former_emails
+
+
 def has_reclaimed_address(row: AccountRow, observed: Candidate) -> bool:
     """Whether someone has replaced the account's placeholder with the address that the person shared.
 
-    An import copies ESR's address, whoever owns it, so an account that one manages proves nothing.
+    An import or a directory copies ESR's address, whoever owns it, so an account that one manages proves nothing.
     """
-    if row.seen is None or observed.is_imported or not is_stand_in_address(row.seen.email):
+    is_managed = observed.is_imported or observed.auth not in ("", "manual")
+    if row.seen is None or is_managed or not is_stand_in_address(row.seen.email):
         return False
     return row.has_shared_address and observed.email.strip().casefold() == row.person.email.strip().casefold()
 

@@ -100,7 +100,7 @@ def _describe_update(step: AccountChange, abilities: SiteAbilities) -> Iterator[
             yield Item("value", name, old_value, value)
     if abilities.can_send:
         for kind in step.emails:
-            yield Item("email", kind, after=step.after.email)
+            yield Item("cannot-log-in") if kind == "revocation" else Item("email", kind, after=step.after.email)
 
 
 def describe_hierarchy(change: Change[HierarchyItem]) -> Item:

@@ -63,11 +63,11 @@ def is_recent(day: date | None, today: date) -> bool:
 
 
 def has_started(person: Person, today: date) -> bool:
-    """Whether someone is at work. An offer that is neither taken up nor withdrawn lapses with the days of a starter."""
+    """Whether someone is at work, or is an applicant whose first day has come."""
     if person.state != "applicant":
         return person.state == "employee"
     first_day = _find_expected_start(person, today)
-    return first_day is not None and first_day <= today and is_recent(first_day, today)
+    return first_day is not None and first_day <= today
 
 
 def _find_expected_start(applicant: Person, today: date) -> date | None:
@@ -115,11 +115,13 @@ def _find_sign_in_miss(facts: PersonFacts, site: SiteFacts, first_day: date) -> 
 def _lacks_password(row: AccountRow, account: Candidate) -> bool:
     """Whether the account needs a password that cannot have been sent to its owner."""
     written = row.seen or account  # stands in for the values that a site hides
-    if account.last_login or (account.auth or written.auth) != "manual":
+    is_in_use = (account.last_login or "") > (row.seen.revoked_on if row.seen else "")
+    if is_in_use or (account.auth or written.auth) != "manual":
         return False
     address = (account.email or written.email).strip().lower()
     is_shared = row.has_shared_address and address == row.person.email.strip().lower()
-    return not address or is_shared or is_stand_in_address(address)
+    is_withdrawn = address in {*row.former_emails} - {row.person.email.lower(), row.linked_email.lower()}
+    return not address or is_shared or is_withdrawn or is_stand_in_address(address)
 
 
 def _judge_assignments(facts: PersonFacts, site: SiteFacts, first_day: date | None) -> Verdict:

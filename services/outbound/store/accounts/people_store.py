@@ -145,8 +145,8 @@ SELECT CAST(to_json(r) AS text) FROM (
     SELECT person_id, revision, person, seen, matched, directory_name, closed_on, suspended_by, refused, stream,
         file_no, taken, uncleared, holder, dirty AS is_pending, own_person IS NOT NULL AS has_been_grouped,
         CASE WHEN closes_on IS NOT NULL THEN GREATEST(closes_on, '0001-01-01') END AS closes_on,
-        COALESCE(borrowed_emails, '{{}}') AS borrowed_emails, string_to_array(login_messages, ' ') AS login_messages,
-        {HAS_SHARED_ADDRESS} AS has_shared_address,
+        COALESCE(former_emails, '{{}}') AS former_emails, string_to_array(login_messages, ' ') AS login_messages,
+        {HAS_SHARED_ADDRESS} AS has_shared_address, {_LINKED_EMAIL} AS linked_email,
         COALESCE((SELECT m.holder FROM outbound.accounts m
             WHERE (m.vpd, m.person_id) = (a.vpd, a.person->>'manager_person_id')), '') AS manager_account,
         {AWAITS_ADMISSION} IS TRUE AND EXISTS (SELECT FROM outbound.held_changes h
@@ -216,6 +216,12 @@ async def find_owning_trust(
     return (await connection.execute(_OWNER, {"vpds": sorted(vpds), "lms_ids": sorted(lms_ids)})).first()
 
 
+async def find_by_lms_ids(connection: AsyncConnection, vpd: str, lms_ids: Collection[str]) -> dict[str, str]:
+    """Return, by LMS ID, the people for whom the bridge has written to these accounts."""
+    rows = await connection.execute(_BY_LMS_IDS, {"vpd": vpd, "lms_ids": sorted(set(lms_ids) - {""})})
+    return {row.lms_id: row.person_id for row in rows}
+
+
 async def find_holders(connection: AsyncConnection, vpd: str, people: Collection[str]) -> dict[str, str]:
     """Return the record that holds the account, for those of these people who have several in the trust."""
     rows = await connection.execute(_GROUP_HOLDERS, {"vpd": vpd, "people": sorted(people)})
@@ -245,6 +251,9 @@ _MERGED_RECORDS: Final = """CASE WHEN a.holder = '' THEN '[]' ELSE (
     CROSS JOIN LATERAL (SELECT own_person FROM outbound.accounts
         WHERE (vpd, person_id, holder) = (a.vpd, substr(k.key, length(a.vpd) + 2), a.holder)
             AND own_person IS NOT NULL LIMIT 1) g) END"""
+_LINKED_EMAIL: Final = """COALESCE(CASE WHEN a.former_emails <> '{}' THEN (
+    SELECT c->>'email' FROM outbound.matches m, jsonb_array_elements(m.candidates) c
+    WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id) AND c->>'lms_id' = m.lms_id LIMIT 1) END, '')"""
 _DECODER: Final = msgspec.json.Decoder(AccountRow)
 _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :ready_by) AND {ACCOUNT_BARRIER}"
 _MAY_WRITE: Final = f"{_IS_READY} AND {build_write_condition('accounts', 'a')}"
@@ -344,6 +353,11 @@ SELECT vpd, lms_id FROM outbound.matches
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND lms_id = ANY(CAST(:lms_ids AS text[])) AND lms_id <> ''
 LIMIT 1
 """)
+
+_BY_LMS_IDS: Final = text(
+    "SELECT seen->>'lms_id' AS lms_id, person_id FROM outbound.accounts "
+    "WHERE vpd = :vpd AND seen->>'lms_id' = ANY(CAST(:lms_ids AS text[]))"
+)
 
 _GROUP_HOLDERS: Final = text(
     "SELECT person_id, holder FROM outbound.accounts "

@@ -257,8 +257,8 @@ def test_sentence_keeps_starters_apart_from_other_employees():
     assert sentence == "41 of 43 starters are ready; 3 more not verified; 12 other employees are not ready"
 
 
-@pytest.mark.parametrize(("days_ago", "listed"), [(-15, None), (-1, "upcoming"), (0, "miss"), (29, "miss"), (30, None)])
-def test_applicant_is_a_starter_for_30_days_from_the_projected_start(days_ago, listed):
+@pytest.mark.parametrize(("days_ago", "listed"), [(-15, None), (-1, "upcoming"), (0, "miss"), (29, "miss")])
+def test_applicant_is_a_starter_from_the_projected_start(days_ago, listed):
     person = Person("1", "applicant", hire_date="2010-01-01", projected_hire_date=str(TODAY - days_ago * DAY))
     verdicts = judge_person(PersonFacts(replace(ROW, person=person), build_records(None)), SITE)
     found = ["upcoming" if miss.is_upcoming else "miss" for verdict in verdicts for miss in verdict.misses]

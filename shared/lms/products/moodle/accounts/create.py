@@ -4,9 +4,9 @@ Moodle gives no reason for a rejection, so lookups diagnose it. A call whose res
 not repeated.
 """
 
-import secrets
 from collections.abc import Sequence
 
+from shared.lms.account_limits import make_unknown_password
 from shared.lms.products.moodle.accounts.guard import PendingWrites
 from shared.lms.products.moodle.accounts.rows import core_fields, wire_value
 from shared.lms.products.moodle.accounts.search import MoodleSearch
@@ -88,5 +88,5 @@ def _creation_entry(account: Account) -> UserEntry:
         # Moodle generates a password, e-mails it to the user and forces a change.
         values["createpassword"] = "1"
     elif auth == "nologin":
-        values["password"] = f"{secrets.token_urlsafe(24)}aA1!"
+        values["password"] = make_unknown_password()
     return UserEntry(values, [(field.name, wire_value(field)) for field in account.fields if field.value])

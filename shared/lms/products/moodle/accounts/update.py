@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError
-from shared.lms.account_limits import PROTECTED_USERNAMES
+from shared.lms.account_limits import PROTECTED_USERNAMES, make_unknown_password
 from shared.lms.products.moodle.accounts.guard import PendingWrites
 from shared.lms.products.moodle.accounts.rows import MoodleUser, diff_account, has_time_zone_mismatch
 from shared.lms.products.moodle.accounts.search import MoodleSearch
@@ -84,6 +84,8 @@ class AccountUpdater:
 
     def _build_entry(self, row: MoodleUser, account: Account) -> UserEntry:
         entry = diff_account(row, account)
+        if account.revokes_password:
+            entry = UserEntry({**entry.values, "password": make_unknown_password()}, entry.custom)
         if "middle_names" in account.unknown or self._middle_names.get(account.idnumber) == account.middle_names:
             return entry
         return UserEntry({**entry.values, "middlename": account.middle_names}, entry.custom)

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from shared.lms.account_limits import make_unknown_password
 from shared.lms.products.totara.client import Document
 from shared.lms.products.totara.graphql.dates import DateCorrector
 from shared.lms.products.totara.graphql.index import USER
@@ -54,6 +55,8 @@ def build_update(account: Account, current: Candidate, dates: DateCorrector) -> 
     extra_values: dict[str, Any] = {"custom_fields": _custom_fields(account.known_fields, current.fields, dates)}
     if account.suspended:
         extra_values["suspended"] = True
+    if account.revokes_password:
+        extra_values["password"] = make_unknown_password()
     return build_edit(current, _core_fields(account) | extra_values)
 
 
