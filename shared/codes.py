@@ -177,6 +177,14 @@ class LmsCode(Code):
             "erased, run 'esrbridge people readmit' and replay the record."
         ),
     )
+    L203 = (
+        "L203",
+        "the row starts after the person's access has ended, and its list has no column for the last day",
+        (
+            "If they are coming back, send the row in a list with the column 'end', which may be empty. Otherwise "
+            "send it with their earlier start."
+        ),
+    )
     L301 = (
         "L301",
         "some columns in the file are ignored (warning)",
@@ -241,8 +249,11 @@ class AccountCode(Code):
     )
     A106 = (
         "A106",
-        "the person has a new username or a first e-mail address, and the LMS could not tell them how to sign in",
-        "Tell the person their username. They can set a password on the LMS's sign-in page.",
+        "the person's username or e-mail address has changed, and the LMS could not tell them how to sign in",
+        (
+            "Tell the person their username. They can set a password on the LMS's sign-in page. If the earlier address "
+            "was not theirs, set a new password in the LMS now."
+        ),
     )
     A107 = (
         "A107",

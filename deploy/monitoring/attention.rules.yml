@@ -368,6 +368,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a placement is not linked to the employer's record, so no training crosses ({{ $value }} in total)"
           description: "List the unlinked placements and follow the advice for each one."
           runbook_url: docs/runbook.md#placementsnotlinked
+      - alert: ListConflicts
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="list-conflicts"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a non-staff list has rows for one person that contradict each other ({{ $value }} in total)"
+          description: "Send the person's rows again, with one address, one birth date and one last day for each start."
+          runbook_url: docs/runbook.md#listconflicts
       - alert: PostsStale
         expr: >-
           max by (vpd) (esrbridge_attention{what="posts-stale"}
@@ -401,6 +412,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a restriction was changed in bridge.yaml but has not been applied yet ({{ $value }} in total)"
           description: "Check who it affects, then apply it."
           runbook_url: docs/runbook.md#restrictionnotapplied
+      - alert: RestrictionUnmatched
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="restriction-unmatched"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a value in the restriction matches nobody, so the people whom it may concern keep their present access ({{ $value }} in total)"
+          description: "Correct the value in bridge.yaml and apply the restriction. If the value is right, apply it unchanged."
+          runbook_url: docs/runbook.md#restrictionunmatched
       - alert: SettingsFaulty
         expr: >-
           max by (vpd) (esrbridge_settings_faults) > 0

@@ -1,8 +1,12 @@
 """Operator commands for people: apply a restriction, and decide on duplicate records."""
 
+from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Final, Literal
 
 from services.people import history, restriction_store, store
+from services.people.derivation import restriction
+from services.people.derivation.scope import ASKED
 from services.people.deriver import PersonDeriver
 from services.people.duplicates import pairs
 from services.people.duplicates.rules import find_contradictions
@@ -25,12 +29,15 @@ from shared.contracts.staff.people import (
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.events import MergeRequested
 from shared.events.terms import NO_CAUSE
 from shared.identity import HOW_TO_CONFIRM, describe_contradictions
 
 PairVerdict = Literal["same", "different", "undo"]
 
 _STATES: Final[dict[PairVerdict, pairs.PairState]] = {"same": "same", "different": "different", "undo": "open"}
+
+_LINKED: Final = "one record was linked to the other's account"
 
 PEOPLE_PER_PAGE: Final = 1_000
 """People whose facts are in memory at once during a preview."""
@@ -80,6 +87,12 @@ class PeopleCommands:
             await self._deriver.update_people(uow, rules, both | group_members)
         return PairState(person_id=key[1], other_person_id=key[2], state=_STATES[decision])
 
+    async def merge_linked(self, request: MergeRequested) -> None:
+        """Merge two records because an operator has linked one to the other's account. ``outbound`` compared them."""
+        records = (request.person_id, request.other_person_id)
+        with suppress(DecisionError):  # one of them has been erased since
+            await self.decide_duplicate(request.vpd, *records, "same", request.who, _LINKED, is_confirmed=True)
+
     async def decide_shared_site(
         self, own: PersonKey, other: PersonKey, decision: PairVerdict, who: str, why: str, *, is_confirmed: bool = False
     ) -> PairState:
@@ -123,23 +136,28 @@ class PeopleCommands:
             raise DecisionError("no restriction is applied to this trust")
         configured = self._deriver.configured_settings(vpd)
         is_pending = restriction_store.parse_settings(row.content) != configured
+        unmatched = _list_unmatched(restriction_store.parse_settings(row.content), row.targets)
         return Restriction(
             applied=ActiveRestriction(content=RestrictionSettings(**row.content), at=row.at, who=row.who, why=row.why),
             waiting=RestrictionSettings(**configured.model_dump(mode="json", exclude_defaults=True))
             if is_pending
             else None,
-            effect=await self._preview_effect(vpd, configured, limit) if is_pending else {},
+            effect=await self._preview_effect(vpd, configured, limit) if is_pending or unmatched else {},
+            unmatched=RestrictionSettings.model_validate(unmatched) if unmatched else None,
             history=changes,
         )
 
     async def apply_restriction(self, vpd: str, who: str, why: str) -> RestrictionResult:
-        """Apply the pending restriction and queue everyone. Raises DecisionError if none is pending."""
+        """Apply the pending restriction, or else accept the values that match nobody, and queue everyone.
+
+        Raises DecisionError if there is neither.
+        """
         _require_reason(who, why)
         configured, at = self._deriver.configured_settings(vpd), self._work.clock.now()
         async with self._work.unit() as uow:
             await self._deriver.apply_first(uow, vpd, configured)
             applied = await restriction_store.lock_exclusive(uow.connection, vpd)
-            if applied == configured:
+            if applied == configured and not await restriction_store.accept_unmatched(uow.connection, vpd):
                 raise DecisionError("bridge.yaml has no restriction change to apply")
             await restriction_store.replace_applied(uow.connection, vpd, configured, who, why, at)
             content = configured.model_dump(mode="json", exclude_defaults=True)
@@ -172,6 +190,15 @@ class PeopleCommands:
             if len(states) < PEOPLE_PER_PAGE:
                 return effect
             after = max(person_id for _, person_id in states)
+
+
+def _list_unmatched(settings: PeopleSettings, states: Mapping[str, str]) -> dict[str, dict[str, list[str]]]:
+    """Return the values that are in question, in the form of the settings."""
+    unmatched: dict[str, dict[str, list[str]]] = {}
+    for target in restriction.Restriction(settings).targets:
+        if states.get(target.key) == ASKED:
+            unmatched.setdefault(target.side, {}).setdefault(target.list_name, []).append(target.value)
+    return unmatched
 
 
 def _check_contradictions(locked: LockedRecords, *keys: PersonKey, is_confirmed: bool) -> dict[str, list[str]]:

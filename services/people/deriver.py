@@ -6,6 +6,7 @@ Rows are always locked in the same order: restrictions, org units, the queue, pe
 
 from collections.abc import Iterable, Mapping
 from datetime import date
+from functools import partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -21,7 +22,8 @@ from services.people.derivation.result import (
     referenced_org_units,
     with_cause,
 )
-from services.people.derivation.transitions import event_for_change, with_revision
+from services.people.derivation.scope import keep_standing
+from services.people.derivation.transitions import NON_STAFF, event_for_change, with_revision
 from services.people.domain import derive_person
 from services.people.duplicates import detection
 from services.people.duplicates.rules import Identity
@@ -32,7 +34,7 @@ from services.people.links.store import close_open_pairs
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.posts.joining import join_waiting
 from services.people.restriction_store import DerivationSettings
-from services.people.store import PersonKey, PersonRow
+from services.people.store import PersonKey, PersonRow, StoredPerson
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
@@ -154,15 +156,24 @@ class PersonDeriver:
         )
 
     async def update_people(
-        self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], causes: Mapping[PersonKey, Cause]
+        self,
+        uow: UnitOfWork,
+        rules: Mapping[str, DerivationRules],
+        causes: Mapping[PersonKey, Cause],
+        *,
+        changes_scope: bool = False,
     ) -> None:
-        """Re-derive these people and publish the changes. ``rules`` comes from ``lock_rules``."""
+        """Re-derive these people and publish the changes. ``rules`` comes from ``lock_rules``.
+
+        Only a review ``changes_scope`` in a trust with a restriction.
+        """
         if not causes:
             return
         day = self._work.clock.today()
         locked = await self.lock_people(uow, rules, causes)
         stored = locked.stored
-        derived = await self.derive_people(uow, rules, locked.facts, day)
+        standings = {key: row for key, row in stored.items() if not (changes_scope and key in causes)}
+        derived = await self.derive_people(uow, rules, locked.facts, day, standings)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
         changed_pairs = await add_links(uow, locked, derived, self._work.clock.now())
@@ -205,9 +216,17 @@ class PersonDeriver:
         return await lock_related(uow.connection, self._facts, people, partners, self._work.clock.today())
 
     async def derive_people(
-        self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], facts: Facts, day: date
+        self,
+        uow: UnitOfWork,
+        rules: Mapping[str, DerivationRules],
+        facts: Facts,
+        day: date,
+        standings: Mapping[PersonKey, StoredPerson] | None = None,
     ) -> dict[PersonKey, DerivedPerson]:
-        """Derive people from their facts and org units, without storing or publishing anything."""
+        """Derive people from their facts and org units, without storing or publishing anything.
+
+        The restriction leaves the people in ``standings`` in or out of scope, as they are there.
+        """
         unit_keys = {
             (vpd, *unit_key)
             for (vpd, _), person_facts in facts.items()
@@ -216,10 +235,15 @@ class PersonDeriver:
         by_trust: dict[str, dict[tuple[str, str], OrgUnit]] = {}
         for (vpd, kind, key), org_unit in (await org_units.derive_org_units(uow.connection, unit_keys, day)).items():
             by_trust.setdefault(vpd, {})[kind, key] = org_unit
-        return {
-            (vpd, person_id): derive_person(person_id, person_facts, day, by_trust.get(vpd, {}), rules[vpd])
-            for (vpd, person_id), person_facts in facts.items()
-        }
+        derived = {}
+        for (vpd, person_id), person_facts in facts.items():
+            derive = partial(derive_person, person_id, person_facts, day, by_trust.get(vpd, {}))
+            result = derive(rules[vpd])
+            before = standings.get((vpd, person_id)) if standings else None
+            if before and rules[vpd].restriction.targets and not person_id.startswith(NON_STAFF):
+                result = keep_standing(result, before.person.state, before.scope_change, derive, rules[vpd])
+            derived[vpd, person_id] = result
+        return derived
 
     async def update_org_units(self, uow: UnitOfWork, causes: Mapping[OrgUnitKey, Cause]) -> None:
         """Re-derive these org units, publish the changes and queue the people in them."""
@@ -260,7 +284,8 @@ def _publish_person(
     person = with_revision(derived.person, before.revision + 1 if changed else before.revision)
     if event is not None:
         uow.emit(event(vpd=key[0], cause=derived.cause, person=person), key[1], person.revision)
-    return PersonRow(key, person, derived.cause.file_no, derived.due, identity.digest, derived.needs_details)
+    file_no = derived.cause.file_no
+    return PersonRow(key, person, file_no, derived.due, identity.digest, derived.needs_details, derived.scope_change)
 
 
 def _latest_cause(org_unit: OrgUnit, cause: Cause) -> Cause:

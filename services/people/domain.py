@@ -10,6 +10,7 @@ from datetime import date, timedelta
 
 import msgspec
 
+from services.people.derivation import non_staff
 from services.people.derivation.hierarchy import NO_ORG_UNITS, OrgUnits
 from services.people.derivation.jobs import (
     build_jobs,
@@ -22,11 +23,11 @@ from services.people.derivation.jobs import (
     staff_group_and_role,
 )
 from services.people.derivation.last_assignment import add_leaving_date, apply_end_date
+from services.people.derivation.offers import end_lapsed_offers
 from services.people.derivation.posts import combine_posts, select_posts
 from services.people.derivation.result import (
     DEFAULT_RULES,
     FEED_STREAM,
-    TRUST_STREAM,
     DerivationRules,
     DerivedPerson,
     latest_cause,
@@ -35,7 +36,6 @@ from services.people.derivation.slices import (
     END_OF_TIME,
     LEFT_TYPES,
     AssignmentSlice,
-    NonStaff,
     PersonSlice,
     parse_facts,
 )
@@ -66,14 +66,14 @@ def derive_person(
 
     ``places`` holds the positions and organisations that the facts refer to, as of the same day.
     """
-    non_staff_entries = parse_facts(facts, "non_staff", NonStaff)
-    if non_staff_entries:
-        return _derive_non_staff(person_id, non_staff_entries[0], facts, day, places)
+    if any(fact.entity == non_staff.ENTITY for fact in facts):
+        return non_staff.derive_non_staff(person_id, facts, day, places, rules.short_break_days)
     people = parse_facts(facts, "person", PersonSlice)
     assignments = parse_facts(facts, "assignment", AssignmentSlice)
     if any(record.leaves_with_last_assignment for record in people):
         assignments = [apply_end_date(assignment) for assignment in assignments]
         people = [add_leaving_date(record, assignments) for record in people]
+    people, assignments = end_lapsed_offers(people, assignments)
     current, posts = _current_slice(people, day), select_posts(facts, day)
     person = events.Person(person_id=person_id, state="unknown")
     needs_details = False
@@ -280,30 +280,3 @@ def _next_change_day(people: Sequence[PersonSlice], assignments: Sequence[Assign
     days |= {last_day + timedelta(days=1) for last_day in left if last_day < END_OF_TIME}
     days |= {record.hire_date for record in people if record.hire_date}
     return min((candidate for candidate in days if candidate > day), default=None)
-
-
-def _derive_non_staff(
-    person_id: str, entry: NonStaff, facts: Sequence[Fact], day: date, places: OrgUnits
-) -> DerivedPerson:
-    """Derive someone who is not in ESR. Like staff, they become a leaver after their last day."""
-    days = {entry.start} | ({entry.end + timedelta(days=1)} if entry.end < END_OF_TIME else set())
-    due = min((candidate for candidate in days if candidate > day), default=None)
-    cause = latest_cause(TRUST_STREAM, facts, NO_ORG_UNITS)
-    if day < entry.start:
-        return DerivedPerson(events.Person(person_id=person_id, state="unknown"), cause, due)
-    person = events.Person(
-        person_id=person_id,
-        state="non_staff" if day <= entry.end else "leaver",
-        kind=entry.kind,
-        first_name=entry.first_name,
-        middle_names=entry.middle_names,
-        last_name=entry.last_name,
-        email=entry.email,
-        birth_date=entry.date_of_birth.isoformat() if entry.date_of_birth else "",
-        hire_date=entry.start.isoformat(),
-        termination_date=entry.end.isoformat() if entry.end < END_OF_TIME else "",
-        position_name=entry.position_name,
-        organisation_id=entry.organisation_id,
-        organisation_name=org_unit_details(places, "organisation", entry.organisation_id).name,
-    )
-    return DerivedPerson(person, cause, due)

@@ -10,6 +10,7 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import org_units, store
+from services.people.derivation import non_staff
 from services.people.derivation.result import DerivationRules
 from services.people.derivation.slices import POST_ENTITY, UNMATCHED_ENTITY
 from services.people.deriver import PersonDeriver
@@ -20,6 +21,7 @@ from services.people.org_units import OrgUnitKey
 from services.people.posts import joining
 from services.people.record_parsing import parse_deletion, parse_fact
 from services.people.schema import ORG_UNIT_COLUMNS, SCHEMA
+from services.people.scope_reviewer import HAS_DUE_REVIEW, ScopeReviewer
 from services.people.store import PersonKey
 from shared import records
 from shared.accounting import Fate
@@ -47,7 +49,10 @@ REDERIVE_BATCH_SIZE: Final = 500
 
 
 _HAS_DUE: Final = any_of(
-    has_rows("people.hierarchy", "due <= :today"), has_rows("people.people", "due <= :today"), has_rows("people.again")
+    has_rows("people.hierarchy", "due <= :today"),
+    has_rows("people.people", "due <= :today"),
+    has_rows("people.again"),
+    HAS_DUE_REVIEW,
 )
 HAS_DAILY_WORK: Final = any_of(_HAS_DUE, has_old_counters("people"))
 
@@ -59,6 +64,7 @@ class PeopleHandlers:
         self._work = work
         self._facts = FactStore(SCHEMA)
         self.deriver = PersonDeriver(work, config, self._facts)
+        self._scope = ScopeReviewer(work, self.deriver)
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store a batch of records, then derive the affected people and org units."""
@@ -87,6 +93,12 @@ class PeopleHandlers:
             for message, error in batch.faulty:
                 uow.dead_letter(message, QUEUE, error)
 
+    async def settle_scope(self, vpd: str, file_no: int) -> None:
+        """Make the changes of scope that have waited for one of ESR's files to be complete."""
+        is_restricted = await self._scope.note_file(vpd, file_no)
+        while is_restricted and await self.tick(vpd):
+            pass
+
     def get_tick_condition(self) -> str:
         """Return the SQL condition under which ``tick`` has something to do."""
         if not self.deriver.are_settings_synced:
@@ -94,7 +106,7 @@ class PeopleHandlers:
         return _HAS_DUE
 
     async def tick(self, vpd: str = "") -> int:
-        """Re-derive a batch of due and queued items for one trust or all. Return their number."""
+        """Re-derive a batch of due and queued items for one trust or all, or else review scope. Return their number."""
         await self.deriver.sync_settings()
         day = self._work.clock.today()
         async with self._work.reading() as connection:
@@ -111,7 +123,7 @@ class PeopleHandlers:
                 rules = await self.deriver.lock_rules(uow, [vpd for vpd, _ in (*keys, *waiting)])
                 causes = dict.fromkeys(keys, NO_CAUSE) | await store.claim(uow.connection, waiting)
                 await self.deriver.update_people(uow, rules, causes)
-        return len(items) + len(keys) + len(waiting)
+        return len(items) + len(keys) + len(waiting) or await self._scope.run(vpd)
 
     async def _merge_misread(
         self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], batch: Batch, affected: dict[PersonKey, Cause]
@@ -142,6 +154,8 @@ class PeopleHandlers:
         ``changed_facts`` excludes repeats. ``former`` holds the assignments' previous owners.
         """
         causes = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in changed_facts if fact.owner}
+        # A repeated row may undo what another list has changed since.
+        causes |= {(fact.vpd, fact.owner): NO_CAUSE for _, fact in batch.facts if fact.entity == non_staff.ENTITY}
         newest = _newest_files(batch)
         for key, current_owners in (await self._assignment_owners(uow.connection, changed_facts)).items():
             for owner in current_owners | former.get(key, set()):

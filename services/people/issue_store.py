@@ -7,6 +7,7 @@ from typing import Final
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.derivation.scope import ASKED
 from services.people.erasure.restored import LISTED
 from services.people.restriction_store import parse_settings
 from services.people.schema import IS_IMPLIED, RESTRICTIONS
@@ -18,13 +19,16 @@ from shared.db.conditions import one_of
 async def find_unapplied_restrictions(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime
 ) -> list[Issue]:
-    """Return an issue for each trust whose restriction in the settings is not the one in force."""
+    """Return an issue for each trust whose restriction is not the one in force, or has a value that matches nobody."""
     configured = {trust.vpd: trust.people for trust in trusts}
-    query = select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content).where(one_of(RESTRICTIONS.c.vpd, configured))
-    rows = await connection.execute(query)
-    return [
-        Issue(row.vpd, IssueKind.RESTRICTION, 1) for row in rows if parse_settings(row.content) != configured[row.vpd]
-    ]
+    query = select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content, RESTRICTIONS.c.targets)
+    issues = []
+    for row in await connection.execute(query.where(one_of(RESTRICTIONS.c.vpd, configured))):
+        if parse_settings(row.content) != configured[row.vpd]:
+            issues.append(Issue(row.vpd, IssueKind.RESTRICTION, 1))
+        elif unmatched := list(row.targets.values()).count(ASKED):
+            issues.append(Issue(row.vpd, IssueKind.RESTRICTION_UNMATCHED, unmatched))
+    return issues
 
 
 _OPEN_PAIRS: Final = f"""(
@@ -51,6 +55,25 @@ SELECT vpd, reason AS code, count(*) AS number
 FROM people.unlinked_placements
 WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY vpd, reason
 """
+
+_CONFLICTING_ROWS: Final = """(
+    SELECT vpd, owner FROM (
+        SELECT *, rank() OVER (PARTITION BY vpd, key ORDER BY file_no DESC) AS age FROM people.facts
+        WHERE vpd = ANY({vpds}) AND entity = 'non_staff') f
+    WHERE age = 1 AND NOT EXISTS (SELECT FROM people.deletions d
+        WHERE (d.vpd, d.entity, d.key) = (f.vpd, f.entity, f.key) AND (d.file_no, d.line) > (f.file_no, f.line))
+    GROUP BY vpd, owner HAVING count(DISTINCT lower(data->>'email')) > 1 OR count(DISTINCT data->>'date_of_birth') > 1
+        OR count(DISTINCT concat(data->>'start', data->>'end')) > count(DISTINCT data->>'start')) conflicts"""
+"""The people whose latest list contradicts itself."""
+
+LIST_CONFLICTS: Final = (
+    f"SELECT vpd, count(*) AS number FROM {_CONFLICTING_ROWS.format(vpds='CAST(:vpds AS text[])')} GROUP BY vpd"
+)
+
+LIST_CONFLICT_CAUSES: Final = (
+    "SELECT owner AS subject, ARRAY[owner] AS person_ids "
+    f"FROM {_CONFLICTING_ROWS.format(vpds='ARRAY[CAST(:vpd AS text)]')}"
+)
 
 FULL_FILE_NEEDED: Final = """
 SELECT vpd, 'moved-into-scope' AS code, count(*) AS number

@@ -11,7 +11,9 @@ from sqlalchemy import text
 
 from services.people import org_units, restriction_store
 from services.people.derivation.minimisation import ENTITIES, is_outside, minimise
+from services.people.derivation.restriction import INCLUDE
 from services.people.derivation.result import FEED_STREAM, referenced_org_units
+from services.people.derivation.scope import ASKED
 from services.people.deriver import PersonDeriver
 from services.people.posts.joining import delete_outdated
 from shared import events
@@ -47,6 +49,8 @@ class Minimiser:
             applied = await restriction_store.get_applied(connection, vpd)
             if applied is None or not restriction_store.parse_settings(applied.content).minimise:
                 return
+            if any(key.startswith(INCLUDE) and state == ASKED for key, state in applied.targets.items()):
+                return  # a mistyped value must not cost anyone's details
             params = {"vpd": vpd, "file_no": file_no, "entities": list(ENTITIES), "marker": MINIMISED}
             person_ids = list(await connection.scalars(_CANDIDATES, params))
         for start in range(0, len(person_ids), PEOPLE_PER_TRANSACTION):

@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from services.people.derivation import non_staff
 from services.people.derivation.posts import LISTED_ON
 from services.people.derivation.slices import (
     POST_ENTITY,
@@ -56,7 +57,8 @@ def parse_fact(record: Record) -> Fact:
         # A record without a first name equals one in which it is empty.
         record = replace(record, fields=record.fields | {"first_name": ""})
     owner = _PARSERS.get(record.entity, _parse_unowned)(record)
-    start = find_slice(record.entity, record.fields)
+    is_listed = record.entity == non_staff.ENTITY
+    start = non_staff.make_slice(record.fields) if is_listed else find_slice(record.entity, record.fields)
     data = dict(record.fields)
     data.pop(MISREAD_OWNER, None)
     return Fact(record.message.vpd, record.entity, key, start, owner, record.version, data)

@@ -89,6 +89,11 @@ async def replace_applied(
     await connection.execute(_REPLACE, params)
 
 
+async def accept_unmatched(connection: AsyncConnection, vpd: str) -> bool:
+    """Record that the values in question are right to match nobody. Return whether there were any."""
+    return bool((await connection.execute(_ACCEPT_UNMATCHED, {"vpd": vpd})).rowcount)
+
+
 def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
     """Parse a stored restriction."""
     return PeopleSettings.model_validate(content)
@@ -113,6 +118,14 @@ _INSERT_FIRST: Final = text(
 _SET_NI_NUMBERS: Final = text("UPDATE people.restrictions SET ni_numbers = :ni WHERE vpd = :vpd AND ni_numbers <> :ni")
 
 _REPLACE: Final = text(
-    "UPDATE people.restrictions SET content = CAST(:content AS jsonb), at = :at, who = :who, why = :why "
-    "WHERE vpd = :vpd"
+    "UPDATE people.restrictions SET content = CAST(:content AS jsonb), at = :at, who = :who, why = :why, "
+    "needs_review = true, file_no = GREATEST(file_no, (SELECT max(file_no) FROM people.people "
+    "WHERE vpd = :vpd AND person_id NOT LIKE 'N-%')) WHERE vpd = :vpd"
 )
+"""Complete files are recorded only while a trust has a restriction."""
+
+_ACCEPT_UNMATCHED: Final = text("""
+UPDATE people.restrictions SET targets = (
+    SELECT jsonb_object_agg(key, replace(value, 'asked', 'vacant')) FROM jsonb_each_text(targets))
+WHERE vpd = :vpd AND EXISTS (SELECT FROM jsonb_each_text(targets) WHERE value = 'asked')
+""")

@@ -35,7 +35,10 @@ PEOPLE: Final = Table(
     Column("ended_as", Text, comment="its state before that"),
     Column("needs_details", Boolean, nullable=False, server_default=text("false"), comment="minimised, but in scope"),
     Column("former_numbers", ARRAY(Text), comment="employee numbers that ESR has replaced"),
+    Column("scope_change", Text, nullable=False, server_default="", comment="joins, enters or leaves, once reviewed"),
+    Column("awaits_answer", Boolean, nullable=False, server_default=false(), comment="whether a question holds it"),
     Index("people_by_due", "due"),
+    Index("people_changing_scope", "vpd", postgresql_where=text("scope_change <> ''")),
     Index("people_by_state", "vpd", "state"),
     Index("people_by_employee_number", "vpd", "employee_number", postgresql_where=text("employee_number <> ''")),
 )
@@ -71,6 +74,9 @@ RESTRICTIONS: Final = Table(
     Column("why", Text, nullable=False),
     Column("ni_numbers", Boolean, nullable=False, server_default=false(), comment="whether these are told"),
     Column("partners", JSONB, nullable=False, server_default="{}", comment="the agreements in force"),
+    Column("targets", JSONB, nullable=False, server_default="{}", comment="matched, vacant or asked, for each value"),
+    Column("file_no", BigInteger, nullable=False, server_default="0", comment="ESR's newest complete file"),
+    Column("needs_review", Boolean, nullable=False, server_default=false()),
 )
 
 DUPLICATES: Final = Table(

@@ -30,6 +30,8 @@ class StoredPerson(msgspec.Struct, frozen=True, gc=False):
     file_no: int
     due: date | None
     needs_details: bool = False
+    scope_change: str = ""
+    awaits_answer: bool = False
 
 
 class PersonRow(msgspec.Struct, frozen=True, gc=False):
@@ -41,11 +43,12 @@ class PersonRow(msgspec.Struct, frozen=True, gc=False):
     due: date | None
     identity: str
     needs_details: bool = False
+    scope_change: str = ""
 
     @property
     def as_stored(self) -> StoredPerson:
         """The row as it will be loaded once stored."""
-        return StoredPerson(self.person, self.identity, self.file_no, self.due, self.needs_details)
+        return StoredPerson(self.person, self.identity, self.file_no, self.due, self.needs_details, self.scope_change)
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, StoredPerson]:
@@ -54,8 +57,8 @@ async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
     return {
-        (vpd, person_id): StoredPerson(_PERSON.decode(encoded), identity, file_no, due, needs_details)
-        for vpd, person_id, encoded, identity, file_no, due, needs_details in rows.all()
+        (vpd, person_id): StoredPerson(_PERSON.decode(encoded), *others)
+        for vpd, person_id, encoded, *others in rows.all()
     }
 
 
@@ -76,6 +79,8 @@ async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) ->
             "employee_number": [row.person.employee_number for row in rows],
             "identity": [row.identity for row in rows],
             "needs_details": [row.needs_details for row in rows],
+            "scope_change": [row.scope_change for row in rows],
+            "awaits_answer": [False] * len(rows),
         },
     )
 
@@ -182,7 +187,8 @@ _CREATE: Final = text(
 )
 
 _LOCK: Final = text(
-    "SELECT p.vpd, p.person_id, CAST(p.person AS text), p.identity, p.file_no, p.due, p.needs_details "
+    "SELECT p.vpd, p.person_id, CAST(p.person AS text), p.identity, p.file_no, p.due, p.needs_details, "
+    "p.scope_change, p.awaits_answer "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM people.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) FOR UPDATE) p"
 )
@@ -200,6 +206,8 @@ _SAVE: Final = build_bulk_insert(
         "employee_number",
         "identity",
         "needs_details",
+        "scope_change",
+        "awaits_answer",
     ),
     on_conflict="update",
 )

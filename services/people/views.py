@@ -152,7 +152,8 @@ def _list_own_ids(pair: Row[Any]) -> tuple[str, ...]:
 def _reveal_candidate(person_id: str, state: str, facts: Sequence[Fact]) -> DuplicateCandidate:
     """Return the fields an operator compares, including the first name because twins share the rest."""
     identity = build_identity(facts, END_OF_TIME)
-    described = sorted((fact for fact in facts if fact.entity in ("person", "non_staff")), key=lambda fact: fact.slice)
+    described = sorted((fact for fact in facts if fact.entity == "person"), key=lambda fact: fact.slice)
+    described = described or sorted(facts, key=lambda fact: fact.version.order)
     newest: Mapping[str, Any] = described[-1].data if described else {}
     return DuplicateCandidate(
         person_id=person_id,

@@ -14,7 +14,7 @@ class _Section(BaseModel):
 class AssignmentFilter(_Section):
     """Selects the assignments that match any value of any list.
 
-    Matching ignores case. An organisation does not include those beneath it.
+    Matching ignores case, spacing and the style of quotes. An organisation does not include those beneath it.
     """
 
     payrolls: tuple[FilterValue, ...] = ()
@@ -22,7 +22,7 @@ class AssignmentFilter(_Section):
     positions: tuple[FilterValue, ...] = ()
     """ESR position IDs or names."""
     organisations: tuple[FilterValue, ...] = ()
-    """ESR organisation IDs."""
+    """ESR organisation IDs or names."""
     staff_groups: tuple[FilterValue, ...] = ()
     """Staff groups, such as ``Estates``."""
     assignment_categories: tuple[FilterValue, ...] = ()

@@ -48,6 +48,14 @@ class PersonLinked(Event, frozen=True, kw_only=True):
     decided_by: str
 
 
+class MergeRequested(Event, frozen=True, kw_only=True):
+    """An operator has said that the account of another of the trust's records is this person's too."""
+
+    person_id: str
+    other_person_id: str
+    who: str
+
+
 class LinksChanged(Event, frozen=True, kw_only=True):
     """The LMS has stored or removed links, or created accounts for a go-live, so it is read again."""
 

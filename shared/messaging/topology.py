@@ -109,7 +109,10 @@ QUEUES: Final = (
         + _bind(LMS, "non_staff.*"),
     ),
     Queue("people.bundles", _bind(BUNDLES, "people.bundles")),
-    Queue("people.events", _bind(EVENTS, "ingest.FileCompleted", "competency.MonthStaffRequested")),
+    Queue(
+        "people.events",
+        _bind(EVENTS, "ingest.FileCompleted", "competency.MonthStaffRequested", "outbound.MergeRequested"),
+    ),
     Queue(
         "competency.records",
         _bind(RECORDS, "competence.*", "competency_element.*") + _bind(LMS, "completion.*", "certification.*"),

@@ -94,6 +94,7 @@ def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restricti
         feed.person(MOVER, system_person_type="EX_EMP", actual_termination_date="2026-02-27"),
     )
     records = [build_person(OUTSIDE), leaver, build_post(OUTSIDE, "20"), build_post(MOVER, "20")]
+    records += [build_person(INSIDE), build_post(INSIDE, "10")]
     story.put(tmp_path, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
     configure("10")
     run("once", tmp_path)

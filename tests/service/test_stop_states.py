@@ -157,6 +157,12 @@ EXAMPLES = {
         [("people.unlinked_placements", {"reason": "unknown-number"})]
     ],
     "person: under a changed restriction": [[("people.restrictions", {"content": {"exclude": {"payrolls": ["B"]}}})]],
+    "person: perhaps meant by a restriction's value that matches nobody": [
+        [("people.restrictions", {"content": {}, "targets": {"exclude payrolls b": "asked"}})]
+    ],
+    "person: with contradictory rows in a non-staff list": [
+        [("people.facts", {"entity": "non_staff", "slice": email, "data": {"email": email}}) for email in "ab"]
+    ],
     "person: erasure requested today, or only its second pass is left": [
         erasure(NOW),
         erasure(LAST_WEEK, repeat_at=NOW),

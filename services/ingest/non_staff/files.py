@@ -7,7 +7,10 @@ from pathlib import Path
 from services.ingest.domain import TRUST_STREAM
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
 from shared.common.clock import Clock
+from shared.formats.parsing.tables import open_table
 from shared.lms.files import check_lms_file, non_staff_profile, read_completions
+from shared.lms.files.non_staff import list_absent_fields
+from shared.lms.files.subjects import ABSENT_COLUMNS
 from shared.messaging.topology import LMS
 
 
@@ -42,9 +45,12 @@ class NonStaffFileSource:
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""
         del name
+        profile = non_staff_profile()
+        with path.open("rb") as file:
+            absent = list_absent_fields(profile, open_table(file, profile.headings, profile).columns)
         rows = read_completions(
             path,
-            non_staff_profile(),
+            profile,
             offset=start.offset,
             line=start.line,
             position=start.position,
@@ -52,6 +58,8 @@ class NonStaffFileSource:
         )
         for row in rows:
             action = row.fields.pop("action", "put")
+            if absent and action != "remove":
+                row.fields.setdefault(ABSENT_COLUMNS, absent)
             yield SourceLine(
                 line=row.line,
                 type="non_staff.delete" if action == "remove" else "non_staff.upsert",

@@ -17,6 +17,7 @@ from services.outbound.decisions.merger_table import import_table
 from services.outbound.decisions.stages import PLAN_SUBJECT
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.holds import HoldKind
+from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
 from services.outbound.rules.accounts.idnumbers import describe_new_idnumber
@@ -137,6 +138,9 @@ async def list_open_matches(
 
 
 def _describe_overwrite(trust: TrustConfig, row: AccountRow, account: Candidate) -> str:
+    holder_id = account.idnumber.removeprefix(make_idnumber(trust.vpd, ""))
+    if holder_id not in (account.idnumber, row.person_id):
+        return "Another record has this account. Linking merges the two, unless both are current in ESR or they differ."
     new_idnumber = describe_new_idnumber(trust, row, account)
     return new_idnumber and f"Linking replaces its ID number, {account.lms_idnumber}, with {new_idnumber}."
 

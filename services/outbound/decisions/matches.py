@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.decisions.held_accounts import merge_with_holder
 from services.outbound.matching.matcher import explain_candidates, get_link_settings
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import (
@@ -89,8 +90,10 @@ async def decide_matches(
         people = [decision.person_id for decision in decisions]
         accounts = await people_store.lock_people(uow.connection, vpd, people)
         stored = await match_store.load_matches(uow.connection, vpd, people)
-        owners = await match_store.find_owners(uow.connection, vpd, [decision.lms_id for decision in decisions])
-        unmatched = await match_store.load_unmatched(uow.connection, vpd, [item.lms_id for item in decisions])
+        lms_ids = [decision.lms_id for decision in decisions]
+        owners = await people_store.find_by_lms_ids(uow.connection, vpd, lms_ids)
+        owners |= await match_store.find_owners(uow.connection, vpd, lms_ids)
+        unmatched = await match_store.load_unmatched(uow.connection, vpd, lms_ids)
         replaced = await _list_replaced_idnumbers(uow.connection, trust, decisions, stored) if trust else {}
         for decision in decisions:
             person_id = decision.person_id
@@ -100,6 +103,12 @@ async def decide_matches(
                 account = accounts[person_id]
                 before = stored.get(person_id) or StoredMatch(person_id, account.revision, "new", "", ())
                 if is_bulk and _is_in_effect(before, decision):
+                    continue
+                chosen_id = decision.lms_id if decision.verdict == "link" else ""
+                if merged := await merge_with_holder(uow, vpd, chosen_id, (before, account), owners, (who, why)):
+                    results.append(merged)
+                    decided.add(person_id)
+                    owners[chosen_id] = person_id
                     continue
                 after = _apply_verdict(before, account, decision)
                 if is_bulk and after.state == "returning":
@@ -116,25 +125,38 @@ async def decide_matches(
             if decision.verdict == "link":
                 owners[decision.lms_id] = person_id
             await _save(uow, work, vpd, (before, after), has_account=account.has_account)
-            details: Json = {"lms_id": decision.lms_id or before.lms_id}
-            details |= {"confirmed": sorted(confirmed)} if confirmed else {}
-            details |= {"previous": decision.previous} if decision.previous else {}
+            details: Json = {"confirmed": sorted(confirmed)} if confirmed else {}
             details |= {"replaces_idnumber": replaced[person_id]} if person_id in replaced else {}
-            verdict = "undo" if decision.verdict == "new" and after.state == "returning" else decision.verdict
-            entry = AuditedDecision(person_id, verdict, who, why, details)
-            await decision_store.record_decision(uow.connection, vpd, entry, work.clock.now())
-            if decision.verdict == "link":
-                event = PersonLinked(
-                    vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=account.revision, decided_by="operator"
-                )
-                uow.emit(event, person_id, account.revision, decision.lms_id)
-            state = "linked" if after.state == "chosen" else after.state
-            is_unsuggested = decision.verdict == "link" and before.candidate(decision.lms_id) is None
-            note = _UNSUGGESTED_NOTE if is_unsuggested else ""
-            results.append(MatchResult(person_id=person_id, decision=verdict, state=state, note=note))
+            results.append(await _record(uow, vpd, decision, (before, after), account.revision, (who, why, details)))
         if problems:
             raise DecisionError(_join_problems(problems) if is_bulk else problems[0][1])
     return results
+
+
+async def _record(
+    uow: UnitOfWork,
+    vpd: str,
+    decision: MatchDecision,
+    change: tuple[StoredMatch, StoredMatch],
+    revision: int,
+    audit: tuple[str, str, Json],
+) -> MatchResult:
+    """Audit and publish a decision that has been stored, and return its result."""
+    before, after = change
+    who, why, details = audit
+    person_id = decision.person_id
+    details = {"lms_id": decision.lms_id or before.lms_id} | details
+    details |= {"previous": decision.previous} if decision.previous else {}
+    verdict = "undo" if decision.verdict == "new" and after.state == "returning" else decision.verdict
+    entry = AuditedDecision(person_id, verdict, who, why, details)
+    await decision_store.record_decision(uow.connection, vpd, entry, datetime.fromtimestamp(uow.timestamp, UTC))
+    if decision.verdict == "link":
+        event = PersonLinked(vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by="operator")
+        uow.emit(event, person_id, revision, decision.lms_id)
+    state = "linked" if after.state == "chosen" else after.state
+    is_unsuggested = decision.verdict == "link" and before.candidate(decision.lms_id) is None
+    note = _UNSUGGESTED_NOTE if is_unsuggested else ""
+    return MatchResult(person_id=person_id, decision=verdict, state=state, note=note)
 
 
 async def _list_replaced_idnumbers(
@@ -215,10 +237,8 @@ def _check_subject(
     if not decision.lms_id:
         raise DecisionError("give the LMS ID of the account to link")
     owner = owners.get(decision.lms_id, decision.person_id)
-    if owner != decision.person_id:
-        if owner in decided:
-            raise DecisionError(f"this account is also chosen for person {owner}. Choose it for one of them")
-        raise DecisionError(f"this account is linked to person {owner}. Undo that link first")
+    if owner != decision.person_id and owner in decided:
+        raise DecisionError(f"this account is also chosen for person {owner}. Choose it for one of them")
 
 
 def _find_evidence(

@@ -85,6 +85,7 @@ def build_post(assignment: AssignmentSlice, places: OrgUnits) -> Post:
         staff_group=staff_group_and_role(assignment, places)[0],
         category=assignment.assignment_category,
         number=assignment.assignment_number,
+        organisation_name=org_unit_details(places, "organisation", assignment.organisation_id).name,
     )
 
 

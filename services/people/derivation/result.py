@@ -50,6 +50,8 @@ class DerivedPerson(msgspec.Struct, frozen=True, gc=False):
     """Whether they have moved into scope, but their details were removed and ESR has not sent them again."""
     upcoming: events.Person | None = None
     """The person as an applicant, if ESR shows only a future hire. A returner's record is published like this."""
+    scope_change: str = ""
+    """The change that the restriction would make, and that ``person`` does not show yet; see ``scope``."""
 
 
 def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events.Cause:

@@ -11,7 +11,8 @@ from typing import Final
 
 import msgspec
 
-from services.people.derivation.slices import NonStaff, PersonSlice, parse_facts
+from services.people.derivation.non_staff import list_entries
+from services.people.derivation.slices import PersonSlice, parse_facts
 from shared.events import Person
 from shared.facts import Fact
 from shared.identity import compare_records, list_to_confirm
@@ -39,7 +40,7 @@ class Identity(msgspec.Struct, frozen=True, gc=False):
 def build_identity(facts: Sequence[Fact], day: date) -> Identity:
     """Return the identity from a person's live facts. An earlier slice's name counts as a previous name."""
     people = sorted(parse_facts(facts, "person", PersonSlice), key=lambda record: record.effective_start)
-    non_staff_entries = parse_facts(facts, "non_staff", NonStaff)
+    non_staff_entries = list_entries(facts)
     if not people and not non_staff_entries:
         return Identity()
     if not people:

@@ -41,10 +41,12 @@ FEATURE: Final = Feature(
     task_causes=(
         CauseQuery(IssueKind.DUPLICATES, issue_store.DUPLICATE_CAUSES),
         CauseQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENT_CAUSES),
+        CauseQuery(IssueKind.LIST_CONFLICTS, issue_store.LIST_CONFLICT_CAUSES),
     ),
     issues=(
         IssueQuery(IssueKind.DUPLICATES, issue_store.DUPLICATES),
         IssueQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENTS),
+        IssueQuery(IssueKind.LIST_CONFLICTS, issue_store.LIST_CONFLICTS),
     ),
     add_routes=_add_routes,
     personal_data=(

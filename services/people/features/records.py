@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 _FACTS_DESCRIPTION: Final = (
     "data from ESR and the trust's own lists, with the file and line that last supplied each item"
 )
+_OTHER_STREAMS: Final = ("lms", "trust")
+"""The streams whose files say nothing of ESR's people."""
 
 
 def build_handlers(context: Context) -> PeopleHandlers:
@@ -89,11 +91,16 @@ def _build_event_handler(context: Context) -> Callable[[Sequence[Message]], Awai
     minimise = minimiser.Minimiser(context.work, context.share(build_handlers).deriver).on_events
 
     async def on_events(messages: Sequence[Message]) -> None:
-        await minimise(messages)
         received = [events.decode(message.type, message.body) for message in messages]
+        for event in received:
+            if isinstance(event, events.FileCompleted) and event.cause.stream not in _OTHER_STREAMS:
+                await context.share(build_handlers).settle_scope(event.vpd, event.cause.file_no)
+        await minimise(messages)
         for event in received:
             if isinstance(event, events.MonthStaffRequested):
                 await _publish_month_staff(context, event)
+            elif isinstance(event, events.MergeRequested):
+                await context.share(build_commands).merge_linked(event)
 
     return on_events
 

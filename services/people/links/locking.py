@@ -7,8 +7,9 @@ from datetime import date
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import store
+from services.people.derivation.non_staff import list_entries, select_entry
 from services.people.derivation.partners import Partners
-from services.people.derivation.slices import NonStaff, parse_facts
+from services.people.derivation.slices import NonStaff
 from services.people.derivation.transitions import NON_STAFF
 from services.people.duplicates import pairs
 from services.people.duplicates.pairs import PairKey, PairState
@@ -32,7 +33,7 @@ class LockedRecords:
     to_compare: set[PairKey]
     """The pairs in which an identity has changed."""
     entries: dict[PersonKey, NonStaff]
-    """The entries in the non-staff register."""
+    """The entries in the non-staff register that apply today."""
     partners: Mapping[str, Partners]
     cross_pairs: dict[CrossKey, CrossPair]
 
@@ -77,11 +78,7 @@ async def _lock_and_load(
     states |= await pairs.load_pair_states(connection, keys)
     to_compare = {pair for pair in states if (pair[0], pair[1]) in changed or (pair[0], pair[2]) in changed}
     relevant = {pair: state for pair, state in states.items() if state in ("open", "same") or pair in to_compare}
-    entries = {
-        key: entry
-        for key in stored
-        if key[1].startswith(NON_STAFF)
-        for entry in parse_facts(live[key], "non_staff", NonStaff)
-    }
+    listed = [key for key in stored if key[1].startswith(NON_STAFF) and live[key]]
+    entries = {key: select_entry(list_entries(live[key]), day) for key in listed}
     cross_pairs = await find_cross_pairs(connection, partners, live, identities, entries)
     return LockedRecords(stored, live, identities, relevant, to_compare, entries, partners, cross_pairs)

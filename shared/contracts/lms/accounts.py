@@ -48,8 +48,9 @@ MATCH_REASONS: Final = {
     "not-confirmed": "The account that was chosen has details that contradict the link, and they were not confirmed.",
     "link-refused": "The LMS refused to link the account.",
     "belongs-to-another": (
-        "The account is already linked to someone else. If it is the same person's account in another trust, the "
-        "trusts need a 'shared-site' agreement, and the 2 records are then joined with 'esrbridge people same'."
+        "The account is already another record's. If that is the same person, as a leaver or as non-staff, link it, "
+        "and the 2 records are merged. Join 2 current ESR records with 'esrbridge people same'. For an account in "
+        "another trust, the trusts need a 'shared-site' agreement first."
     ),
     "cannot-hand-over": "The account is the old trust's. To hand it over, install the ESR Bridge plugin in the LMS.",
     "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",

@@ -341,6 +341,8 @@ class Restriction(ResponseModel):
 
     applied: ActiveRestriction
     waiting: RestrictionSettings | None
+    unmatched: RestrictionSettings | None = None
+    """The values of the active restriction that match nobody, and have not been accepted."""
     effect: dict[str, RestrictionEffect]
     history: list[RestrictionChange]
 
@@ -567,6 +569,7 @@ COMMANDS: Final = (
         text=(
             "Applied by {applied.who} on {applied.at}: {applied.why}",
             Details("applied.content", "Active restriction:"),
+            Details("unmatched", "These values match nobody:"),
             Details("waiting", "Waiting in bridge.yaml:"),
             Each(
                 "{key}: {value.people:person/people}[, including {value.person_ids}]",
@@ -581,7 +584,7 @@ COMMANDS: Final = (
         APPLY_RESTRICTION,
         """Apply the pending restriction in bridge.yaml.
 
-        Decides again who is in scope.
+        Decides again who is in scope. If nothing is pending, it accepts the values that match nobody.
         """,
         text=("Applied the restriction. The scope of {people:person/people} is decided again.", Details("applied")),
     ),

@@ -1,7 +1,7 @@
 """Parses and validates the rows of a trust's list of people who are not in ESR."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import date
 from typing import Final
 from unicodedata import normalize
@@ -15,6 +15,7 @@ from shared.formats.parsing.unicode import normalise_typography
 from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
 from shared.lms.files.plausible import has_mistyped_year
 from shared.lms.files.profile import LmsProfile
+from shared.lms.files.subjects import ABSENT_COLUMNS
 from shared.lms.files.times import create_date_parsers
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
@@ -38,6 +39,14 @@ _VPD_DIGITS: Final = 3
 _ASSIGNMENT_SUFFIX: Final = re.compile(r"(?<=[0-9]) ?- ?[0-9]{1,2}$")
 _GROUPED_DIGITS: Final = re.compile(r"([0-9]{1,3}(?:[,. ][0-9]{3})+|[0-9]+)(?:[,.]0{1,2})?")
 _SCIENTIFIC: Final = re.compile(r"([0-9])[.]([0-9]+)E[+]?([0-9]{1,2})", re.IGNORECASE)
+
+
+def list_absent_fields(profile: LmsProfile, given: Collection[str]) -> str:
+    """Return the value of ``ABSENT_COLUMNS`` for a row that has only these headings."""
+    absent = {field.name for field in profile.fields if field.header not in given} - {ABSENT_COLUMNS}
+    if "employer_vpd" in absent:  # any employee numbers are then the trust's own
+        absent.add("employee_number")
+    return " ".join(sorted(absent))
 
 
 class NonStaffRowParser:

@@ -20,7 +20,7 @@ from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings
 from shared.formats.parsing.text import NotTextError
 from shared.lms.files.extension import extend_lms_profile
 from shared.lms.files.patterns import has_month_first, read_formats, read_time_zone
-from shared.lms.files.subjects import HISTORY, PLACEMENT_FIELDS, STATUSES, SUBJECTS, Subject
+from shared.lms.files.subjects import ABSENT_COLUMNS, HISTORY, PLACEMENT_FIELDS, STATUSES, SUBJECTS, Subject
 
 NATIVE_PROFILE_NAME: Final = "esrbridge-completions"
 """The name of the profile for the bridge's own format."""
@@ -109,7 +109,7 @@ class LmsProfile:
                 column.header,
                 column.needed != "nothing",
                 NUMBER_HEADINGS if column.may_be_number else column.aliases,
-                rejects_similar=column.name not in PLACEMENT_FIELDS,
+                rejects_similar=column.name not in (*PLACEMENT_FIELDS, ABSENT_COLUMNS),
                 is_date=column.name in self.subject.times,
             )
             for column in self.fields

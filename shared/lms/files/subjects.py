@@ -87,11 +87,15 @@ SUBJECTS: Final = {
             "position_name",
             "employer_vpd",
             "employee_number",
+            "absent_columns",
         ),
         ("reference",),
         ("date_of_birth", "start", "end"),
     ),
 }
+
+ABSENT_COLUMNS: Final = "absent_columns"
+"""The field of a non-staff row that names, separated by spaces, the fields about which it says nothing."""
 
 PLACEMENT_FIELDS: Final = ("employer_vpd", "employee_number")
 """The register's columns for a placement. Lists that have a column such as "Employer" must still be accepted."""

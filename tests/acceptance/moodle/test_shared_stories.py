@@ -35,6 +35,10 @@ from tests.acceptance.test_established_accounts import (
 from tests.acceptance.test_first_load import (
     test_training_that_the_lms_already_has_is_not_written_again,
 )
+from tests.acceptance.test_lasting_access import (
+    test_driver_without_a_plugin_replaces_the_password_itself,
+    test_removed_address_and_its_password_stop_working,
+)
 from tests.acceptance.test_logins import test_restored_database_repeats_no_login_email
 from tests.acceptance.test_one_person import (
     test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,

@@ -90,6 +90,37 @@ def restriction_is_edited(case, trust):
     assert [trust.lms.account(trust.account(person)).suspended for person in (kept, excluded)] == [False, True]
 
 
+@row(IssueKind.RESTRICTION_UNMATCHED)
+def excluded_payroll_is_renamed(case, trust):
+    excluded = trust.employ()
+    trust.esr.edit_assignment(excluded, payroll_name="Agency Weekly")
+    trust.settings["people"] = {"exclude": {"payrolls": ["Agency Weekly"]}}
+    case.go_live()
+    trust.esr.edit_assignment(excluded, payroll_name="Flexible Workers")
+    trust.run_nights()
+    case.expect("Correct the value in bridge.yaml and apply the restriction.")
+    assert trust.run("people restriction show", "--json")["unmatched"]["exclude"]["payrolls"] == ["Agency Weekly"]
+
+    trust.settings["people"] = {"exclude": {"payrolls": ["Flexible Workers"]}}
+    trust.write_settings()
+    trust.run("people restriction apply", *WHY, "--json")
+    trust.run_nights()
+    assert trust.lms.account(trust.account(excluded)) is None
+
+
+@row(IssueKind.LIST_CONFLICTS)
+def list_has_two_addresses_for_one_student(case, trust):
+    entry = {"reference": "S1", "kind": "student", "first_name": "Elowen", "last_name": "Sample", "start": trust.ago(1)}
+    trust.write_register([entry | {"email": "elowen@uni.example"}, entry | {"email": "stranger@uni.example"}])
+    case.go_live()
+    case.expect("Send the person's rows again, with one address", beside=[IssueKind.CANNOT_SIGN_IN])
+    assert trust.lms.account(trust.account("N-S1")).email.endswith(".invalid")
+
+    trust.write_register([entry | {"email": "elowen@uni.example"}])
+    trust.run_nights()
+    assert trust.lms.account(trust.account("N-S1")).email == "elowen@uni.example"
+
+
 def erase_leaver(case, trust, before=lambda: None):
     (leaver,) = case.go_live()
     trust.esr.edit_person(leaver, last_name="Quillfeather")

@@ -25,6 +25,7 @@ P1,honorary,Paul,Invented,23/03/2026,12,998,123
 def applicant(person_id, day, **columns):
     offer = {"assignment_type": "A", "system_assignment_status": "ACCEPTED", "user_assignment_status": "Offer Accepted"}
     post = {"projected_hire_date": day, "organisation_id": "11", "supervisor_person_id": str(MANAGER)}
+    post |= {} if day else {"effective_start": "2026-01-05"}
     return [
         feed.person(person_id, system_person_type="APL", hire_date="", employee_number="", office_email="", **columns),
         feed.assignment(person_id, **offer, **post),

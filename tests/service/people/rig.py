@@ -68,6 +68,7 @@ class PeopleRig:
     async def process(self, *entries: RawRecord, vpd: str = VPD, file_no: int = 0) -> None:
         """Handle a file and all the work that follows from it."""
         await self.people.on_records(self.messages(*entries, vpd=vpd, file_no=file_no))
+        await self.people.settle_scope(vpd, self.file_no)
         await self.run_until_idle()
 
     async def run_until_idle(self) -> None:
@@ -175,6 +176,7 @@ def assignment(person_id: str = "1", key: str = "", **overrides: str) -> RawReco
 
 def application(person_id: str = "1", **overrides: str) -> RawRecord:
     offered = {"assignment_type": "A", "user_assignment_status": "Offer Accepted", "system_assignment_status": "OFFER"}
+    offered["projected_hire_date"] = "2026-09-01"
     return assignment(person_id, f"7{person_id}", **(offered | overrides))
 
 

@@ -21,7 +21,7 @@ async def current_issues(rig: PeopleRig, people: Mapping[str, Any]) -> set[tuple
 
 async def test_duplicates_and_a_changed_restriction_need_attention(database: str, passwords: Mapping[str, str]) -> None:
     async with people_rigs(database, passwords, {"people": BANK}) as (rig,):
-        await rig.process(person("1", **IDENTITY), assignment("1"))
+        await rig.process(person("1", **IDENTITY), assignment("1"), person("9"), assignment("9", payroll_name="Bank"))
         assert await current_issues(rig, BANK) == set()
         await rig.process(person("2", **IDENTITY), assignment("2"))
         assert await current_issues(rig, BANK) == {(VPD, IssueKind.DUPLICATES, 1)}

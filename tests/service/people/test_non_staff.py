@@ -126,3 +126,57 @@ async def test_esr_person_with_a_non_staff_id_is_rejected(rig: PeopleRig) -> Non
 async def test_due_date_is_correct_in_summer_time(rig: PeopleRig) -> None:
     await rig.process(non_staff_record(end="2026-06-30"))
     assert await rig.rows("people", "due") == [(date(2026, 7, 1),)]
+
+
+NO_END = {"absent_columns": "action end"}
+
+
+async def list_open_days(rig: PeopleRig, *days: str) -> list[str]:
+    found = []
+    for day in days:
+        await rig.advance_to(date.fromisoformat(f"2026-{day}"))
+        found += [day] if (await rig.person("N-V1")).state == "non_staff" else []
+    return found
+
+
+@pytest.mark.parametrize(
+    ("later", "open_days"),
+    [
+        (("06-01", "06-26"), ["03-05", "03-26", "06-10"]),
+        (("03-20", "04-17"), ["03-05", "03-26", "04-01"]),
+        (("03-09", "04-03"), ["03-26", "04-01"]),
+        (("03-02", "03-10"), ["03-05"]),
+    ],
+    ids=["another placement", "a little overlap", "moved", "shortened"],
+)
+async def test_later_list_adds_a_period_or_corrects_one(rig: PeopleRig, later, open_days) -> None:
+    await rig.process(non_staff_record(start=f"2026-{later[0]}", end=f"2026-{later[1]}"), file_no=2)
+    await rig.process(non_staff_record(start="2026-03-02", end="2026-03-27"), file_no=1)
+    assert await list_open_days(rig, "03-05", "03-26", "04-01", "06-10") == open_days
+
+
+async def test_repeated_row_undoes_a_later_change(rig: PeopleRig) -> None:
+    for end in ("2026-02-01", "2026-12-31", "2026-02-01"):
+        await rig.process(non_staff_record(end=end))
+    assert (await rig.person("N-V1")).state == "leaver"
+
+
+async def test_absent_columns_keep_their_values_and_empty_ones_do_not(rig: PeopleRig) -> None:
+    await rig.process(non_staff_record(email="o@mail.example", middle_names="Q", position_name="Guide"))
+    await rig.process(non_staff_record(absent_columns="email position_name"))
+    volunteer = await rig.person("N-V1")
+    assert (volunteer.email, volunteer.middle_names, volunteer.position_name) == ("o@mail.example", "", "Guide")
+
+
+async def test_new_start_needs_the_column_for_its_end(rig: PeopleRig) -> None:
+    await rig.process(non_staff_record(end="2026-02-01"))
+    await rig.process(non_staff_record(start="2026-03-01", **NO_END))
+    assert ([letter.code for letter in rig.dead], (await rig.person("N-V1")).state) == (["L203"], "leaver")
+
+
+async def test_removal_is_lifted_only_by_a_list_that_could_have_repeated_it(rig: PeopleRig) -> None:
+    await rig.process(non_staff_record(), deletion("non_staff", "reference", "V1"))
+    await rig.process(non_staff_record(email="o@mail.example", **NO_END))
+    assert (await rig.person("N-V1")).state == "unknown"
+    await rig.process(non_staff_record(absent_columns="end"))
+    assert ((await rig.person("N-V1")).state, rig.dead) == ("non_staff", [])

@@ -15,6 +15,7 @@ def applicant(person_id: int) -> list[tuple[str, dict[str, str]]]:
         "system_assignment_status": "OFFER",
         "user_assignment_status": "Offered Post Conditional",
         "assignment_number": "",
+        "projected_hire_date": "2026-04-01",
     }
     details = {"applicant_number": "77", "contact_email": f"p{person_id}@mail.example", "last_name": "Sampleton"}
     return [

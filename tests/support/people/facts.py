@@ -32,4 +32,5 @@ def assignment(key: str = "8", start: date = LONG_AGO, end: date | None = None, 
 
 def application(key: str = "7", start: date = LONG_AGO, end: date | None = None, **columns: str) -> Fact:
     offered = {"assignment_type": "A", "user_assignment_status": "Offer Accepted", "system_assignment_status": "OFFER"}
+    offered["projected_hire_date"] = "2026-09-01"
     return assignment(key, start, end, **(offered | columns))

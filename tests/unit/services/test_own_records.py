@@ -75,12 +75,12 @@ def test_the_declared_needs_are_all_that_a_service_needs(routing):
     ],
 )
 def test_an_applicant_s_status_may_be_on_the_person(kind, status, state):
-    assert derive(load_example(), build_person(kind=kind, status=status)).state == state
+    assert derive(load_example(), build_person("20260202", kind, status)).state == state
 
 
 def test_without_any_status_an_applicant_counts_because_esr_sent_them():
     profile = load_text(vary_example().replace("applicant_status X(80) O", "spare X(80) I"))
-    assert derive(profile, build_person(kind="APL")).state == "applicant"
+    assert derive(profile, build_person("20260202", "APL")).state == "applicant"
     assert derive(profile, build_person(kind="OTHER")).state == "out_of_scope"
 
 

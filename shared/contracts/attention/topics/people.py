@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
 
 DUPLICATES: Final = Declaration(
     "duplicates",
@@ -45,6 +45,21 @@ PLACEMENTS: Final = Declaration(
     """,
 )
 
+LIST_CONFLICTS: Final = Declaration(
+    "list-conflicts",
+    meaning="a non-staff list has rows for one person that contradict each other",
+    advice="Send the person's rows again, with one address, one birth date and one last day for each start.",
+    needs_decision=False,
+    category=Category.TASK,
+    alert=Alert("ListConflicts"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    The latest [non-staff list](reference/people.md#people-who-are-not-in-esr) that names a person gives them two
+    addresses, two birth dates, or two last days for one start. Meanwhile neither address nor birth date is used, and
+    the earlier last day holds. `esrbridge people show TARGET PERSON` shows the rows.
+    """,
+)
+
 POSTS_UNMATCHED: Final = Declaration(
     "posts-unmatched",
     meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
@@ -78,6 +93,24 @@ RESTRICTION: Final = Declaration(
     runbook="""
     The choice of people was changed in `bridge.yaml` and awaits review.
     [Check its effect and apply it](reference/people.md#which-people), or revert the edit.
+    """,
+)
+
+RESTRICTION_UNMATCHED: Final = Declaration(
+    "restriction-unmatched",
+    meaning="a value in the restriction matches nobody, so the people whom it may concern keep their present access",
+    advice="Correct the value in bridge.yaml and apply the restriction. If the value is right, apply it unchanged.",
+    command=NextCommand("people restriction show"),
+    needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
+    severity=Severity.URGENT,
+    alert=Alert("RestrictionUnmatched"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    A ward, payroll or other value in the restriction is mistyped, or ESR has renamed, renumbered or emptied it.
+    `esrbridge people restriction show TARGET` lists the values and
+    [the people who wait](reference/people.md#a-value-that-matches-nobody). Starters among them have no account yet.
     """,
 )
 

@@ -33,3 +33,4 @@ columns:
   position_name: {header: position_name, needed: nothing}
   employer_vpd: {header: employer_vpd, needed: nothing, aliases: [Lead employer VPD]}    # these two make a placement
   employee_number: {header: employee_number, needed: nothing}
+  absent_columns: {header: absent_columns, needed: nothing}    # the keys that a request by HTTP left out

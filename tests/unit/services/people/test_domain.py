@@ -67,7 +67,7 @@ def assignment(
 
 
 def application(status: str = "Offered Post Conditional", start: date = LONG_AGO, *, end: date | None = None) -> Fact:
-    return assignment("A", status, start, system="OFFER", end=end, number="8200001")
+    return assignment("A", status, start, system="OFFER", end=end, number="8200001", projected_hire_date="2026-09-01")
 
 
 def derive_on(day: date, *facts: Fact) -> DerivedPerson:
@@ -166,7 +166,7 @@ def test_before_the_offer_or_after_withdrawing_someone_is_out_of_scope(status: s
 
 @pytest.mark.parametrize(("system", "expected"), [("OFFER", "applicant"), ("ACTIVE_APL", "out_of_scope")])
 def test_without_a_user_status_the_system_status_shows_the_offer(system: str, expected: str) -> None:
-    assert state(person("APL"), assignment("A", "", system=system)) == expected
+    assert state(person("APL"), assignment("A", "", TODAY, system=system)) == expected
 
 
 def test_a_current_state_that_is_dated_ahead_closes_no_account_early() -> None:
@@ -456,7 +456,7 @@ def test_nothing_changes_before_the_due_date(facts: Sequence[Fact]) -> None:
             assert day == derived.due
             assert now.due is None or now.due > day
             derived = now
-    assert derived.due is None
+    assert derived.due is None or derived.due > last + timedelta(days=300)  # an offer's lapse
 
 
 @given(slices(), days)
@@ -491,7 +491,11 @@ LAST_DAY, DAY_AFTER = date(2026, 3, 9), date(2026, 3, 10)
             "2026-03-09",
             ("", ""),
         ),
-        ([person(end=LAST_DAY), person("EX_EMP_APL", DAY_AFTER, left=LAST_DAY), application()], "", None),
+        (
+            [person(end=LAST_DAY), person("EX_EMP_APL", DAY_AFTER, left=LAST_DAY), application()],
+            "",
+            ("2026-10-01", str(LAST_DAY)),
+        ),
     ],
     ids=["current", "both", "later", "later and employed", "undated", "no leaving", "rehired", "has an offer"],
 )

@@ -49,6 +49,7 @@ def test_a_row_puts_someone_on_the_list_with_dates_in_our_form(tmp_path: Path) -
     assert row.fields == {
         "reference": "V1", "kind": "volunteer", "first_name": "Orla", "last_name": "Specimen",
         "start": "2026-02-01", "end": "2026-12-31", "date_of_birth": "1990-01-15",
+        "absent_columns": "email employee_number employer_vpd middle_names organisation_id position_name",
     }  # fmt: skip
 
 
