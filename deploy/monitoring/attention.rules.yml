@@ -894,7 +894,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a change was rejected, but the system that it came from has not been corrected ({{ $value }} in total; {{ $labels.code }})"
-          description: "{{ if eq $labels.code \"esr-completions\" }}Correct or remove the completion in the LMS. If it is meant to stay there, as a waiver may be, set this task aside.{{ else if eq $labels.code \"lms-completions\" }}Correct or delete the record in ESR, or ask the learning team to correct the mapping.{{ else if eq $labels.code \"suspensions\" }}If they are staying, have the termination reversed in ESR. If they have left, approve the suspension.{{ else }}Correct it in the LMS or ESR. If it was right after all, approve it.{{ end }}"
+          description: "{{ if eq $labels.code \"esr-completions\" }}Correct or remove the completion in the LMS. If it is meant to stay, set this task aside.{{ else if eq $labels.code \"lms-completions\" }}Correct or delete the record in ESR, or ask the learning team to correct the mapping.{{ else if eq $labels.code \"suspensions\" }}If they are staying, have the termination reversed in ESR. If they have left, approve the suspension.{{ else }}Correct it in the LMS or ESR. If it was right after all, approve it.{{ end }}"
           runbook_url: docs/runbook.md#rejectionuncorrected
       - alert: ErasureUnfinished
         expr: >-

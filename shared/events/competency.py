@@ -30,6 +30,8 @@ class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
     """While ESR does not show this completion, the day of the newest record that it has of the same training."""
     esr_expires_on: str = ""
     hold: Hold = ""
+    is_rejected_waiver: bool = False
+    """Whether it rests on prior learning that an operator has rejected, so that it must leave the LMS."""
 
 
 class UncountedWork(msgspec.Struct, frozen=True, order=True, gc=False):

@@ -191,11 +191,12 @@ class HierarchyItem:
     parent: str = ""
 
 
-WithdrawalReason = Literal["", "ended", "removed", "corrected", "uncounted", "undone"]
+WithdrawalReason = Literal["", "ended", "removed", "corrected", "uncounted", "undone", "rejected"]
 """Why a copy is withdrawn, for the LMS to tell the learner. It is empty for a write, and for a repair.
 
 ESR has ``ended`` the training early, ``removed`` it or ``corrected`` its day. It is ``uncounted`` if ESR still has it
-but it no longer leads to this copy, and ``undone`` by a rollback or the correction of a link.
+but it no longer leads to this copy, and ``undone`` by a rollback or the correction of a link. Prior learning
+that an operator has ``rejected`` is no copy, and the LMS also archives what it rests on.
 """
 
 

@@ -44,7 +44,32 @@ def test_rpl_waits_for_a_decision_or_a_correction_and_an_upload_does_not(trust):
         set(people) - {old_exempt, exempt},
         set(),
     )
-    assert trust.lms.certified_on(account(exempt), "RESUS") == trust.ago(20)
+
+
+def test_rejected_rpl_stops_certifying_in_the_lms_until_it_is_approved_after_all(trust):
+    people = complete_by(trust, "rpl", "activity-rpl", "rpl", "rpl", "rpl")
+    exempt, partly_exempt, trained_before, experienced, undecided = people
+    waived_on, trained_on = trust.ago(20), trust.ago(100)
+    trust.run_nights()
+    trust.esr.add(trained_before, RESUSCITATION, trained_on)
+    decide(trust, "reject", "--only", ",".join(people[:-1]))
+
+    def run_nights_with_cron():
+        for _ in range(2):
+            trust.run_nights()
+            trust.lms.run_whole_cron()
+        return [trust.lms.certified_on(account(person), "RESUS") for person in people]
+
+    assert run_nights_with_cron() == [None, None, trained_on, None, waived_on]
+    assert (list_trained(trust, people), trust.people_needing_attention()) == ({trained_before}, set())
+    assert "rejection-uncorrected" not in str(trust.report)
+
+    decide(trust, "approve", "--only", experienced)
+    for person in (exempt, partly_exempt):
+        trust.lms.study(account(person), "RESUS", trust.ago(1), "activity")
+
+    assert run_nights_with_cron() == [trust.ago(1), trust.ago(1), trained_on, waived_on, waived_on]
+    assert list_trained(trust, people) == set(people) - {undecided}
 
 
 def test_rpl_that_was_kept_back_is_sent_when_the_trust_chooses_that(trust):

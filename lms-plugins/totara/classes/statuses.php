@@ -136,7 +136,9 @@ final class statuses {
             ];
         }
         foreach ($days as $day) {
-            if ($day->state !== days::PRESENT) {
+            // The bridge must remember rejected prior learning, because an operator may yet approve it.
+            $isrejected = $day->state === days::WITHDRAWN && $day->basis === basis::PRIOR_LEARNING;
+            if ($day->state !== days::PRESENT && !$isrejected) {
                 yield self::describe_removal($day);
             }
         }

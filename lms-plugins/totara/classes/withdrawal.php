@@ -35,6 +35,9 @@ final class withdrawal {
         if ($iswritten) {
             reasons::save_for_completion($row);
         }
+        if ($iswritten && $row->reason === waivers::REASON) {
+            waivers::archive($row);
+        }
         $days = comparison::run([$key['userid']], [(object) ($key + ['day' => $row->day])]);
         $transaction->allow_commit();
         assignments::remove_if_unused($row, $days[$key['userid']][$key['certifid']]);

@@ -25,6 +25,12 @@ BASES: Final = {
 EditReader = Callable[[Json], Mapping[str, Sequence[str]]]
 
 
+def is_prior_learning(db: sqlite3.Connection, key: Json, completed_at: int) -> bool:
+    """Whether a user's course in a certification was completed by RPL at this time."""
+    events = state.find(db, "cert_event", name=COURSE_EVENT, time=completed_at, **key)
+    return any(BASES[event["text"]] == _PRIOR_LEARNING for event in events[-1:])
+
+
 def update_bases(db: sqlite3.Connection, calendar: SiteCalendar, userid: int, read_edits: EditReader) -> None:
     """Store the basis of each of a user's feed rows. A row whose basis changes gets a new, higher id."""
     courses: dict[tuple[int, str], str] = {}

@@ -11,7 +11,7 @@ from sandbox.plugin_feed import NO_DATES, create_token, update_feed
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.plugin.bases import update_bases
+from sandbox.totara.plugin.bases import is_prior_learning, update_bases
 from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN, calculate_expiry
 from shared.common.json_types import Json
 
@@ -61,7 +61,7 @@ class Comparison:
             self._save_days(key, stored[certifid], days)
             if exists and user["key"] and idnumbers[certifid]:
                 names = key | {"user": user["key"], "certification": idnumbers[certifid]}
-                statuses += [names | status for status in self._list_statuses(records[certifid], days)]
+                statuses += [names | status for status in self._list_statuses(key, records[certifid], days)]
         reported = state.find(self.db, "plugin_status", **scope)
         if user["deleted"]:
             self.db.execute("delete from plugin_link where userid = ?", (user["id"],))
@@ -158,7 +158,7 @@ class Comparison:
             elif row != stored[day]:
                 state.update(self.db, "plugin_day", row["id"], row)
 
-    def _list_statuses(self, records: list[sqlite3.Row], days: Days) -> Iterator[Json]:
+    def _list_statuses(self, key: Json, records: list[sqlite3.Row], days: Days) -> Iterator[Json]:
         for row in sorted(records, key=lambda row: (not row["is_current"], row["completed"], row["expires"])):
             day = days.get(self.calendar.to_day(row["completed"]), NO_DATES)
             values = {"completed": row["completed"], "expires": calculate_expiry(row), "noticed": 0}
@@ -168,7 +168,8 @@ class Comparison:
             elif row["completed"]:
                 yield values | {"status": "history", "opens": 0}
         for day in days.values():
-            if day["state"] != PRESENT:
+            is_rejected = day["state"] == WITHDRAWN and is_prior_learning(self.db, key, day["completed"])
+            if day["state"] != PRESENT and not is_rejected:
                 values = {name: day[name] for name in ("completed", "origin", "replaces", "noticed")}
                 yield NO_DATES | values | {"status": "removed"}
 

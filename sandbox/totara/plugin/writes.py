@@ -19,6 +19,10 @@ from shared.common.json_types import Json
 
 UserCertification = tuple[int, int]
 
+_ARCHIVE_WAIVERS = (
+    "update course_work set is_archived = 1 where (userid, certifid) = (?, ?) and time <= ? and route like '%rpl'"
+)
+
 
 def shorten_name(competence: str) -> str:
     """Drop the framework from a name such as ``NHS|CSTF|Fire Safety - 1 Year|`` or ``999|LOCAL|Hoists|Level 2``."""
@@ -81,6 +85,8 @@ class UserWriter:
         self._comparison.compare_user(self._user)
         (written,) = state.find(self._db, "plugin_day", userid=key[0], certifid=key[1], day=day)
         self._delete_day(key, written)
+        if row.get("reason") == "rejected":
+            self._db.execute(_ARCHIVE_WAIVERS, (*key, written["completed"]))
         self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
         self._remove_assignment(key)
         return build_outcome("withdrawn")

@@ -141,6 +141,7 @@ class DifferenceCode(StrEnum):
     )
     COMPLETION_RESTORED = ("completion-restored", "repair", "a restore brought back a completion that was removed")
     COMPLETION_BACK = ("completion-back", "repair-later", "a completion that was removed is in the LMS again")
+    WAIVER_REJECTED = ("waiver-rejected", "repair", "the LMS certifies someone by prior learning that was rejected")
     COMPLETION_REMOVED = (
         "completion-removed",
         "ask-later",
@@ -193,6 +194,8 @@ class Drift:
         """The comparison that finds it. The first time that one runs in a trust, its repairs wait for approval."""
         if self.code is DifferenceCode.EXPIRY_CHANGED:
             return "expiry"
+        if self.code is DifferenceCode.WAIVER_REJECTED:
+            return "waivers"
         if self.kind == "account":
             return "account details" if {"middle_names", "auth"} & {value.name for value in self.values} else "accounts"
         return "jobs" if self.kind == "job" else "training"

@@ -51,7 +51,10 @@ class HoldKind(StrEnum):
             "The completions go to ESR with the next file. To decide once about a course's unexplained dates or prior "
             "learning, add it to 'basis.courses' in the mappings (docs/reference/prior-learning.md)."
         ),
-        ("They are not sent, and do not count for compliance. The LMS shows them until they are removed there."),
+        (
+            "They are not sent, and do not count for compliance. Prior learning is taken out of the LMS overnight. "
+            "The LMS shows the others until they are removed there."
+        ),
     )
     LMS_COMPLETIONS = (
         "lms-completions",

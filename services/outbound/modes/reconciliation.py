@@ -210,7 +210,7 @@ class Reconciler(SiteObserver):
         if not result.accounts_reason:
             checks |= {"accounts", "account details"}
         if not result.training_reason:
-            checks |= {"training", "expiry"}
+            checks |= {"training", "expiry", "waivers"}
         if self._reads_jobs:
             checks.add("jobs")
         return checks

@@ -144,16 +144,16 @@ def rejected_expiry(case, trust):
 
 
 @row(IssueKind.REJECTION_UNCORRECTED)
-def rejected_waiver(case, trust):
+def rejected_unexplained_completion(case, trust):
     retrained, excused = people = case.go_live(2)
     assign_everyone(trust)
     for person in people:
-        trust.lms.complete_course(trust.account(person), "RESUS", trust.ago(20), "rpl")
+        trust.lms.complete_course(trust.account(person), "RESUS", trust.ago(20), "no-course")
     trust.run_nights()
     decide(trust, "reject", "esr-completions")
     trust.lms.complete(trust.account(retrained), "RESUS", trust.ago(0))
     trust.run_nights()
-    (task,) = case.expect("If it is meant to stay there, as a waiver may be, set this task aside.")
+    (task,) = case.expect("If it is meant to stay, set this task aside.")
     assert task["person_id"] == excused
 
     trust.run("tasks set-aside", task["key"], *WHY, "--json")

@@ -10,8 +10,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from services.competency.training.translation.achievements import Achievement
+from services.competency.training.translation.achievements import Achievement, PersonContext
 from services.competency.training.translation.decision import Decision, PreviousDecisions
+from services.competency.training.translation.lms_records import LmsRecord
 from shared.events import CopyStatus
 
 UNSENT: Final = "unsent"
@@ -65,6 +66,15 @@ def is_rejected(achieved: Achievement, certification: str) -> bool:
         item.certification == certification and item.provenance.hold == "rejected" and _find_status(item, day)
         for item in achieved.previous.values()
     )
+
+
+def is_rejected_waiver(record: LmsRecord, achievements: Sequence[Achievement], context: PersonContext) -> bool:
+    """Whether a completion is being taken out of the LMS, so that it stands in the way of no other training."""
+    earlier = context.lineage.by_identity.get(context.identities[record.completion.key], {}).values()
+    day = record.day.isoformat()
+    waivers = [item for item in earlier if item.provenance.is_rejected_waiver and item.provenance.day == day]
+    in_esr = {item.definition.competence_id for item in achievements if item.day == record.day} if waivers else ()
+    return any(item.competence_id not in in_esr for item in waivers)
 
 
 def _find_status(previous: Decision | None, day: str) -> CopyStatus | None:

@@ -23,7 +23,12 @@ from services.competency.training.translation.certification_status import (
 )
 from services.competency.training.translation.combined import require_all_subjects
 from services.competency.training.translation.copies import mark_left_over
-from services.competency.training.translation.copy_statuses import hold_achievement, hold_completion, is_rejected
+from services.competency.training.translation.copy_statuses import (
+    hold_achievement,
+    hold_completion,
+    is_rejected,
+    is_rejected_waiver,
+)
 from services.competency.training.translation.corrections import apply_corrections, decide_removals
 from services.competency.training.translation.decision import (
     IGNORED_OUTCOMES,
@@ -221,7 +226,8 @@ def _describe_certifications(
         return CertificationContext({}, newest, newest_valid)
     current_copies = _find_current_copies(achievements, lms.live, context)
     removed_own = [item for item in (*lms.removed, *lms.withdrawals) if not context.lineage.is_removed_copy(item)]
-    statuses = certification_statuses(context.own_completions, current_copies, removed_own, lms.rows)
+    own = [record for record in context.own_completions if not is_rejected_waiver(record, achievements, context)]
+    statuses = certification_statuses(own, current_copies, removed_own, lms.rows)
     return CertificationContext(statuses, newest, newest_valid)
 
 

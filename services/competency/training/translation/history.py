@@ -68,7 +68,8 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
             is_restorable = provenance.is_mapped and not provenance.is_uncounted
             is_parked = decision.verdict == "parked_competence"
             completion = LmsCompletion(name, provenance.day, provenance.lms_expiry, is_restorable, is_parked)
-            completion = replace(completion, hold=provenance.hold if provenance.is_uncounted else "")
+            hold = provenance.hold if provenance.is_uncounted else ""
+            completion = replace(completion, hold=hold, is_rejected_waiver=provenance.is_rejected_waiver)
             in_esr = _find_record_in_esr(decision, decisions)
             if in_esr:
                 completion = replace(completion, esr_achieved_on=in_esr.achieved_on, esr_expires_on=in_esr.valid_until)

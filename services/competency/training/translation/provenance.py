@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from services.competency.training.translation.acceptance import AcceptanceBasis
+from shared.common.basis import Basis
 from shared.events import CopyStatus, TrainingCopy, UncountedWork
 from shared.events.outbound import Hold
 
@@ -93,6 +94,12 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     def hold(self) -> Hold:
         """Whether its copy is held or rejected."""
         return self.copy_status.hold if self.copy_status else ""
+
+    @property
+    def is_rejected_waiver(self) -> bool:
+        """Whether it rests on prior learning that an operator has rejected. A trust that keeps that back wants it."""
+        is_rejected = self.is_uncounted and self.hold == "rejected" and not self.is_kept_back
+        return is_rejected and self.completion_basis == Basis.PRIOR_LEARNING
 
 
 NO_PROVENANCE: Final = Provenance()

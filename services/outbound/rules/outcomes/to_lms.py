@@ -50,6 +50,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     for conflict in records.conflicts:
         if conflict.code in _VALIDITY_CONFLICTS and conflict.certification not in repaired:
             faults.append(_Fault(MissReason.WRONG_VALIDITY, conflict.certification, conflict.achieved_on))
+    waived = {own.certification for own in records.completions if own.is_rejected_waiver}  # a repair takes those out
     misses: dict[str, Miss] = {}
     for fault in faults:
         is_unneeded = fault.reason is MissReason.NOT_IN_LMS and fault.certification in records.coverage.parallel
@@ -57,7 +58,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
             continue
         due = date.fromisoformat(fault.completed_on or site.iso_day)
         miss = Miss(facts.row.person_id, Outcome.ESR_TRAINING_COUNTS, fault.reason, due, site.now, fault.certification)
-        if fault in rejected:
+        if fault in rejected and fault.certification not in waived:
             miss = replace(miss, cause=IssueKind.REJECTION_UNCORRECTED, is_ordinary=True)
         misses.setdefault(fault.certification, miss)
     misses = _find_repeats(facts, site) | misses

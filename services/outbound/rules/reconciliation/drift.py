@@ -108,6 +108,7 @@ def _compare_training(
         changes = [change for change in changes if change.code not in PURGE_CODES]
     else:
         changes += training.find_forgotten_copies(day)
+        changes += training.find_rejected_waivers(day)
     is_suspended = last.suspended or (observed.account is not None and observed.account.suspended)
     return [replace(change, is_suspended=is_suspended) for change in changes if training.is_comparable(change)]
 

@@ -22,13 +22,14 @@ from services.outbound.rules.accounts.reversal import merge_observed
 from services.outbound.rules.to_lms.training import build_withdrawal
 from services.outbound.rules.unknown_values import forget_unknown_values
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange
-from shared.lms.writer_port import Account, Candidate, Certification, Evidence
+from shared.lms.writer_port import Account, Candidate, Certification, Evidence, WithdrawalReason
 
 WITHDRAWAL_CODES: Final = (
     DifferenceCode.COPY_RETIRED,
     DifferenceCode.COPY_LEFT_OVER,
     DifferenceCode.COMPLETION_RESTORED,
     DifferenceCode.COMPLETION_BACK,
+    DifferenceCode.WAIVER_REJECTED,
 )
 WRITE_BACK_CODES: Final = (
     DifferenceCode.COMPLETION_MISSING,
@@ -63,7 +64,8 @@ def decide_repair(
     if code in WITHDRAWAL_CODES or (code in COPY_CODES and drift.lms_completed_on and drift.kind != "evidence"):
         vpd = written.idnumber.partition("-")[0]
         copy = make_copy(drift.kind, drift.reference, drift.lms_completed_on or drift.completed_on)
-        return _make_repair(drift, build_withdrawal(vpd, person_id, drift.reference, copy, limit))
+        reason: WithdrawalReason = "rejected" if code is DifferenceCode.WAIVER_REJECTED else ""
+        return _make_repair(drift, build_withdrawal(vpd, person_id, drift.reference, copy, limit, reason=reason))
     if code in WRITE_BACK_CODES:
         completion = Certification(written.idnumber, drift.reference, drift.completed_on, drift.expires_on)
         return _make_repair(drift, Change(person_id, "record_completion", completion, limit))

@@ -79,6 +79,14 @@ class TrainingComparison:
                 is_restored = own.certification in lost and not record.replaces
                 yield Drift(self._person_id, Code.COMPLETION_RESTORED if is_restored else Code.COMPLETION_BACK, *key)
 
+    def find_rejected_waivers(self, day: date) -> Iterator[Drift]:
+        """Yield the rejected prior learning that certifies someone on ``day``."""
+        today = day.isoformat()
+        for own in self._records.completions:
+            key: TrainingKey = ("certification", own.certification, own.completed_on)
+            if own.is_rejected_waiver and key in self._present and today <= (own.expires_on or today):
+                yield Drift(self._person_id, Code.WAIVER_REJECTED, *key)
+
     @cached_property
     def _needed(self) -> set[TrainingKey]:
         """The records that must not be withdrawn, because a live achievement or completion has the same key."""

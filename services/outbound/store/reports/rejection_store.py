@@ -25,10 +25,14 @@ FROM outbound.copy_statuses h JOIN outbound.completions c USING (vpd, person_id,
 WHERE h.vpd = ANY(CAST(:vpds AS text[])) AND h.source = 'lms' AND h.status->>'hold' = 'rejected'
     AND h.status->>'achieved_on' = c.content->>'achieved_on' AND NOT c.withdrawn AND {_IS_STAFF} AND (
     SELECT own->>'completed_on' = c.content->>'achieved_on' AND {_select_last_day("own")} >= {_TODAY}
+        AND own->>'is_rejected_waiver' IS DISTINCT FROM 'true'
     FROM outbound.training_history t, jsonb_array_elements(t.completions) own
     WHERE (t.vpd, t.person_id) = (h.vpd, h.person_id) AND own->>'certification' = c.content->>'certification'
     ORDER BY {_select_last_day("own")} DESC, own->>'completed_on' DESC LIMIT 1)"""
-"""Completions that an operator rejected or withdrew, and that outlast the person's other passes in the LMS."""
+"""Completions that an operator rejected or withdrew, and that outlast the person's other passes in the LMS.
+
+Reconciliation takes rejected prior learning out of the LMS, so that needs no task.
+"""
 
 _IN_ESR: Final = f"""
 SELECT h.vpd, h.kind, h.person_id, d.content->>'certification'

@@ -320,10 +320,7 @@ REJECTION_UNCORRECTED: Final = Declaration(
     meaning="a change was rejected, but the system that it came from has not been corrected",
     advice="Correct it in the LMS or ESR. If it was right after all, approve it.",
     advice_by_code={
-        "esr-completions": (
-            "Correct or remove the completion in the LMS. If it is meant to stay there, as a waiver may be, set this "
-            "task aside."
-        ),
+        "esr-completions": "Correct or remove the completion in the LMS. If it is meant to stay, set this task aside.",
         "lms-completions": "Correct or delete the record in ESR, or ask the learning team to correct the mapping.",
         "suspensions": (
             "If they are staying, have the termination reversed in ESR. If they have left, approve the suspension."
