@@ -541,7 +541,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: ESR was sent completions for which the LMS shows no training ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: ESR was sent completions for which the LMS shows no training, or only prior learning ({{ $value }} in total)"
           description: "Open a recall to list them. Nothing changes until it is approved."
           runbook_url: docs/runbook.md#unexplainedcompletionsinesr
       - alert: RecalledOriginsRemain

@@ -106,7 +106,9 @@ def test_what_turns_out_to_be_rpl_stays_in_esr_until_it_is_recalled(trust):
     trust.run_nights()
     assert (trust.received_by_esr(), list_held(trust), list_trained(trust, people)) == (sent, set(), set(people))
 
-    trust.run("completions recall open", "--basis", "prior-learning", "--why", "waivers")
+    assert "unexplained-in-esr" in str(trust.report)
+
+    trust.run("completions recall open", "--sent", "unasked", "--why", "waivers")
     rows = trust.run("completions recall show", 1)["rows"]
     assert [(row["person_id"], row["in_esr"]) for row in rows] == [(exempt, "copy")]
     decide(trust, "approve", hold="recall-1")

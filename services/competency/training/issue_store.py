@@ -8,7 +8,6 @@ from services.competency.training.mappings.store import UNANSWERED
 from services.competency.training.recalls.store import FALSE_ORIGINALS
 from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS
 from services.competency.versioning.store import BRIDGE_YAML
-from shared.common.basis import Basis
 
 MAPPING_DRAFT: Final = """
 SELECT v.vpd, 1 AS number, v.at AS since, v.at AS latest
@@ -30,7 +29,6 @@ UNEXPLAINED_COMPLETIONS: Final = f"""
 SELECT d.vpd, d.person_id, d.decision
 FROM competency.decisions d
 WHERE d.vpd = ANY(CAST(:vpds AS text[])) AND {IS_DOUBTED_LATE} AND d.verdict = 'to_esr'
-    AND d.decision -> 'provenance' ->> 'completion_basis' = '{Basis.UNKNOWN}'
     AND d.decision -> 'provenance' ->> 'is_uncounted' IS DISTINCT FROM 'true'
     AND NOT EXISTS (SELECT FROM competency.recalled_records e
         WHERE (e.vpd, e.person_id, e.record ->> 'key') = (d.vpd, d.person_id, d.key) OFFSET 0)

@@ -140,5 +140,7 @@ def _check_selection(selection: Selection) -> None:
         raise DecisionError("a mapping needs both its competence and its certification. Or select a course instead")
     if selection.until and not (selection.since and selection.since <= selection.until):
         raise DecisionError("a period needs a first day, which is not after its last")
-    if not (selection.competence or selection.course or selection.basis or selection.file or selection.since):
+    if not any(
+        (selection.competence, selection.course, selection.basis, selection.sent, selection.file, selection.since)
+    ):
         raise DecisionError("select the training by a mapping, a course, a basis, a file or a period of arrival")

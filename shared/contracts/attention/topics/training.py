@@ -74,11 +74,11 @@ RECALL_WAITING: Final = Declaration(
 
 UNEXPLAINED_IN_ESR: Final = Declaration(
     "unexplained-in-esr",
-    meaning="ESR was sent completions for which the LMS shows no training",
+    meaning="ESR was sent completions for which the LMS shows no training, or only prior learning",
     advice="Open a recall to list them. Nothing changes until it is approved.",
     page="recalls",
     section="mappings",
-    command=NextCommand("completions recall open", "--basis unknown --sent unasked --why REASON"),
+    command=NextCommand("completions recall open", "--sent unasked --why REASON"),
     needs_decision=True,
     category=Category.TASK,
     alert=Alert("UnexplainedCompletionsInEsr"),
