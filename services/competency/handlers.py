@@ -30,6 +30,7 @@ from services.competency.training.derivation.record_parsing import (
 from services.competency.training.employee_numbers.joining import join_batch, join_waiting
 from services.competency.training.employee_numbers.store import HAS_NEW_HOLDERS, remember_changes
 from services.competency.training.full_file_check.comparer import FullFileComparer
+from services.competency.training.full_file_check.omissions import delete_omitted
 from services.competency.training.mappings.commands import MappingCommands
 from services.competency.training.sharing import store as sharing
 from services.competency.training.store import copy_statuses, esr_confirmations, lms_certifications, queue
@@ -231,6 +232,9 @@ class CompetencyHandlers:
             if isinstance(event, events.FileCompleted) and may_correct_rows(event):
                 async with self._work.engine.begin() as connection:
                     await withdraw_corrected(connection, event)
+            elif isinstance(event, events.CurrentStaffListed):
+                async with self._work.engine.begin() as connection:
+                    await delete_omitted(connection, event)
 
     async def _save_org_units(self, received: Sequence[events.Event]) -> None:
         org_units = [event for event in received if isinstance(event, events.HierarchyChanged)]

@@ -177,6 +177,14 @@ ITEMS: Final = Table(
     Index("operation_letters_gone", "vpd", "letter", postgresql_where=text("state IN ('sent', 'quiet', 'parked')")),
 )
 
+LISTED_FAILURES: Final = Table(
+    "listed_failures",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("digest", Text, nullable=False, comment="of the list that was published last"),
+)
+"""The trusts whose last ``FailedRecordsListed`` named anybody."""
+
 COMPARISONS: Final = Table(
     "comparisons",
     METADATA,

@@ -68,6 +68,11 @@ def is_correction(name: str) -> bool:
     return name.startswith(CORRECTION_PREFIX) and name.removeprefix(CORRECTION_PREFIX).isdecimal()
 
 
+def get_file_day(number: int) -> date:
+    """Return the day in the number of a file of the feed."""
+    return datetime.strptime(str(number // SEQUENCE_SPAN), "%Y%m%d").date()  # noqa: DTZ007 - a date only
+
+
 def original_name(name: str) -> str:
     """Return a file name without a version suffix such as `` (2)``, added here or by a browser."""
     return _VERSION_SUFFIX.sub("", name)
@@ -82,6 +87,9 @@ class FeedKind:
     is_numbered: bool = True
     has_window: bool = True
     is_full: bool = False
+    complete_for: frozenset[str] = frozenset()
+    shows_its_end: bool = False
+    """Whether a trailer or a count reveals that a file was cut off."""
 
     def carries(self, subject: str) -> bool:
         """Return whether it has records of an entity."""
@@ -181,7 +189,7 @@ class StreamFile:
     @property
     def day(self) -> date:
         """The date in the file's name or header, or else the day on which it arrived."""
-        return datetime.strptime(str(self.number // SEQUENCE_SPAN), "%Y%m%d").date()  # noqa: DTZ007 - a date only
+        return get_file_day(self.number)
 
 
 @dataclass(frozen=True, slots=True)

@@ -97,6 +97,8 @@ async def find_known(
     return {(row.name, row.size, row.mtime_ns) for row in await connection.execute(_KNOWN, columns)}
 
 
+HAS_UNREPORTED: Final = has_rows("ingest.files", "is_unreported")
+
 HAS_UNDECIDED: Final = has_rows("ingest.files", "status IN ('received', 'checked', 'held')")
 """SQL condition: ``list_undecided`` may find a file."""
 
@@ -209,7 +211,7 @@ async def save_outcomes(
         "told": [msgspec.structs.astuple(counter) for counter in event_counts],
     }
     if complete_at is not None:
-        values |= {"status": "complete", "completed_at": complete_at}
+        values |= {"status": "complete", "completed_at": complete_at, "is_unreported": row.mode == "full"}
     await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
 
 

@@ -24,6 +24,7 @@ from services.people.derivation.jobs import (
 )
 from services.people.derivation.last_assignment import add_leaving_date, apply_end_date
 from services.people.derivation.offers import end_lapsed_offers
+from services.people.derivation.omissions import end_omitted_assignments, end_omitted_person, find_omissions
 from services.people.derivation.posts import combine_posts, select_posts
 from services.people.derivation.result import (
     DEFAULT_RULES,
@@ -68,8 +69,9 @@ def derive_person(
     """
     if any(fact.entity == non_staff.ENTITY for fact in facts):
         return non_staff.derive_non_staff(person_id, facts, day, places, rules.short_break_days)
-    people = parse_facts(facts, "person", PersonSlice)
+    people = end_omitted_person(parse_facts(facts, "person", PersonSlice), find_omissions(facts, "person"))
     assignments = parse_facts(facts, "assignment", AssignmentSlice)
+    assignments = end_omitted_assignments(assignments, find_omissions(facts, "assignment"))
     if any(record.leaves_with_last_assignment for record in people):
         assignments = [apply_end_date(assignment) for assignment in assignments]
         people = [add_leaving_date(record, assignments) for record in people]

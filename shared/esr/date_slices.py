@@ -9,6 +9,8 @@ from shared.facts import Fact
 DETAIL_ENTITY: Final = "person_detail"
 MINIMISED: Final = "is_minimised"
 """The key that marks a fact which has been reduced to what decides its person's scope."""
+OMITTED_ON: Final = "omitted_on"
+"""The key that marks a fact whose record a full file has omitted, with that file's day."""
 
 _START_COLUMNS: Final = {"person": "effective_start", "assignment": "effective_start", "position": "effective_from"}
 _OPEN_END: Final = "4712-12-31"

@@ -38,6 +38,7 @@ from shared.events.confirmations import (
     ConfirmationOverdue,
     ConfirmationUnmatched,
 )
+from shared.events.console import FailedRecordsListed
 from shared.events.ingest import (
     ArchivePurged,
     AssignmentsChanged,
@@ -66,6 +67,7 @@ from shared.events.ingest import (
     UnmappableWork,
 )
 from shared.events.month_ends import CutOffSet, LmsChecked, MonthStaffListed, MonthStaffRequested, SourcesApplied
+from shared.events.omissions import CurrentStaffListed, FullFileApplied
 from shared.events.outbound import (
     AccountPromoted,
     AccountProvisioned,
@@ -140,6 +142,7 @@ __all__ = [
     "ConflictCode",
     "CopyStatus",
     "CopyStatusChanged",
+    "CurrentStaffListed",
     "CutOffSet",
     "DeliveryFailed",
     "DuplicatePersonSuspected",
@@ -150,6 +153,7 @@ __all__ = [
     "EsrRecord",
     "Event",
     "EvidenceRecorded",
+    "FailedRecordsListed",
     "FeedSilent",
     "FileCompleted",
     "FileConfirmed",
@@ -162,6 +166,7 @@ __all__ = [
     "FileRepeated",
     "FileSplit",
     "FilesRead",
+    "FullFileApplied",
     "FullFilesSurplus",
     "HierarchyChanged",
     "Job",

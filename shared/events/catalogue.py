@@ -26,6 +26,7 @@ from shared.events.confirmations import (
     ConfirmationOverdue,
     ConfirmationUnmatched,
 )
+from shared.events.console import FailedRecordsListed
 from shared.events.ingest import (
     ArchivePurged,
     AssignmentsChanged,
@@ -56,6 +57,7 @@ from shared.events.month_ends import (
     MonthStaffRequested,
     SourcesApplied,
 )
+from shared.events.omissions import CurrentStaffListed, FullFileApplied
 from shared.events.outbound import (
     AccountPromoted,
     AccountProvisioned,
@@ -104,6 +106,7 @@ _EVENTS_BY_SERVICE: Final = {
         FilesRead,
         SourcesApplied,
         PeopleAbsent,
+        FullFileApplied,
         SnapshotRequested,
         ArchivePurged,
         CertificationsListed,
@@ -122,6 +125,7 @@ _EVENTS_BY_SERVICE: Final = {
         DuplicatePersonSuspected,
         HierarchyChanged,
         MonthStaffListed,
+        CurrentStaffListed,
     ),
     "competency": (
         CompetenceAchieved,
@@ -169,6 +173,7 @@ _EVENTS_BY_SERVICE: Final = {
         CompletionFileAnswered,
         ConfirmationUnmatched,
     ),
+    "console": (FailedRecordsListed,),
 }
 
 

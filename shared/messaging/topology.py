@@ -111,7 +111,13 @@ QUEUES: Final = (
     Queue("people.bundles", _bind(BUNDLES, "people.bundles")),
     Queue(
         "people.events",
-        _bind(EVENTS, "ingest.FileCompleted", "competency.MonthStaffRequested", "outbound.MergeRequested"),
+        _bind(
+            EVENTS,
+            "ingest.FileCompleted",
+            "ingest.FullFileApplied",
+            "competency.MonthStaffRequested",
+            "outbound.MergeRequested",
+        ),
     ),
     Queue(
         "competency.records",
@@ -158,6 +164,7 @@ QUEUES: Final = (
             EVENTS,
             "people.*",
             "competency.*",
+            "console.*",
             "confirmations.*",
             "ingest.FileCompleted",
             "ingest.FilesRead",

@@ -114,7 +114,7 @@ async def test_a_doubtful_list_is_not_applied_and_the_next_replaces_it(trust):
 
     await perform_file_action(trust, "release", "filtered.csv")
     assert await trust.run() == {"posts-unmatched no-row": 10}
-    assert [list_jobs(trust, person) for person in (10, 11)] == [["ward-b 1"], ["ward-a 1"]]
+    assert [list_jobs(trust, person) for person in (10, 11)] == [["ward-b 1"], []]
 
     earlier = (trust.folder / VPD / "from-posts/staff.csv").read_bytes()
     await trust.client.upload(ingest.UPLOAD_FILE.at(VPD), earlier, name="staff.csv", origin="posts")

@@ -190,21 +190,21 @@ async def test_a_profile_without_confirmations_gets_none(folder: Path, vpds: Ite
 # --- people absent from a full file ---
 
 
-async def test_people_absent_from_a_full_file_are_reported_until_they_return_and_never_deleted(staffed: Trust) -> None:
+async def test_people_absent_from_a_full_file_are_leavers_until_they_return(staffed: Trust) -> None:
     name = put(staffed, DAY + timedelta(days=1), 2, STAFF[:-3], full=True)
     report = await staffed.run_night()
 
     assert file_status(report, name) == ("complete", "")
     assert [absentee["person_id"] for absentee in report["absent"]] == ["1098", "1099", "1100"]
     assert {absentee["absent_from"] for absentee in report["absent"]} == {name}
-    assert report["people"] == {"employee": 100}
-    assert report["accounts"] == {"permanent": 100}
+    assert report["people"] == {"employee": 97, "leaver": 3}
     assert report["events"]["ingest.PeopleAbsent"] == 1
 
     put(staffed, DAY + timedelta(days=2), 3, [1099])
     report = await staffed.run_night()
 
     assert [absentee["person_id"] for absentee in report["absent"]] == ["1098", "1100"]
+    assert report["people"] == {"employee": 98, "leaver": 2}
 
 
 async def test_person_deleted_by_esr_is_not_reported_absent(staffed: Trust) -> None:
@@ -229,7 +229,7 @@ async def test_full_file_missing_too_many_people_is_held_for_an_operator(staffed
 
     assert file_status(report, name) == ("complete", "")
     assert len(report["absent"]) == 6
-    assert report["people"] == {"employee": 100}
+    assert report["people"] == {"employee": 94, "leaver": 6}
 
 
 # --- operator actions ---

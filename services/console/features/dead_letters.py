@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import issue_store, store
-from services.console.schema import LETTERS, OPERATIONS
+from services.console.schema import LETTERS, LISTED_FAILURES, OPERATIONS
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
+from shared.db.conditions import any_of, has_rows
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 
@@ -82,6 +83,12 @@ async def _measure_failing_files(context: Context) -> int:
     return await measure_files(context.work, vpds, partial(context.share, create_peer_client))
 
 
+async def _publish_failed_people(context: Context) -> int:
+    from services.console.dead_letters.failed_people import publish_failed_people
+
+    return await publish_failed_people(context.work, [trust.vpd for trust in context.config.trusts])
+
+
 async def _close_unnumbered(context: Context) -> int:
     from services.console.dead_letters.unnumbered import close_unnumbered
 
@@ -118,6 +125,13 @@ def _build_parts(context: Context) -> Parts:
                 seldom=True,
                 phase=Phase.CONCLUDE,
                 when=store.HAS_OPEN_LETTERS,
+            ),
+            BackgroundTask(
+                "failed-people",
+                partial(_publish_failed_people, context),
+                seldom=True,
+                phase=Phase.ANNOUNCE,
+                when=any_of(store.HAS_OPEN_LETTERS, has_rows(LISTED_FAILURES.fullname)),
             ),
             BackgroundTask("unnumbered", partial(_close_unnumbered, context), seldom=True, when=store.HAS_UNNUMBERED),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),

@@ -6,6 +6,7 @@ from services.ingest.domain import FeedKind
 from shared.config import FileCalendar, TrustConfig
 from shared.config.trust_profiles import load_trust_profile
 from shared.esr.profile import Profile
+from shared.esr.specification.layout import RECORD_CLASSES
 from shared.esr.translation.needs import is_dated
 
 
@@ -16,12 +17,16 @@ def describe_feed_kinds(profile: Profile) -> dict[str, FeedKind]:
         if kind.is_feed:
             header = profile.records[kind.header].kept_columns if kind.header else {}
             parts = profile.for_kind(code).names.part_names
+            subjects = profile.dialect.list_subjects(kind)
+            is_counted = "record_count" in header and profile.for_kind(code).trailer_count != "ignore"
             kinds[code] = FeedKind(
                 counter=kind.counter,
-                subjects=profile.dialect.list_subjects(kind),
+                subjects=subjects,
                 is_numbered="seq" in parts or "sequence" in header,
                 has_window="previous_run" in header and is_dated(kind, profile.records, parts),
                 is_full=kind.role == "full",
+                complete_for=frozenset(name for name in kind.complete_for if RECORD_CLASSES[name] in subjects),
+                shows_its_end=bool(kind.trailer) or is_counted,
             )
     return kinds
 

@@ -10,11 +10,11 @@ from services.ingest.checking import roster
 from services.ingest.features.resources import (
     build_archive,
     build_policies,
+    build_post_policies,
     build_reingester,
     build_slots,
     build_sources,
     list_profile_digests,
-    list_readable_trusts,
     load_usable_profiles,
 )
 from services.ingest.features.to_esr import build_requester
@@ -33,13 +33,12 @@ if TYPE_CHECKING:
 
 def _build_parts(context: Context) -> Parts:
     from services.ingest import metrics, store
-    from services.ingest.checking.admission import AdmissionController, build_post_policy
+    from services.ingest.checking.admission import AdmissionController
     from services.ingest.posts.admission import PostAdmission
     from services.ingest.rereading.admission import decide_corrections
 
     sources = context.share(build_sources)
     archive = context.share(build_archive)
-    post_policies = {trust.vpd: build_post_policy(trust) for trust in list_readable_trusts(context)}
     admission = AdmissionController(
         context.work,
         sources,
@@ -48,14 +47,25 @@ def _build_parts(context: Context) -> Parts:
         context.share(build_requester).on_window_gap,
         bundles=not context.every_record,
         slots=context.share(build_slots),
-        posts=PostAdmission(sources, post_policies, archive.path),
+        posts=PostAdmission(sources, context.share(build_post_policies), archive.path),
         decide_corrections=partial(decide_corrections, context.share(list_profile_digests)),
     )
     admit = context.share(build_reingester).precede(admission.run)
     return Parts(
-        jobs=(BackgroundTask("judge", admit, lambda: admission.waiting, prompt=True, when=store.HAS_UNDECIDED),),
+        jobs=(
+            BackgroundTask("judge", admit, lambda: admission.waiting, prompt=True, when=store.HAS_UNDECIDED),
+            BackgroundTask("omissions", partial(_report_full_files, context), prompt=True, when=store.HAS_UNREPORTED),
+        ),
         metrics=(metrics.read_metrics,),
     )
+
+
+async def _report_full_files(context: Context) -> int:
+    from services.ingest.checking.full_files import FullFileReporter
+
+    policies = context.share(build_policies), context.share(build_post_policies)
+    archive = context.share(build_archive)
+    return await FullFileReporter(context.work, context.share(build_sources), *policies, archive.path).run()
 
 
 async def _list_files(request: StatusRequest) -> Json:

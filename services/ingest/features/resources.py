@@ -71,6 +71,13 @@ def build_sources(context: Context) -> dict[tuple[str, str], FileSource]:
     return sources
 
 
+def build_post_policies(context: Context) -> dict[str, AdmissionPolicy]:
+    """Build each trust's rules for the files of its source of posts."""
+    from services.ingest.checking.admission import build_post_policy
+
+    return {trust.vpd: build_post_policy(trust) for trust in list_readable_trusts(context)}
+
+
 def build_slots(_: Context) -> FileSlots:
     """Build the limit on the files that are read at once."""
     from services.ingest.fair_share import FileSlots

@@ -125,7 +125,11 @@ def _build_lines(posts: Sequence[ListedPost], share: PostShare) -> Iterator[Sour
     for position, post in enumerate(posts, start=1):
         after = FileOffset(position, post.line, position)
         if post.employee_number in uncertain or not all(fault.warning for fault in post.faults):
-            yield SourceLine(post.line, POST, {}, after, ignored=Fate.IGNORED_NOT_USED)
+            numbers = {
+                "employee_number": post.employee_number,
+                "assignment_number": post.assignment.get("assignment_number", ""),
+            }
+            yield SourceLine(post.line, POST, numbers, after, ignored=Fate.IGNORED_NOT_USED)
             continue
         fields = post.assignment | {"employee_number": post.employee_number}
         fields[LISTED_POSTS] = "\t".join(sorted(ids_by_person[post.employee_number]))

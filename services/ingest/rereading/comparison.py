@@ -7,7 +7,7 @@ import msgspec
 
 from services.ingest.esr.corrections import CorrectionLine
 from services.ingest.rereading.model import Coverage, FactChange, RecordCorrection, RecordPair, RecordState
-from shared.esr.date_slices import DETAIL_ENTITY, MINIMISED, is_dropped
+from shared.esr.date_slices import DETAIL_ENTITY, MINIMISED, OMITTED_ON, is_dropped
 from shared.esr.translation.vocabulary import (
     DETAILS,
     FAILED_LINES,
@@ -18,7 +18,7 @@ from shared.esr.translation.vocabulary import (
     MISREAD_SLICES,
     PERSON_DETAIL,
 )
-from shared.facts import Fact
+from shared.facts import Fact, newest
 
 ELEMENT_ENTITY: Final = "competency_element"
 
@@ -37,7 +37,7 @@ def _compare(pair: RecordPair, coverage: Coverage) -> RecordCorrection | None:
     # What a failed line once said may be right, because the profile may now be wrong.
     if any(coverage.has_failed(fact.version) for fact in known):
         return None
-    if _is_newest_line_unread(known, pair.read, coverage):
+    if _is_newest_line_unread(known, pair.read, coverage) or _is_still_omitted(known, pair.read):
         return None
     if pair.read.facts or pair.entity == DETAIL_ENTITY:
         return _correct_slices(pair, coverage)
@@ -52,6 +52,13 @@ def _is_newest_line_unread(known: Sequence[Fact], read: RecordState, coverage: C
         return False
     lines = [fact.version.order for fact in (*read.facts, *filter(None, [read.deletion]))]
     return bool(lines) and max(unread) > max(lines)
+
+
+def _is_still_omitted(known: Sequence[Fact], read: RecordState) -> bool:
+    """Whether a full file has ended the record by omitting it, and no later line has turned out to have it."""
+    last = max(known, key=lambda fact: fact.version.order, default=None)
+    is_omitted = last is not None and (OMITTED_ON in last.data or not (last.data or last.version.line))
+    return is_omitted and newest(read.facts).order <= newest(known).order
 
 
 def _correct_slices(pair: RecordPair, coverage: Coverage) -> RecordCorrection | None:
@@ -101,9 +108,9 @@ def _describe(
     if not restated:
         return RecordCorrection(entity, "removed", next(iter(before.values())).version, lines)
     by_line = {fact.version: fact for fact in before.values()}
-    newest = max(before.values(), key=lambda fact: fact.version.order)
+    last = max(before.values(), key=lambda fact: fact.version.order)
     for fact in reversed(restated):
-        earlier = by_line.get(fact.version) or before.get(fact.slice) or newest
+        earlier = by_line.get(fact.version) or before.get(fact.slice) or last
         if changes := _list_changes(earlier, fact):
             return RecordCorrection(entity, "changed", fact.version, lines, changes)
     return RecordCorrection(entity, "changed", restated[-1].version, lines)
@@ -161,7 +168,7 @@ def _list_changes(stored: Fact, read: Fact) -> list[FactChange]:
     """Return the facts that differ. Of someone out of scope, only a few are stored."""
     if stored.data == read.data:
         return []
-    names = stored.data.keys() | read.data.keys()
+    names = (stored.data.keys() | read.data.keys()) - {OMITTED_ON}
     if MINIMISED in stored.data:
         names = {name for name, value in stored.data.items() if value and name != MINIMISED}
     changed = [name for name in names if stored.data.get(name, "") != read.data.get(name, "")]

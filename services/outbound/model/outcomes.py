@@ -213,6 +213,14 @@ class Week(msgspec.Struct, frozen=True):
     missed: int
 
 
+class FailedPeople(msgspec.Struct, frozen=True):
+    """The lists of the latest ``FailedRecordsListed``."""
+
+    employment: frozenset[str] = frozenset()
+    esr_training: frozenset[str] = frozenset()
+    lms_training: frozenset[str] = frozenset()
+
+
 class Sources(msgspec.Struct, frozen=True):
     """What the latest ``SourcesApplied`` says about the inputs of the outcomes. A delay is as in ``SourceMark``."""
 
@@ -223,6 +231,7 @@ class Sources(msgspec.Struct, frozen=True):
     lms_up_to: date | None = None
     lms_delay: str = ""
     is_lms_polled: bool = False
+    failed: FailedPeople = FailedPeople()
 
 
 class Memory(msgspec.Struct, frozen=True):

@@ -7,11 +7,11 @@ from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.jobs import build_post
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.slices import AssignmentSlice, parse_facts
-from shared.esr.date_slices import DETAIL_ENTITY, MINIMISED
+from shared.esr.date_slices import DETAIL_ENTITY, MINIMISED, OMITTED_ON
 from shared.esr.translation.vocabulary import LEAVES_WITH_LAST_ASSIGNMENT, REPLACES_EARLIER
 from shared.facts import Fact
 
-_DATES: Final = ("person_id", "effective_start", "effective_end", REPLACES_EARLIER)
+_DATES: Final = ("person_id", "effective_start", "effective_end", REPLACES_EARLIER, OMITTED_ON)
 _STATUS: Final = ("system_person_type", "user_person_type", "applicant_status", "hire_date", "actual_termination_date")
 _SCOPE_COLUMNS: Final = {
     "person": (*_DATES, *_STATUS, LEAVES_WITH_LAST_ASSIGNMENT),

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from services.people.derivation.jobs import current_assignments, main_assignment
+from services.people.derivation.omissions import end_omitted_assignments, find_omissions
 from services.people.derivation.slices import (
     END_OF_TIME,
     POST_ENTITY,
@@ -19,6 +20,7 @@ from services.people.derivation.slices import (
     PersonSlice,
     parse_facts,
 )
+from shared.esr.date_slices import OMITTED_ON
 from shared.esr.reports.numbers import fold_number, remove_suffix
 from shared.esr.translation.vocabulary import LISTED_POSTS
 from shared.facts import Fact
@@ -36,13 +38,17 @@ def select_posts(facts: Sequence[Fact], day: date) -> list[AssignmentSlice]:
         return []
     is_listed = LISTED_POSTS in max(posts, key=lambda fact: fact.version.order).data
     posts = [fact for fact in posts if (LISTED_POSTS in fact.data) == is_listed]
-    return _select_listed(posts, day) if is_listed else parse_facts(posts, POST_ENTITY, AssignmentSlice)
+    if is_listed:
+        return _select_listed(posts, day)
+    return end_omitted_assignments(parse_facts(posts, POST_ENTITY, AssignmentSlice), find_omissions(posts, POST_ENTITY))
 
 
 def _select_listed(facts: Sequence[Fact], day: date) -> list[AssignmentSlice]:
     """Return the rows of the last list that had the person by ``day``. The first list also stands for earlier days."""
     as_of = max(day.isoformat(), min(fact.data[LISTED_ON] for fact in facts))
     known = sorted((fact for fact in facts if fact.data[LISTED_ON] <= as_of), key=lambda fact: fact.slice)
+    if known[-1].data.get(OMITTED_ON, date.max.isoformat()) <= day.isoformat():
+        return []
     listed = known[-1].data[LISTED_POSTS].split("\t")
     rows = {fact.key: fact.data for fact in known if fact.key in listed}
     return [_parse_row(row) for row in rows.values()]

@@ -101,8 +101,17 @@ def _build_event_handler(context: Context) -> Callable[[Sequence[Message]], Awai
                 await _publish_month_staff(context, event)
             elif isinstance(event, events.MergeRequested):
                 await context.share(build_commands).merge_linked(event)
+            elif isinstance(event, events.FullFileApplied):
+                await _end_omitted(context, event)
 
     return on_events
+
+
+async def _end_omitted(context: Context, event: events.FullFileApplied) -> None:
+    from services.people.omissions import end_omitted
+
+    async with context.work.unit() as uow:
+        await end_omitted(uow, event)
 
 
 async def _publish_month_staff(context: Context, request: events.MonthStaffRequested) -> None:

@@ -12,6 +12,7 @@ from services.people.posts.joining import HOLDER_NUMBER
 from services.people.store import count_by_state
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.staff.posts import PostCoverage, UnlistedPerson, UnmatchedRow
+from shared.esr.date_slices import OMITTED_ON
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.esr.translation.vocabulary import LISTED_POSTS
 from shared.platform.erasure.rules import MANAGER_ID, MANAGER_NUMBER
@@ -61,7 +62,7 @@ WITH posts AS NOT MATERIALIZED (
 ), newest AS (SELECT file_no, is_listed FROM posts ORDER BY file_no DESC LIMIT 1
 ), current AS (
     SELECT f.* FROM posts f JOIN newest n ON f.is_listed = n.is_listed AND (f.file_no = n.file_no OR NOT f.is_listed)
-    WHERE f.data ->> 'system_assignment_status' <> 'TERM_ASSIGN'
+    WHERE f.data ->> 'system_assignment_status' <> 'TERM_ASSIGN' AND NOT f.data ? '{OMITTED_ON}'
     AND COALESCE(f.data ->> 'effective_end', f.data ->> 'assignment_end_date', :today) >= :today
     AND NOT EXISTS (SELECT FROM people.deletions d WHERE (d.vpd, d.entity, d.key) = (f.vpd, '{POST_ENTITY}', f.key)
         AND (d.file_no, d.line) > (f.file_no, f.line))

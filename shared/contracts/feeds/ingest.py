@@ -429,7 +429,7 @@ COMMANDS: Final = (
         LIST_ABSENT_PEOPLE,
         """List people who were missing from a full file and have not appeared in a later file.
 
-        Nobody is deleted for being absent.
+        They count as leavers, if the profile says that full files are complete for them.
         """,
         text=Table(
             {"Person": "{person_id}", "Missing from": "{absent_from}", "Last seen in": "{last_file}"},

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import cast, get_args
 
 from shared.errors import ConfigurationError
-from shared.esr.specification.layout import FEED_STREAM, ROLES, Flow, Kind, Mode, RecordLayout, Role
+from shared.esr.specification.layout import FEED_STREAM, RECORD_CLASSES, ROLES, Flow, Kind, Mode, RecordLayout, Role
 from shared.esr.specification.parts import RECORD_TYPE
 from shared.esr.specification.yaml_source import Section
 
@@ -13,7 +13,7 @@ from shared.esr.specification.yaml_source import Section
 _REQUEST_COUNTER = "fixed_1"
 _KIND_SETTINGS = (
     "role", "name", "header", "trailer", "records", "counter", "physical", "trailer_count", "detail",
-    "flow", "mode", "confirmed_by", "confirms", "seed",
+    "flow", "mode", "confirmed_by", "confirms", "seed", "complete_for",
 )  # fmt: skip
 _CONFIRMED_ROLES: Mapping[Role | None, tuple[Role, ...]] = {
     "answers": ("completions",),
@@ -75,7 +75,20 @@ def _read_kind(
         confirmed_by=entry.text("confirmed_by") if "confirmed_by" in entry else None,
         confirms=entry.texts("confirms", ()),
         seed=entry.text("seed") if "seed" in entry else None,
+        complete_for=_read_completeness(entry, is_full=(flow, mode) == ROLES["full"]),
     )
+
+
+def _read_completeness(entry: Section, *, is_full: bool) -> frozenset[str]:
+    if "complete_for" not in entry:
+        # An extract may leave out training that has expired or been renewed, and keeping that makes nobody valid.
+        return frozenset(RECORD_CLASSES.keys() - {"earlier_achievements"} if is_full else ())
+    if not is_full:
+        raise ConfigurationError(f"{entry.place}: only a full file can have complete_for.")
+    classes = frozenset(entry.texts("complete_for", ()))
+    for name in sorted(classes - RECORD_CLASSES.keys()):
+        raise ConfigurationError(f"{entry.place}, complete_for: {name} is none of {', '.join(RECORD_CLASSES)}.")
+    return classes
 
 
 def _read_counter(entry: Section, code: str, flow: Flow, mode: Mode) -> str:

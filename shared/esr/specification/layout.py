@@ -23,6 +23,16 @@ ROLES: Mapping[Role, tuple[Flow, Mode]] = {
 FEED_STREAM = "feed"
 ANSWER_STREAM = "cmc"
 
+#: The classes of record for which a full file can be complete, each with its entity.
+RECORD_CLASSES = {
+    "employees": "person",
+    "applicants": "person",
+    "assignments": "assignment",
+    "applications": "assignment",
+    "achievements": "competency_element",
+    "earlier_achievements": "competency_element",
+}
+
 #: The date of a file whose name has none.
 NO_DATE = date.min
 
@@ -125,6 +135,8 @@ class Kind:
     confirmed_by: str | None
     confirms: tuple[str, ...]
     seed: str | None
+    complete_for: frozenset[str] = frozenset()
+    """The classes of record of which a full file has every one, if it has that entity at all."""
 
     @property
     def role(self) -> Role | None:

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from shared import events
 from shared.events import NAMES, TYPES, Cause, Event, Person
+from shared.events.omissions import Completeness
 
 
 def tree(root: type[Event]) -> list[type[Event]]:
@@ -23,6 +24,8 @@ FIXED_SAMPLES = {
     Cause: {"stream": "feed", "file": "A.DAT", "file_no": 7},
     Person: {"person_id": "9000001", "state": "employee"},
     date: "2026-03-02",
+    float: 2.5,
+    dict[str, Completeness]: {"employees": {"file_no": 7, "repeated_file_no": 5}},
     datetime: "2026-03-02T06:00:00Z",
     dict[int, date]: {"7": "2026-03-02"},
 }
@@ -31,7 +34,7 @@ FIXED_SAMPLES = {
 def strategy(kind: Any) -> st.SearchStrategy[Any]:
     """Return values for a field of an event."""
     scalars = {str: st.text(), int: st.integers(0, 2**53), bool: st.booleans()}
-    scalars |= {date: st.dates(), datetime: st.datetimes()}
+    scalars |= {date: st.dates(), datetime: st.datetimes(), float: st.floats(0, 100)}
     if kind in scalars:
         return scalars[kind]
     if get_origin(kind) is Literal:
@@ -124,13 +127,21 @@ def test_every_concrete_event_has_a_name() -> None:
         "AchievementEvent",
         "CompletionAnswer",
         "FileEvent",
+        "OmissionEvent",
     }
 
 
 def test_names_are_unique_and_say_service_and_event() -> None:
     assert len(NAMES) == len(TYPES) == sum(len(published) for published in events.catalogue._EVENTS_BY_SERVICE.values())
     assert {name.partition(".")[2] for name in TYPES} == {kind.__name__ for kind in NAMES}
-    assert {name.partition(".")[0] for name in TYPES} == {"ingest", "people", "competency", "outbound", "confirmations"}
+    assert {name.partition(".")[0] for name in TYPES} == {
+        "ingest",
+        "people",
+        "competency",
+        "outbound",
+        "confirmations",
+        "console",
+    }
 
 
 @pytest.mark.parametrize(("name", "kind"), ALL_EVENTS)

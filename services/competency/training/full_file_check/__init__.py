@@ -1,1 +1,1 @@
-"""Compares the completions ESR confirmed with ESR's next full file."""
+"""Compares a full file with the completions that ESR confirmed, and with the achievements that it sent before."""

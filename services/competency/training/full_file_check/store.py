@@ -150,6 +150,24 @@ async def latest_comparison(connection: AsyncConnection, vpd: str, limit: int) -
     )
 
 
+async def list_with_older_elements(
+    connection: AsyncConnection, vpd: str, people: Sequence[str], file_no: int
+) -> Sequence[str]:
+    """Return those of these people who have an element that was last seen before a file."""
+    return (await connection.scalars(_WITH_OLDER, {"vpd": vpd, "people": list(people), "file_no": file_no})).all()
+
+
+async def count_achievements_since(connection: AsyncConnection, vpd: str, file_no: int) -> int:
+    """Count people's elements that were last seen in a file or a later one."""
+    return int(await connection.scalar(_COUNT_SINCE, {"vpd": vpd, "file_no": file_no}))
+
+
+_ELEMENTS: Final = "competency.facts WHERE (vpd, entity) = (:vpd, 'competency_element') AND owner <> ''"
+_WITH_OLDER: Final = text(
+    f"SELECT owner FROM {_ELEMENTS} AND file_no < :file_no INTERSECT SELECT unnest(CAST(:people AS text[]))"
+)
+_COUNT_SINCE: Final = text(f"SELECT count(*) FROM {_ELEMENTS} AND file_no >= :file_no")
+
 _LAST: Final = text("""
 SELECT max(person_id) FROM (SELECT DISTINCT person_id FROM competency.answers WHERE vpd = :vpd AND person_id > :after
     AND state = 'confirmed' ORDER BY person_id LIMIT :people) AS people

@@ -26,6 +26,7 @@ from services.outbound.model.outcomes import (
 from services.outbound.rules.outcomes.accounts import has_started
 from services.outbound.rules.outcomes.causes import explain
 from services.outbound.rules.outcomes.doubts import list_source_doubts
+from services.outbound.rules.outcomes.failed_records import add_doubts, list_unknown_starters
 from services.outbound.rules.outcomes.figures import count_verdicts
 from services.outbound.rules.outcomes.judge import judge_person
 from services.outbound.rules.outcomes.weeks import add_week
@@ -80,7 +81,8 @@ class OutcomeTally:
             None if records.observed_account else self._unlinked.get(person_id),
             self._repairs.get(person_id, ()),
         )
-        self._verdicts[person_id] = judge_person(facts, self._site)
+        verdicts = judge_person(facts, self._site)
+        self._verdicts[person_id] = add_doubts(verdicts, row.person, self._sources.failed, self._site.day)
         account = records.observed_account
         if account and not account.suspended and has_started(row.person, self._site.day):
             self._open_accounts.add(account.lms_id)
@@ -93,6 +95,9 @@ class OutcomeTally:
     def conclude(self, obstacles: Mapping[str, Obstacles], *, uses_import: bool) -> Judgement:
         """Explain the misses, and count everyone."""
         by_outcome: dict[Outcome, list[Verdict]] = {outcome: [] for outcome in Outcome}
+        by_outcome[Outcome.STARTERS_READY] += list_unknown_starters(
+            self._sources.failed, self._verdicts, self._site.day
+        )
         misses: list[Miss] = []
         for person_id, verdicts in self._verdicts.items():
             account_miss = None

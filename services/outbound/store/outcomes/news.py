@@ -36,6 +36,11 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
             values = {"vpd": event.vpd, "revision": event.revision, "sources": to_json(_describe_sources(event))}
             async with autocommit(engine) as connection:
                 await connection.execute(_SAVE_SOURCES, values)
+        elif isinstance(event, events.FailedRecordsListed):
+            async with autocommit(engine) as connection:
+                await connection.execute(
+                    _SAVE_FAILED, {"vpd": event.vpd, "day": today, "sources": _describe_failed(event)}
+                )
         elif isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue):
             answered.add(event.vpd)
         elif isinstance(event, events.TrainingHistoryChanged):
@@ -51,6 +56,11 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
 async def note_news(connection: AsyncConnection, vpd: str, today: date) -> None:
     """Have today's judgement made again, if there is one."""
     await connection.execute(text(NOTE_NEWS), {"vpd": vpd, "day": today})
+
+
+def _describe_failed(event: events.FailedRecordsListed) -> str:
+    lists = {"employment": event.employment, "esr_training": event.esr_training, "lms_training": event.lms_training}
+    return to_json({"failed": lists, "failed_at": event.listed_at.timestamp()})
 
 
 def _describe_sources(event: events.SourcesApplied) -> dict[str, object]:
@@ -77,6 +87,13 @@ _SAVE_SOURCES: Final = text("""
 INSERT INTO outbound.outcome_checks AS held (vpd, sources) VALUES (:vpd, CAST(CAST(:sources AS text) AS jsonb))
 ON CONFLICT (vpd) DO UPDATE SET sources = held.sources || excluded.sources
 WHERE COALESCE(CAST(held.sources->>'revision' AS bigint), 0) < :revision
+""")
+
+_SAVE_FAILED: Final = text("""
+INSERT INTO outbound.outcome_checks AS held (vpd, sources) VALUES (:vpd, CAST(CAST(:sources AS text) AS jsonb))
+ON CONFLICT (vpd) DO UPDATE SET sources = held.sources || excluded.sources, has_news = held.has_news
+    OR held.begun_on IS NOT DISTINCT FROM :day AND held.sources->'failed' IS DISTINCT FROM excluded.sources->'failed'
+WHERE COALESCE(held.sources->'failed_at', '0') < excluded.sources->'failed_at'
 """)
 
 _SAVE_ASSIGNED: Final = text("""

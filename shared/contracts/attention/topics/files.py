@@ -103,7 +103,7 @@ FILE_HELD: Final = Declaration(
       the earlier one misread. No file waits behind it. Check what it changes, and release it if the profile is right
       now.
     * **F018:** a full file leaves out too many people. Ask ESR or HR whether it is complete. If so, release it:
-      nobody loses an account merely by being absent. If not, discard it and request another.
+      those people then become leavers. If not, discard it and request another.
 
     ```sh
     esrbridge files release TARGET NAME --why REASON

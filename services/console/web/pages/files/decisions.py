@@ -10,9 +10,9 @@ RELEASE_LABELS: Final = {
     "F008": "Release it: changes between the 2 files will be lost until ESR sends them again",
     "F016": "Release it: changes will be applied to people who have not been in a full file yet",
     "F017": "Release it: the file will be applied and replace data from earlier full files",
-    "F023": "Release it: staff who are not in it keep their posts, and the others get exactly what it says",
+    "F023": "Release it: staff who are not in it lose their posts, and the others get exactly what it says",
     "F024": "Release it: the stored records will be corrected, and the LMS will follow within the usual limits",
-    "F018": "Release it: people missing from the file will be listed as absent and keep their accounts",
+    "F018": "Release it: people missing from the file will become leavers, within the usual limits",
 }
 DECISION_LABELS: Final = {
     "release": "Release it: the file will be applied as normal",
