@@ -91,7 +91,7 @@ def split_into_messages(path: Path, vpd: str) -> list[Message]:
     profile = load_profile("esr-cstf")
     number = profile.parse_file_name(path.name).number
     lease = SplitLease(vpd, path.name, "", "esr", "feed", number, 0, FileOffset(), 0, datetime.now(UTC))
-    reader = ChunkReader(lease, EsrFileSource(profile), path, int(time.time()))
+    reader = ChunkReader(lease, EsrFileSource(profile), path, int(time.time()), {})
     messages: list[Message] = []
     while (step := reader.read(BATCH_SIZE)).records:
         messages += step.messages

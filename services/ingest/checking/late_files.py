@@ -3,14 +3,14 @@
 import asyncio
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
-from datetime import date, datetime, time, timedelta
-from typing import Final
+from datetime import datetime, time
 
 from sqlalchemy import select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.arrival.versions import VERSIONED_ORIGINS
+from services.ingest.checking.late_rows import OutdatedLines, update_outdated
 from services.ingest.domain import ACCEPTED_STATUSES, STAFF_LIST_KIND, original_name
 from services.ingest.file_names import FEED_PREFIXES, OWN_PREFIXES
 from services.ingest.schema import FILES
@@ -21,10 +21,6 @@ from shared.db.conditions import one_of
 from shared.errors import FileRefusedError
 from shared.esr.faults import FileCode
 from shared.formats.parsing.name_dates import find_name_date
-from shared.lms.files.references import describe_row, find_corrections
-
-_MAX_CORRECTION: Final = timedelta(days=183)
-"""A completion that is later by more is a renewal under the same reference, as in ``competency``."""
 
 
 def find_own_date(file: AnyRow) -> datetime | None:
@@ -57,53 +53,28 @@ async def discard_if_outdated(connection: AsyncConnection, source: FileSource, f
 
 async def find_outdated_lines(
     connection: AsyncConnection, source: FileSource, archive_path: ArchivePathResolver, vpd: str, name: str, sha256: str
-) -> set[int]:
+) -> OutdatedLines:
     """Return the lines of an export or a list of people about which a later file has already spoken."""
     file = (await connection.execute(select(FILES).where(is_arrival(vpd, name, sha256)))).one()
     later = await _list_later_files(connection, file, file.kind, ACCEPTED_STATUSES)
     if not later:
-        return set()
+        return {}
 
     def read(row: AnyRow) -> list[SourceLine]:
         lines = source.read_records(archive_path(vpd, row.sha256), row.name, FileOffset())
         return [line for line in lines if not line.ignored]
 
-    def compare() -> set[int]:
+    def compare() -> OutdatedLines:
         lines = read(file)
-        outdated: set[int] = set()
-        for other in later:
+        outdated: OutdatedLines = {}
+        for other in sorted(
+            later, key=lambda row: (find_own_date(row) or _get_arrival(row).replace(tzinfo=None), row.number)
+        ):
             with suppress(FileNotFoundError, FileRefusedError):  # it has expired, or had another profile
-                outdated |= _match_lines(lines, [line for line in read(other) if not line.faults])
+                update_outdated(outdated, lines, [line for line in read(other) if not line.faults])
         return outdated
 
     return await asyncio.to_thread(compare)
-
-
-def _match_lines(lines: Sequence[SourceLine], later: Sequence[SourceLine]) -> set[int]:
-    if any(line.type.startswith("non_staff") for line in later):
-        references = {line.fields["reference"] for line in later}
-        return {line.line for line in lines if line.fields.get("reference") in references}
-    old_rows = [describe_row(line.fields, line.line) for line in lines]
-    new_rows = [describe_row(line.fields, line.line) for line in later]
-    repeated = {(row.person, row.course, row.completed_at) for row in new_rows}
-    redated = {
-        (row.reference, row.person, row.course): row.completed_at
-        for row in new_rows
-        if row.reference and not row.is_withdrawn
-    }
-    outdated = {row.line for row in find_corrections(old_rows, new_rows, len(new_rows))}
-    for row in old_rows:
-        new_time = "" if row.is_withdrawn else redated.get((row.reference, row.person, row.course), "")
-        if (row.person, row.course, row.completed_at) in repeated or _is_corrected(row.completed_at, new_time):
-            outdated.add(row.line)
-    return outdated
-
-
-def _is_corrected(old_time: str, new_time: str) -> bool:
-    try:
-        return date.fromisoformat(new_time[:10]) - date.fromisoformat(old_time[:10]) <= _MAX_CORRECTION
-    except ValueError:  # there is no new time, or the old one is what was wrong
-        return bool(new_time)
 
 
 async def _list_later_files(

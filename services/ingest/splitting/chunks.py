@@ -1,11 +1,14 @@
 """Reads a file in chunks and converts its records to messages."""
 
 import itertools
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
+from services.ingest.checking.late_rows import OutdatedLines
 from services.ingest.source import FileOffset, FileSource, ReportRowKey, SourceLine
 from services.ingest.splitting.bundling import Bundler
 from services.ingest.splitting.leases import SplitLease
@@ -52,9 +55,9 @@ class ChunkReader:
     """Reads a file's records as messages, chunk by chunk, from the last checkpoint. Runs in a thread."""
 
     def __init__(
-        self, lease: SplitLease, source: FileSource, path: Path, timestamp: int, outdated: Container[int] = ()
+        self, lease: SplitLease, source: FileSource, path: Path, timestamp: int, outdated: OutdatedLines
     ) -> None:
-        """``outdated`` are the lines that a file with a later date has superseded."""
+        """``outdated`` has the lines that a file with a later date has superseded, wholly or in part."""
         self._outdated = outdated
         self._lease = lease
         self._timestamp = timestamp
@@ -79,14 +82,14 @@ class ChunkReader:
     def convert(self, lines: Iterable[SourceLine]) -> RecordChunk:
         """Convert the next lines to a chunk."""
         chunk = RecordChunk(self._offset)
-        for line in lines:
+        for line in map(self._update_line, lines):
             chunk.after = line.after
             chunk.records += 1
             if line.key and (line.ignored or line.faults):
                 chunk.seen.append(line.key)
             if line.ignored:
                 chunk.ignored.append(LineFate(line.line, line.ignored, 0))
-            elif line.line in self._outdated:
+            elif line.line in self._outdated and not self._outdated[line.line]:
                 chunk.ignored.append(LineFate(line.line, Fate.SUPERSEDED, 0))
             elif line.faults:
                 first = line.faults[0]
@@ -101,6 +104,10 @@ class ChunkReader:
             chunk.messages += self._bundler.flush()
         self._offset = chunk.after
         return chunk
+
+    def _update_line(self, line: SourceLine) -> SourceLine:
+        fields = self._outdated.get(line.line)
+        return replace(line, fields=fields) if fields else line
 
     def _message(self, line: SourceLine) -> Message:
         trace = TRACER.for_record(self._lease.vpd, self._lease.stream, self._lease.number, line.fields)

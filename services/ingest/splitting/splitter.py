@@ -16,6 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest import store
 from services.ingest.checking.late_files import find_outdated_lines
+from services.ingest.checking.late_rows import OutdatedLines
 from services.ingest.domain import LMS_STREAM, TRUST_STREAM, is_correction
 from services.ingest.erasure import screen_lines
 from services.ingest.file_names import OWN_PREFIXES
@@ -86,7 +87,7 @@ class FileSplitter:
         self._topology = Topology()
         self._vpds = sorted({vpd for vpd, _ in sources})
         self._unreadable_until: dict[str, float] = {}
-        self._outdated: dict[tuple[str, str], tuple[str, set[int]]] = {}
+        self._outdated: dict[tuple[str, str], tuple[str, OutdatedLines]] = {}
         """By trust and stream, the last file and its outdated lines, which would otherwise be sought for each turn."""
 
     @property
@@ -191,10 +192,10 @@ class FileSplitter:
 
         return _RecordFeeder(read, row_filter, lease.resume_at.position, self._claim_seconds * TURN_SHARE_OF_LEASE)
 
-    async def _find_outdated(self, connection: AsyncConnection, lease: SplitLease, source: FileSource) -> set[int]:
+    async def _find_outdated(self, connection: AsyncConnection, lease: SplitLease, source: FileSource) -> OutdatedLines:
         if lease.stream not in (LMS_STREAM, TRUST_STREAM) or lease.name.startswith(OWN_PREFIXES):
-            return set()
-        name, lines = self._outdated.get((lease.vpd, lease.stream), ("", set()))
+            return {}
+        name, lines = self._outdated.get((lease.vpd, lease.stream), ("", {}))
         if name != lease.name:
             lines = await find_outdated_lines(
                 connection, source, self._archive_path, lease.vpd, lease.name, lease.sha256

@@ -37,6 +37,7 @@ _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
 
 _VPD_DIGITS: Final = 3
 _ASSIGNMENT_SUFFIX: Final = re.compile(r"(?<=[0-9]) ?- ?[0-9]{1,2}$")
+_DISPENSABLE: Final = ("middle_names", "date_of_birth", "position_name")
 _GROUPED_DIGITS: Final = re.compile(r"([0-9]{1,3}(?:[,. ][0-9]{3})+|[0-9]+)(?:[,.]0{1,2})?")
 _SCIENTIFIC: Final = re.compile(r"([0-9])[.]([0-9]+)E[+]?([0-9]{1,2})", re.IGNORECASE)
 
@@ -64,6 +65,20 @@ class NonStaffRowParser:
 
         ``action`` is always set in the result. Dates are ISO.
         """
+        fields, errors = self._parse(values)
+        dispensable = {self._header(name): name for name in _DISPENSABLE}
+        invalid = {
+            dispensable[error.field]: error for error in errors if error.field in dispensable and not error.warning
+        }
+        if not invalid:
+            return fields, errors
+        fields, errors = self._parse({name: "" if name in invalid else value for name, value in values.items()})
+        warnings = [
+            FieldError(RecordCode.R116, error.field, f"{error.text}. It was left out") for error in invalid.values()
+        ]
+        return fields, errors + warnings
+
+    def _parse(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[FieldError]]:
         fields = {
             name: text for name, value in values.items() if (text := normalise_typography(value.strip()))
         } | self._fixed

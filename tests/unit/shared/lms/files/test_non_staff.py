@@ -71,7 +71,7 @@ def test_a_row_takes_someone_off_the_list_by_reference_alone(tmp_path: Path) -> 
         ("V1,bank,Orla,Specimen,2026-02-02,2026-02-01,,", [("L103", "end")]),
         (f"V1,bank,Orla,{'x' * 256},2026-01-01,,,", [("L104", "last_name")]),
         ("V1,bank,Orla,Specimen,2206-01-01,,,", [("L110", "start")]),
-        ("V1,bank,Orla,Specimen,2026-01-01,,2061-05-04,", [("L110", "birth_date")]),
+        ("V1,bank,Orla,Specimen,2026-02-02,2026-02-01,soon,", [("L103", "end")]),
         ("1.2E+07,bank,Orla,#N/A,2026-01-01,,,", [("L109", "reference"), ("L109", "last_name"), ("R107", "reference")]),
     ],
 )
@@ -79,6 +79,12 @@ def test_row_errors_name_columns_and_never_values(tmp_path: Path, row: str, faul
     (line,) = lines(write_file(tmp_path, row))
     assert [(error.code, error.column) for error in line.faults] == faults
     assert [error for error in line.faults if "Specimen" in error.text or "ghost" in error.text] == []
+
+
+@pytest.mark.parametrize("born", ["2061-05-04", "31/02/1990", "#N/A"])
+def test_invalid_birth_date_is_left_out(tmp_path: Path, born: str) -> None:
+    (line,) = lines(write_file(tmp_path, f"V1,bank,Orla,Specimen,2026-01-01,,{born},"))
+    assert (line.faults, line.warned, "date_of_birth" in line.fields) == ((), True, False)
 
 
 def test_names_are_the_same_whichever_program_typed_them(tmp_path: Path) -> None:
