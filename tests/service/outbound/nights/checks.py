@@ -4,10 +4,13 @@ from datetime import timedelta
 
 from shared.contracts.completions import outbound as completions
 from shared.contracts.lms import reconciliation
-from tests.service.outbound.nights.world import to_id
+from tests.service.outbound.nights.screens import list_held_topics
+from tests.service.outbound.nights.world import OWN, Topic, to_id
 
 RECOVERY_NIGHTS, RECOVERY_PERIOD = 3, timedelta(days=8)
 """After both, a lost file or answer must have been made good."""
+
+_NO_EARLIER_VERSION = ("not sent", "this record is not in the LMS")
 
 
 class NightChecks:
@@ -23,6 +26,22 @@ class NightChecks:
         for fact, value in self._oracle.list_lost_edits(before).items():
             kept = [entry.before for entry in self._console.list_overwritten() if entry.person_id == to_id(fact.person)]
             assert value in "".join(kept), f"an overwritten value was not kept: {fact}"
+
+    def check_what_counts(self, holds, unspecified):
+        """Training counts if its origin has it, and it is neither held nor rejected on its way to the other side."""
+        waiting = {}
+        for hold in holds:
+            for change in hold.changes if hold.kind.endswith("completions") else ():
+                waiting |= dict.fromkeys(list_held_topics(hold.kind, change), change)
+        for person in self._esr.people.keys() - unspecified:
+            counted = self._console.list_counted_days(person)
+            for name, training in (("FIRE", "FIRE"), ("sent", OWN)):
+                topic = Topic(person, name)
+                days = {fact.detail for fact in self._oracle.expected if fact.topic == topic}
+                if topic not in waiting:
+                    assert counted[training] == days, f"other training counts than is true: {topic}"
+                elif waiting[topic].before in _NO_EARLIER_VERSION:
+                    assert not counted[training], f"training counts although it is held or rejected: {topic}"
 
     def check_nothing_was_skipped(self):
         self._lms.writes.clear()

@@ -1,17 +1,20 @@
 """Reads what an operator is shown, through the services' routes."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 
+from shared.common.person_numbers import refer_to
 from shared.contracts.administration.common import LIST_ISSUES
 from shared.contracts.completions import confirmations
 from shared.contracts.completions import outbound as completions
 from shared.contracts.lms import accounts, approvals, reconciliation
+from shared.contracts.reporting.training_record import GET_TRAINING_RECORD
 from tests.service.outbound.nights import world
 from tests.service.outbound.nights.screens import (
     CONTENTS,
     Screens,
     list_differing_topics,
     list_topics,
+    name_training,
 )
 from tests.service.outbound.nights.world import to_id
 
@@ -36,12 +39,21 @@ class Console:
         for view in ("attention", "accepted", "repairs"):
             for entry in call(reconciliation.LIST_DIFFERENCES, view=view):
                 assert entry.code != "copy-kept" or may_keep_copies, "removed training was not withdrawn"
+                if entry.code == "earlier-certification-date":
+                    continue  # the earlier day holds meanwhile, so this excuses no difference
                 topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
                 if view == "attention" and entry.code != "job-left-over":  # nobody can have rejected that one
                     differences.append(topics)
                 if view != "repairs" or entry.state == "watched":  # for a day at most
                     listed |= topics
         return Screens(holds, issues, differences, listed | self._list_stuck_accounts(issues), self._list_unconfirmed())
+
+    def list_counted_days(self, person):
+        """Return the days of the training that counts for compliance, by its name."""
+        days = defaultdict(set)
+        for row in self._services.call(GET_TRAINING_RECORD, refer_to(to_id(person))).rows:
+            days[name_training(row.title)] |= {str(training.achieved_on) for training in row.counting}
+        return days
 
     def list_overwritten(self):
         return self._services.call(reconciliation.LIST_OVERWRITTEN, reveal=True)

@@ -112,6 +112,10 @@ class Nights:
             self.esr.train(Topic(person, name), day, f"2027-12-1{'abc'.index(variant)}")
             self.oracle.unblock([Topic(person, name)])
 
+    def contradict_dates(self, people, day):
+        for topic in {Topic(person, "FIRE") for person in people} & self.esr.training.keys():
+            self.esr.contradict(topic, day)
+
     def remove_in_esr(self, people, name):
         for person in people:
             if Topic(person, name) in self.esr.training:
@@ -342,6 +346,32 @@ class Nights:
         transport.fault_rates = NO_FAULTS
         self.counts["faults of the transport"] += len(transport.injected_faults) - faults
 
+    def run_night_with_lost_file(self, leavers, untrained, name):
+        """The day's changes never arrive. The full file that follows shows them only by what it omits."""
+        if self.esr.has_news():
+            self.run_night()
+        tomorrow = self.clock.today() + timedelta(days=1)
+        staff = [person for person, record in self.esr.people.items() if record.last_day is None]
+        omitted = [person for person in staff if person in leavers]
+        self.leave(omitted, 0)
+        self.remove_in_esr([person for person in staff if person in untrained and person not in omitted], name)
+        self.esr.withhold_file(tomorrow)
+        self.esr.write_full_file(tomorrow, omitted)
+        self.counts["lost files"] += 1
+        self.run_night()
+
+    def run_night_with_late_file(self, people, name, day, variant):
+        """The day's changes arrive after the next day's, which corrects some of the same records."""
+        self.skip_nights(1)
+        deliver = self.esr.withhold_file(self.clock.today())
+        self.correct_details(people, name, variant)
+        self.train_in_esr(people, "FIRE", day, variant)
+        before = self._begin_night()
+        self.services.run()
+        deliver()
+        self.counts["late files"] += 1
+        self._finish_night(before)
+
     def skip_nights(self, days):
         """Let days pass on which the bridge does not run."""
         self.clock.set(self.clock.now() + timedelta(days))
@@ -412,6 +442,7 @@ class Nights:
             self._checks.check_second_run()
         screens = self._console.read_screens(may_keep_copies=self.counts["lms-withdrawals: reject"] > 0)
         self.oracle.check_morning(before, screens)
+        self._checks.check_what_counts(screens.holds, self.oracle.once_merged | self._unread_learners)
         self._checks.check_transport_recovers()
 
     def _run(self):

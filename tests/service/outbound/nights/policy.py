@@ -25,6 +25,7 @@ class Policy:
                 "max_suspensions_always": self.limit,
                 "owners": {"idnumber": self.idnumber_owner},
             },
+            "calendar": {"absent_percent": 100, "full_files_a_week": 0},
             "completions": {"resend_after_days": 1, "rows_per_file": 3},
             "reconciliation": {"max_changes_always": self.limit, "at": "04:00"},
             "surges": surges,

@@ -23,6 +23,9 @@ CRASH = ("run_night_with_crash", "commit", list(range(1, 25)))
 OTHER_CRASH = ("run_night_with_crash", ["publish", "published", "ack", "write", "written"], [1, 1, 2, 3, 4])
 BAD_TRANSPORT = ("run_night_with_bad_transport", [fault.name for fault in fields(FaultRates)])
 NEWS = ("correct_details", PEOPLE, DETAILS, VARIANTS)
+LOST_FILE = ("run_night_with_lost_file", SOME, PEOPLE, TRAINING)
+LATE_FILE = ("run_night_with_late_file", PEOPLE, DETAILS, DAYS, VARIANTS)
+CONTRADICTION = ("contradict_dates", PEOPLE, ["2025-12-29", "2026-01-02"])
 RECALL = ("recall", ["esr", "lms"], ["approve", "approve", "reject"], SOME)
 STEPS = [
     ("hire", PEOPLE),
@@ -53,6 +56,8 @@ STEPS = [
     CRASH,
     OTHER_CRASH,
     ("skip_nights", [2, 6]),
+    LOST_FILE,
+    CONTRADICTION,
     *[NIGHT] * 3,
 ]
 SEQUENCES = [
@@ -108,6 +113,9 @@ SEQUENCES = [
     ],
     [("train_in_lms", ONE, DAYS), BAD_TRANSPORT, ("train_in_lms", PEOPLE, [*DAYS, None]), NIGHT],
     [("train_in_lms", ONE, DAYS), NEWS, OTHER_CRASH],
+    [LOST_FILE, ("decide", "", VERDICTS, SOME), ("hire", PEOPLE)],
+    [NEWS, ("train_in_esr", PEOPLE, "FIRE", DAYS, VARIANTS), LATE_FILE],
+    [CONTRADICTION, NIGHT, ("decide", "lms-completions", VERDICTS, SOME)],
 ]
 """Steps that would seldom come in this order by chance."""
 

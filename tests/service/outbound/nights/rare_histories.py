@@ -62,6 +62,13 @@ ROUGH_WEEK = [
 """Completions are corrected and removed while files and answers go astray and the process dies."""
 
 IN_EVERY_RUN = {
+    "omissions end, a late file undoes nothing, and the earlier of two dates holds": [
+        ("run_night_with_lost_file", "1", "2", "FIRE"),
+        ("correct_details", "3", "last_name", "a"),
+        ("train_in_esr", "3", "FIRE", "2026-01-07", "a"),
+        ("run_night_with_late_file", "3", "last_name", "2026-01-06", "b"),
+        ("contradict_dates", "4", "2026-01-02"),
+    ],
     "a rollback does not bring back a job that an administrator had removed": [
         ("remove_jobs", "23"),
         NIGHT,

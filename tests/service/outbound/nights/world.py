@@ -122,19 +122,42 @@ class Esr(ScriptedEsr):
         first, last = date.fromisoformat(day), date.fromisoformat(expires_on)
         if topic in self.training:
             element = self.training[topic].element
-            self.edit(element, date_from=first, date_to=last)
+            self.edit(element, date_from=first, date_to=last, certification_date=None)
         else:
             element = self.add(to_id(topic.person), COMPETENCES[topic.name], first, last)
         self.training[topic] = Achievement(element, day, expires_on)
 
+    def contradict(self, topic, day):
+        """Give an achievement a Certification Date before its Date From. The earlier day holds."""
+        achievement = self.training[topic]
+        self.edit(achievement.element, certification_date=date.fromisoformat(day))
+        self.training[topic] = achievement._replace(day=day)
+
+    def has_news(self):
+        with self._open() as stores:
+            return bool(stores.ledger.format_lines(("PRA", "ASA", "CMA"), changed_only=True))
+
+    def withhold_file(self, day):
+        """Write a day's changes file, which does not arrive. Return a function that delivers it after all."""
+        self.reassigned.clear()
+        path = self.write_changes(self._from_esr, day, with_faults=False)
+        content = path.read_bytes()
+        path.unlink()
+        return lambda: path.write_bytes(content)
+
+    def write_full_file(self, day, omitted):
+        """Write a full file that has no line about the ``omitted`` people."""
+        path = self.write_full(self._from_esr, day)
+        header, *lines, _ = path.read_text("iso-8859-1").splitlines()
+        kept = [line for line in lines if line.split("~")[1] not in map(to_id, omitted)]
+        path.write_text("\n".join((header, *kept, f"TRL~{len(kept)}\n")), "iso-8859-1")
+
     def write_file(self):
         """An empty file would only cost time."""
         self.reassigned.clear()
-        with self._open() as stores:
-            has_news = bool(stores.ledger.format_lines(("PRA", "ASA", "CMA"), changed_only=True))
         if not self.has_written_file():
             self.write_full(self._from_esr, self._clock.today())
-        elif has_news:
+        elif self.has_news():
             self.write_changes(self._from_esr, self._clock.today(), with_faults=False)
         self.transfer_files()
 
