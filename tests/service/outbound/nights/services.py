@@ -3,12 +3,14 @@
 import asyncio
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import replace
+from functools import partial
 from unittest.mock import patch
 
 from esrbridge.embedded import open_bridge
 from esrbridge.folder import archive_of
 from esrbridge.local_client import create_local_client
 from services.outbound import main as outbound
+from shared.network.transport.poller import PollSettings
 from shared.platform.service.component import Context, Phase
 from tests.service.outbound.nights.world import VPD
 from tests.support.crashes import CrashInjector, SimulatedCrash, inject_crash
@@ -24,6 +26,9 @@ class Services:
     def start(self):
         live = build_bridge_config({"trusts": [self._settings]})
         planning_config = build_bridge_config({"trusts": [self._settings | {"mode": "plan"}]})
+        # By the real clock, a feed would still be in backoff some nights after an outage.
+        pace = partial(PollSettings, clock=lambda: self._clock.now().timestamp())
+        self._stack.enter_context(patch("services.ingest.lms.readers.PollSettings", pace))
         opening = open_bridge(live, self._folder, self._clock)
         self._bridge = bridge = self._runner.run(self._stack.enter_async_context(opening))
         _drop_housekeeping(bridge)
