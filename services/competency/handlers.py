@@ -97,6 +97,7 @@ class CompetencyHandlers:
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store definitions, elements and completions, then derive decisions for the affected people."""
+        await self._configure()
         batch = records.sort_out(messages, partial(parse_fact, today=self._work.clock.today()), parse_deletion)
         drop_repeated_definitions(batch)
         add_named_deletions(batch)
@@ -126,6 +127,7 @@ class CompetencyHandlers:
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Store people's states, rejected withdrawals and ESR's confirmations, and derive the people affected."""
+        await self._configure()
         received = [events.decode(message.type, message.body) for message in messages]
         listings = [event for event in received if isinstance(event, events.CertificationsListed)]
         if listings:
@@ -163,10 +165,7 @@ class CompetencyHandlers:
 
         Covers one trust, or all if ``vpd`` is empty. Returns the number of items processed.
         """
-        configured = 0
-        if self._to_configure:  # handlers are recreated when settings change
-            configured = await self.mapping_commands.sync_configured(self._to_configure)
-            self._to_configure.clear()
+        configured = await self._configure()
         today = self._work.clock.today()
         async with self._work.reading() as connection:
             holds = await check_conditions(
@@ -202,6 +201,15 @@ class CompetencyHandlers:
         await self._work.prune_counters(vpd)
         async with autocommit(self._work.engine) as connection:
             await lms_assignments.prune_history(connection, vpd, self._work.clock.today())
+
+    async def _configure(self) -> int:
+        """Take on edited settings, before anyone is derived under the old ones. Return how many trusts changed."""
+        if not self._to_configure:  # handlers are recreated when settings change
+            return 0
+        vpds = set(self._to_configure)
+        configured = await self.mapping_commands.sync_configured(vpds)
+        self._to_configure -= vpds
+        return configured
 
     async def _start_reviews(self, today: date) -> None:
         async with autocommit(self._work.engine) as connection:

@@ -63,6 +63,14 @@ async def test_edit_of_the_settings_takes_effect_only_once_it_passes_the_checks(
     assert "1 certification SGA-L3" in await rig.decisions()
 
 
+async def test_a_file_that_comes_with_an_edit_of_the_settings_is_read_under_that_edit(rig):
+    config = BridgeConfig(trusts=[build_trust_config(vpd=VPD, mappings=[ROW | {"direction": "to-lms"}])])
+    rig.competency = CompetencyHandlers(rig.work, config)
+    await rig.deliver_records(completed("2", "FIRE"))
+    await rig.run_until_idle()
+    assert "2 to_esr FIRE" not in await rig.decisions()
+
+
 async def test_other_level_needs_confirmation_once(rig):
     with pytest.raises(DecisionError, match="the levels differ"):
         await apply_draft(rig, ROW, OTHER_LEVEL)
