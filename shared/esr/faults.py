@@ -150,7 +150,7 @@ class FileCode(Code):
     F023 = (
         "F023",
         "The staff list or GO file seems to be cut off or filtered",
-        "Export it again without filters. If it is right, release it: staff who are not in it keep their posts.",
+        "Export it again without filters. If it is right, release it: staff who are not in it lose their posts.",
     )
     F024 = (
         "F024",

@@ -95,7 +95,7 @@ class FilesRead(Event, frozen=True, kw_only=True):
 
 
 class PeopleAbsent(FileEvent, frozen=True, kw_only=True):
-    """A full file omits people who were in earlier files. They are not deleted."""
+    """A full file omits people who were in earlier files. ``FullFileApplied`` decides whether they have left."""
 
     absent: int
     """The number of people who are newly absent."""

@@ -75,7 +75,7 @@ POSTS_UNMATCHED: Final = Declaration(
     `esrbridge people staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a
     number that nobody has in ESR's feed; it is joined if that person arrives. A manager who has left counts too. With
     `manager-circle`, people manage each other, so their jobs get no new manager. With `no-row`, an employee is not in
-    the [list](connecting/staff-list.md), and keeps any earlier posts. With `unreadable-row`, a row was left out for the
+    the [list](connecting/staff-list.md), and loses any earlier posts. With `unreadable-row`, a row was left out for the
     reason given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
     """,
 )
