@@ -15,7 +15,6 @@ from fastapi.responses import StreamingResponse
 from starlette.concurrency import run_in_threadpool
 
 from sandbox.moodle import params
-from sandbox.moodle.access import PLUGIN
 from sandbox.moodle.errors import MoodleError, invalid_response
 from sandbox.moodle.plugin import api
 from sandbox.moodle.site import SandboxMoodle
@@ -71,7 +70,7 @@ async def _handle_call(moodle: SandboxMoodle, pairs: params.Pairs) -> Response:
     form = params.build_tree(pairs)
     function = str(form.get("wsfunction", ""))
     moodle.calls.append((function, len(pairs)))
-    writes = function in _WRITES or (function == PLUGIN and form.get("operation") == "rate")
+    writes = function in _WRITES
     if writes and moodle.faults.late_commit:
         # The call completes after the delay even if the client has disconnected.
         await asyncio.sleep(moodle.faults.late_commit)

@@ -19,11 +19,10 @@ from sandbox.moodle import accounts, courses, fields, lookups, params, ratings, 
 from sandbox.moodle.access import Caller, authenticate, require_function, require_login, resolve_timezone
 from sandbox.moodle.competencies import Competencies
 from sandbox.moodle.courses import Courses
-from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, refused, write_failed
+from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, refused
 from sandbox.moodle.params import Tree
 from sandbox.moodle.plugin import api, ask
 from sandbox.moodle.plugin.administration import Plugin, delete_user_data
-from sandbox.moodle.ratings import GRADE
 from sandbox.moodle.reports import Reports
 from sandbox.moodle.schema import SERVICE_ACCOUNT, TOKEN
 from shared.common.json_types import Json
@@ -47,8 +46,6 @@ class InjectedFaults:
     """Write calls whose response is replaced by a proxy's timeout page (504)."""
     invalid_responses: int = 0
     """Write calls whose response fails the site's own validation after the call has completed."""
-    conflicts: int = 0
-    """Ratings that the database refuses, as happens when several first ratings of one user race."""
     busy_locks: int = 0
     """Calls of the plugin that give up waiting for its lock, whether they read or write."""
     late_commit: float = 0.0
@@ -89,9 +86,6 @@ class SandboxMoodle:
         """Run the call in ``form`` (``wsfunction`` and its parameters). Raises MoodleError."""
         if self.faults.state == "dbconnectionfailed":
             raise database_unavailable()
-        if self.faults.conflicts and form.get("wsfunction") == GRADE:
-            self.faults.conflicts -= 1
-            raise write_failed()
         raced = self._simulate_race(form)
         with database.transaction(self._state) as db:
             caller = replace(authenticate(db, token, self._zone), now=int(self.clock()))

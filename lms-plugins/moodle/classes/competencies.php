@@ -205,7 +205,7 @@ final class competencies {
     private static function rate(int $userid, competency $competency, bool $isproficient, string $note): void {
         global $DB, $USER;
         static $grades = [];
-        $grades[$competency->get('id')] ??= ratings::describe_scale($competency);
+        $grades[$competency->get('id')] ??= self::describe_scale($competency);
         ['values' => $count, 'proficient' => $proficient] = $grades[$competency->get('id')];
         $grade = $isproficient ? max($proficient) : (current(array_diff(range(1, $count), $proficient)) ?: null);
         $stamp = ['timemodified' => time(), 'usermodified' => $USER->id];
@@ -221,6 +221,21 @@ final class competencies {
             'descidentifier' => 'evidence_manualoverride', 'desccomponent' => 'core_competency', 'timecreated' => time(),
             'url' => (new \moodle_url(self::URL, ['userid' => $userid]))->out(false), 'grade' => $grade, 'note' => $note,
         ], false);
+    }
+
+    /**
+     * Returns how many values a competency's scale has, and which are proficient.
+     *
+     * @param competency $competency
+     * @return array
+     */
+    private static function describe_scale(competency $competency): array {
+        $config = $competency->get('scaleconfiguration') ?: $competency->get_framework()->get('scaleconfiguration');
+        $proficient = array_filter(json_decode($config, true), fn($value) => !empty($value['proficient']));
+        return [
+            'values' => count($competency->get_scale()->load_items()),
+            'proficient' => array_map('intval', array_column($proficient, 'id')),
+        ];
     }
 
     /**

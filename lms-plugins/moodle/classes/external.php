@@ -32,8 +32,6 @@ final class external extends external_api {
     private const OPERATIONS = [
         'accounts' => [accounts::class, 'check_idnumbers'],
         'deleted' => [accounts::class, 'check_deleted'],
-        'ratings' => [ratings::class, 'read'],
-        'rate' => [ratings::class, 'write'],
     ];
 
     /**

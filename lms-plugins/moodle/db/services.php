@@ -31,9 +31,9 @@ $functions = [
     'local_esrbridge_ask' => [
         'classname' => local_esrbridge\external::class,
         'methodname' => 'ask',
-        'description' => 'Checks ID numbers, and reads and writes competency ratings, for the driver moodle-rest.',
-        'type' => 'write',
-        'capabilities' => 'moodle/competency:competencygrade, moodle/competency:usercompetencyview',
+        'description' => 'Checks ID numbers and deleted accounts for the driver moodle-rest.',
+        'type' => 'read',
+        'capabilities' => 'moodle/user:viewalldetails',
     ],
     'local_esrbridge_get_site' => [
         'classname' => local_esrbridge\external\site::class,

@@ -142,8 +142,6 @@ final class capabilities_test extends tests\testcase {
         return [
             ['ask', [self::VIEW], $ask('accounts')],
             ['ask', [self::VIEW], $ask('deleted')],
-            ['ask', ['moodle/competency:usercompetencyview'], $ask('ratings')],
-            ['ask', ['moodle/competency:competencygrade'], $ask('rate')],
             ['get_site', [self::VIEW], []],
             ['find_accounts', [self::EXCHANGE, self::VIEW], []],
             ['find_deleted', [self::EXCHANGE, self::VIEW], []],
