@@ -5,7 +5,7 @@ from unittest.mock import patch
 from shared.contracts.attention.issues import IssueKind
 from tests.acceptance.trust import FIRE
 from tests.advice.case import WHY
-from tests.advice.steps import acknowledge, get_number, put_export, save_profile, skip_days
+from tests.advice.steps import get_number, put_export, save_profile, skip_days
 from tests.advice.table import row
 
 SHORT_NAMES = "extends: esr-cstf\nrecords: {PRA: {change: [last_name X(20) M]}}\n"
@@ -112,9 +112,9 @@ def export_repeats_mistakes(case, trust):
     letters = list_letters(trust)
     put_export(trust, [*rows.values(), earlier])
     trust.run_nights()
-    tasks = case.expect("Correct the record where it was entered.", "Then discard this failed record.")
+    tasks = case.expect("Correct the record where it was entered.")
     assert (list_letters(trust), len(tasks)) == (letters, 4)
-    assert [task["code"] for task in tasks if "discard" in task["advice"]] == ["L111"]
+    assert [task["code"] for task in tasks if "discard" in task["advice"]] == []
 
     trust.run("dead discard", letters[2][0], *WHY, "--json")
     trust.run("dead edit", letters[3][0], "--set", f"completed_at={day}", "--replay", *WHY, "--json")
@@ -142,7 +142,6 @@ def export_repeats_unknown_numbers(case, trust):
     assert task["number"] == 1
 
     put_export(trust, [rows[0].replace("77000001", get_number(trust, person)), rows[1]])
-    acknowledge(case)
     trust.run_nights(2)
     assert [trust.esr.days(learner, FIRE) for learner in (person, late)] == [[trust.ago(5)]] * 2
 
