@@ -729,7 +729,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a completion has been waiting a week for ESR to send the person's record ({{ $value }} in total)"
-          description: "Correct the learner's ID number in the LMS, and send the completion again. Then acknowledge this issue."
+          description: "Correct the learner's ID number in the LMS, and send the completion again under its reference."
           runbook_url: docs/runbook.md#completionsparked
       - alert: RepairsHeld
         expr: >-

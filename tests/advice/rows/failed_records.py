@@ -138,7 +138,7 @@ def export_repeats_unknown_numbers(case, trust):
     trust.esr.edit_person(late, employee_number="77000002")
     put_export(trust, rows)
     trust.run_nights()
-    (task,) = case.expect("Correct the learner's ID number in the LMS, and send the completion again.")
+    (task,) = case.expect("and send the completion again under its reference.")
     assert task["number"] == 1
 
     put_export(trust, [rows[0].replace("77000001", get_number(trust, person)), rows[1]])

@@ -393,10 +393,9 @@ def learner_with_a_wrong_id_number(case, trust):
     trust.run_nights()
     skip_days(trust, 7)
     trust.run_nights()
-    case.expect("Correct the learner's ID number in the LMS, and send the completion again. Then acknowledge")
+    case.expect("Correct the learner's ID number in the LMS, and send the completion again under its reference.")
 
     put_completion(trust, "2.csv", trust.account(person))
-    acknowledge(case)
     trust.run_nights(2)
     assert trust.esr.days(person, FIRE) == [trust.ago(20)]
 

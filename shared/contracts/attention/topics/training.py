@@ -378,7 +378,7 @@ MISSING_IN_LMS: Final = Declaration(
 COMPLETIONS_PARKED: Final = Declaration(
     "completions-parked",
     meaning="a completion has been waiting a week for ESR to send the person's record",
-    advice="Correct the learner's ID number in the LMS, and send the completion again. Then acknowledge this issue.",
+    advice="Correct the learner's ID number in the LMS, and send the completion again under its reference.",
     page="files",
     section="sent",
     command=NextCommand("files list"),
@@ -390,8 +390,8 @@ COMPLETIONS_PARKED: Final = Declaration(
     runbook="""
     A completion has waited a week for ESR to send its person. The learner's ID number in the LMS is probably wrong:
     it needs ESR's person ID, not the employee number. `esrbridge status TARGET --json` lists the lines under
-    `parked`. Correct the ID number, send the completion again, and acknowledge the issue, because the first line keeps
-    waiting.
+    `parked`. Correct the ID number, and send the completion again with the same reference and time. If the person
+    will never be in ESR, or the reference has changed, acknowledge the issue.
     """,
 )
 
