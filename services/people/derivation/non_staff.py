@@ -46,9 +46,10 @@ def is_absent(row: _Row, column: str) -> bool:
 def list_entries(facts: Sequence[Fact]) -> list[NonStaff]:
     """Return a person's periods in order of their starts, or nothing for someone from ESR."""
     rows = sorted((fact for fact in facts if fact.entity == ENTITY), key=lambda fact: fact.version.order)
+    stated = [msgspec.convert(fact.data, NonStaff) for fact in rows if not is_absent(fact.data, "end")]
     entries: list[NonStaff] = []
     for _, same_list in groupby(rows, lambda fact: fact.version.file_no):
-        entries = _apply_list(entries, [fact.data for fact in same_list])
+        entries = _apply_list(entries, [fact.data for fact in same_list], stated)
     return entries
 
 
@@ -98,9 +99,9 @@ def derive_non_staff(
     return DerivedPerson(person, cause, due)
 
 
-def _apply_list(known: Sequence[NonStaff], rows: Sequence[_Row]) -> list[NonStaff]:
+def _apply_list(known: Sequence[NonStaff], rows: Sequence[_Row], stated: Sequence[NonStaff]) -> list[NonStaff]:
     """Return the periods after a list. Of its rows with the same start, the one that ends first holds."""
-    listed = sorted((_complete_row(row, known) for row in rows), key=lambda entry: entry.end, reverse=True)
+    listed = sorted((_complete_row(row, known, stated) for row in rows), key=lambda entry: entry.end, reverse=True)
     by_start = {entry.start: entry for entry in listed}
     kept = [entry for entry in known if not any(_corrects(new, entry) for new in by_start.values())]
     details = {name: _choose_detail(name, listed) for name in (*_NAMES, *_IDENTIFYING)}
@@ -108,9 +109,18 @@ def _apply_list(known: Sequence[NonStaff], rows: Sequence[_Row]) -> list[NonStaf
     return [replace(entry, **details) for entry in entries]
 
 
-def _complete_row(row: _Row, known: Sequence[NonStaff]) -> NonStaff:
-    """Return a row with the known value of each column that its list lacks."""
+def _complete_row(row: _Row, known: Sequence[NonStaff], stated: Sequence[NonStaff]) -> NonStaff:
+    """Return a row with the known value of each column that its list lacks.
+
+    ``stated`` has the rows of any list with the column ``end``. A repeated row is stored only under its latest list,
+    so the period that this row was about may now come after it.
+    """
     entry = msgspec.convert(row, NonStaff)
+    if is_absent(row, "end") and all(other.start != entry.start for other in known):
+        entry_before = next((other for other in stated if other.start == entry.start), None)
+        if entry_before:
+            row = {**row, "end": entry_before.end.isoformat()}
+            entry = replace(entry, end=entry_before.end)
     if not known:
         return entry
     continued = find_continued(known, entry.start)

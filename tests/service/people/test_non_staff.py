@@ -180,3 +180,11 @@ async def test_removal_is_lifted_only_by_a_list_that_could_have_repeated_it(rig:
     assert (await rig.person("N-V1")).state == "unknown"
     await rig.process(non_staff_record(absent_columns="end"))
     assert ((await rig.person("N-V1")).state, rig.dead) == ("non_staff", [])
+
+
+async def test_row_without_an_end_stays_with_its_period_when_that_is_repeated(rig: PeopleRig) -> None:
+    ended, current = non_staff_record(end="2026-02-01"), non_staff_record(start="2026-03-01", end="2026-03-27")
+    await rig.process(ended, current)
+    await rig.process(non_staff_record(email="o@mail.example", **NO_END))
+    await rig.process(ended)
+    assert (await rig.person("N-V1")).state == "non_staff"
