@@ -166,7 +166,7 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     if definition is None:
         return _undecided(fact, "parked_competence", previous, element.competence_id or element.competency_name)
     certified = element.earlier_certification_day
-    if certified and not _is_date_from_right(definition.competence_id, day, context):
+    if certified and not _is_date_from_right(element, definition.competence_id, day, context):
         day = certified
     achievement = build_achievement(fact, element, definition, day, context)
     if achievement.lacks_validity:
@@ -174,10 +174,10 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     return achievement
 
 
-def _is_date_from_right(competence_id: str, day: date, context: PersonContext) -> bool:
+def _is_date_from_right(element: Element, competence_id: str, day: date, context: PersonContext) -> bool:
     """Whether the trust has chosen Date From, or a completion bears it out. Otherwise the earlier date holds."""
     choice = context.catalogue.mapping_set.dates.achieved
-    if choice == "date-from" or context.lineage.was_sent_to_esr(competence_id, day.isoformat()):
+    if choice == "date-from" or _is_echo(element, competence_id, day.isoformat(), context):
         return True
     return not choice and context.was_completed_in_lms(competence_id, day)
 
