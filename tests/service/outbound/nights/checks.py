@@ -27,7 +27,7 @@ class NightChecks:
             kept = [entry.before for entry in self._console.list_overwritten() if entry.person_id == to_id(fact.person)]
             assert value in "".join(kept), f"an overwritten value was not kept: {fact}"
 
-    def check_what_counts(self, holds, unspecified):
+    def check_what_counts(self, before, holds, unspecified):
         """Training counts if its origin has it, and it is neither held nor rejected on its way to the other side."""
         waiting = {}
         for hold in holds:
@@ -42,6 +42,8 @@ class NightChecks:
                     assert counted[training] == days, f"other training counts than is true: {topic}"
                 elif waiting[topic].before in _NO_EARLIER_VERSION:
                     assert not counted[training], f"training counts although it is held or rejected: {topic}"
+                    written = {fact.topic for fact in self._oracle.facts.keys() - before.keys()}
+                    assert Topic(person, training) not in written, f"held or rejected training was written: {topic}"
 
     def check_nothing_was_skipped(self):
         self._lms.writes.clear()

@@ -246,6 +246,7 @@ class Oracle:
         listed = waiting | screens.listed | screens.unconfirmed | self.blocks.keys()
         for person in self._truth.merges:  # one record stands for both
             listed |= {Topic(person, name) for name in IN_ESR if Topic(PARTNERS[person], name) in listed}
+        listed |= self._list_lost_in_doubt(screens.holds)
         differences = list_differences(self.facts, self.expected)
         differences = [fact for fact in differences if not self._reaches_esr_later(fact, before)]
         for fact in differences:
@@ -261,6 +262,13 @@ class Oracle:
         self._was_rolled_back = False
         self._end_night(before, screens)
         self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
+
+    def _list_lost_in_doubt(self, holds):
+        """Return the LMS's own completions that it has lost while they are held or rejected. They await an approval."""
+        changes = [change for hold in holds if hold.kind == "esr-completions" for change in hold.changes]
+        people = {person for change in changes for person in self._truth.list_records(to_person(change.person_id))}
+        lost = self.expected.keys() - self.facts.keys()
+        return {fact.topic for fact in lost if fact.name == OWN and fact.person in people}
 
     def _end_night(self, before, screens):
         is_held = any(hold.kind == "suspensions" for hold in screens.holds)
@@ -389,7 +397,8 @@ class Oracle:
         for fact in list_differences(before, self.facts):
             if fact not in before or fact.topic in self._edited:
                 continue
-            if fact.name == "end" and self._awaits_suspension(fact.person):
+            is_reopened = self.facts.get(fact) == ""
+            if fact.name == "end" and not is_reopened and self._awaits_suspension(fact.person):
                 raise AssertionError(f"a job ended although the suspension waits: {fact}")
             if fact.name == "manager" and self.facts.get(fact) == "" and self._awaits_suspension(before[fact]):
                 is_same = self._truth.get_record(fact.person).manager == before[fact] and self._is_open(fact.person)

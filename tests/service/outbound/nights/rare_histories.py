@@ -69,6 +69,19 @@ IN_EVERY_RUN = {
         ("run_night_with_late_file", "3", "last_name", "2026-01-06", "b"),
         ("contradict_dates", "4", "2026-01-02"),
     ],
+    "held completions that a restore took away come back only with their approval": [
+        ("train_in_lms", "123", "2026-01-07"),
+        ("restore",),
+        NIGHT,
+        ("decide", "esr-completions", "approve"),
+    ],
+    "training that a person's other record once shared does not bear out a Date From": [
+        ("merge_or_undo", "43"),
+        NIGHT,
+        ("contradict_dates", "3", "2025-12-29"),
+        NIGHT,
+        ("contradict_dates", "4", "2025-12-29"),
+    ],
     "a rollback does not bring back a job that an administrator had removed": [
         ("remove_jobs", "23"),
         NIGHT,
