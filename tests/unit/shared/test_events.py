@@ -64,7 +64,7 @@ def sample_value(kind: Any, number: int) -> Any:
     if kind in FIXED_SAMPLES:
         return FIXED_SAMPLES[kind]
     if get_origin(kind) is Literal:
-        return get_args(kind)[0]
+        return next(filter(None, get_args(kind)))
     if get_origin(kind) is tuple:
         return [sample_value(get_args(kind)[0], number)]
     if issubclass(kind, msgspec.Struct):
