@@ -181,9 +181,12 @@ async def _load_lms_completions(
 
 
 async def load_needed_certifications(
-    connection: AsyncConnection, vpd: str, owners: Collection[str]
+    connection: AsyncConnection, vpd: str, owners: Collection[str], merged: Collection[str] = ()
 ) -> defaultdict[str, set[TrainingCopy]]:
-    """Return the certifications that each account should have: the LMS's own, and those of any live delivery."""
+    """Return the certifications that each account should have: the LMS's own, and those of any live delivery.
+
+    Nothing more is written to the ``merged`` accounts, so no delivery there could take over another's copy.
+    """
     needed = await _load_lms_completions(connection, vpd, owners)
     if not owners:
         return needed
@@ -191,7 +194,7 @@ async def load_needed_certifications(
         delivery = parse_delivery(row)
         if delivery.ended in ("", "superseded") and delivery.state != "withdrawn":
             valid = set(delivery.written - delivery.retired)
-            if not delivery.ended:
+            if not delivery.ended and row.person_id not in merged:
                 valid.add(make_copy(delivery.kind, row.certification or "", row.achieved_on))
             needed[row.person_id] |= {copy for copy in valid if copy.certification}
     return needed
@@ -202,10 +205,11 @@ async def load_known_training(connection: AsyncConnection, vpd: str, rows: Seque
     owners = {row.person_id for row in rows}
     heirs = {row.person_id for row in rows if row.may_have_inherited}
     corrected = {row.person_id for row in rows if row.delivery.retired}
+    merged = {row.person_id for row in rows if row.is_merged}
     unconfirmed = {row.person_id for row in rows if row.delivery.unconfirmed_withdrawals}
     return KnownTraining(
         await _load_lms_completions(connection, vpd, owners),
-        await load_needed_certifications(connection, vpd, corrected),
+        await load_needed_certifications(connection, vpd, corrected, merged),
         await handover_store.load_inherited(connection, vpd, heirs) if heirs else defaultdict(list),
         await _load_written_certifications(connection, vpd, unconfirmed),
     )

@@ -186,6 +186,14 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
+    "a copy leaves a merged account with its own achievement, and not unplanned with the other record's": [
+        ("merge_or_undo", "12"),
+        NIGHT,
+        ("remove_in_esr", "2", "FIRE"),
+        NIGHT,
+        ("remove_in_esr", "134", "FIRE"),
+        ("run_planned_night",),
+    ],
     "a plan suspends a merged leaver whose user name a restore gave away": [
         ("merge_or_undo", "43"),
         NIGHT,
