@@ -5,6 +5,7 @@ from datetime import timedelta
 from tests.acceptance.trust import FIRE
 
 PEOPLE = "reference,kind,first_name,last_name,start"
+EXPORT = "reference,user_idnumber,certification_idnumber,completed_at,withdrawn"
 REPORT = "User ID Number,Certification ID Number,Status,Completion Date,Expiry Date"
 
 
@@ -46,3 +47,18 @@ def test_late_report_of_everyones_status_is_discarded_without_a_task(trust):
     assert [file["code"] for file in report["files"] if file["status"] != "complete"] == ["F026"]
     assert (trust.received_by_esr(), trust.esr.days(person, FIRE)) == ([("NEW", right)], [right])
     assert report["needs_somebody"] == []
+
+
+def test_overdue_cut_off_waits_for_every_export_that_has_arrived(trust):
+    person, day = trust.employ(), trust.ago(10)
+    trust.run_nights()
+    row = f"c1,{trust.account(person)},FIRE,{day}"
+    put_file(trust, "from-lms", 0, EXPORT, f"{row},yes")
+    put_file(trust, "from-lms", 1, EXPORT, f"{row},")
+    trust.run_nights(esr_runs=False)
+    trust.run_nights(2)
+    assert trust.received_by_esr() == []
+    assert [file["status"] for file in trust.report["trusts"][trust.vpd]["files"] if "list_" in file["name"]] == [
+        "complete",
+        "complete",
+    ]

@@ -58,6 +58,12 @@ def build_unapplied_condition(vpds: Sequence[str]) -> str:
     )
 
 
+HAS_UNAPPLIED_EXPORTS: Final = has_rows(
+    "ingest.files", "origin = 'lms' AND status IN ('received', 'checked', 'ready', 'splitting', 'split')"
+)
+"""SQL condition: a cut-off would now send what a later export withdraws, or judge only a part of a surge."""
+
+
 class FilesReadReporter:
     """Publishes ``FilesRead`` at start-up and before each of a trust's deadlines, as soon as it is true."""
 

@@ -93,7 +93,7 @@ def _build_parts(context: Context) -> Parts:
             ),
         ),
         reloadables={JOB: collector},
-        waiting_input=(unread.build_unapplied_condition(vpds),),
+        waiting_input=(unread.build_unapplied_condition(vpds), unread.HAS_UNAPPLIED_EXPORTS),
     )
 
 
