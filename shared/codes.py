@@ -179,7 +179,7 @@ class LmsCode(Code):
     )
     L203 = (
         "L203",
-        "the row starts after the person's access has ended, and its list has no column for the last day",
+        "the row starts after one of the person's periods has ended, and its list has no column for the last day",
         (
             "If they are coming back, send the row in a list with the column 'end', which may be empty. Otherwise "
             "send it with their earlier start."

@@ -259,7 +259,10 @@ async def _describe_stage(
 def _describe_gaps(gaps: PlanGaps) -> list[str]:
     notes = []
     if gaps.has_nobody:
-        notes.append("Nobody has arrived from ESR yet. Plan again when the first full file is complete.")
+        notes.append(
+            "Nobody has arrived from ESR yet, or everyone is out of scope. Plan again when the first full file is "
+            "complete, and no task asks about the restriction."
+        )
     if gaps.awaiting_files:
         people = format_count(gaps.awaiting_files, "person", "people")
         notes.append(f"A file is still being processed for {people}. Plan again when it has finished.")

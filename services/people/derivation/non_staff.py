@@ -61,8 +61,12 @@ def select_entry(entries: Sequence[NonStaff], day: date) -> NonStaff:
 
 
 def find_continued(entries: Sequence[NonStaff], start: date) -> NonStaff | None:
-    """Return the period that a row without the column ``end`` is about: the first that has not ended by its start."""
-    lasting = [entry for entry in entries if start <= entry.end]
+    """Return the period that a row without the column ``end`` is about: the first that has not ended by its start.
+
+    A start between two periods is about neither, because it would give access in the gap.
+    """
+    is_after_an_end = any(entry.end < start for entry in entries)
+    lasting = [entry for entry in entries if start <= entry.end and not (is_after_an_end and start < entry.start)]
     return min(lasting, key=lambda entry: entry.start != start, default=None)
 
 

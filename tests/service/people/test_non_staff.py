@@ -174,6 +174,12 @@ async def test_new_start_needs_the_column_for_its_end(rig: PeopleRig) -> None:
     assert ([letter.code for letter in rig.dead], (await rig.person("N-V1")).state) == (["L203"], "leaver")
 
 
+async def test_start_between_two_periods_needs_the_column_for_its_end(rig: PeopleRig) -> None:
+    await rig.process(non_staff_record(end="2026-02-01"), non_staff_record(start="2026-06-01", end="2026-06-26"))
+    await rig.process(non_staff_record(start="2026-03-01", **NO_END))
+    assert ([letter.code for letter in rig.dead], (await rig.person("N-V1")).state) == (["L203"], "leaver")
+
+
 async def test_removal_is_lifted_only_by_a_list_that_could_have_repeated_it(rig: PeopleRig) -> None:
     await rig.process(non_staff_record(), deletion("non_staff", "reference", "V1"))
     await rig.process(non_staff_record(email="o@mail.example", **NO_END))
