@@ -43,6 +43,7 @@ def test_a_surge_from_the_lms_counts_only_once_it_is_approved(trust):
     decide(trust, "reject")
     trust.run_nights(2)
     assert (set(trust.compliance()), read_total(trust)) == ({(trained, FIRE)}, (1, 0))
+    assert "it is rejected, and does not count" in trust.run_for_text("mappings explain", false)
     uncorrected = ("still-valid", "rejection-uncorrected")
     assert list_misses(trust, "esr-training-counts") == {false: uncorrected, mistaken: uncorrected}
 

@@ -65,4 +65,6 @@ def _summarise(decision: dict[str, Any]) -> dict[str, Any]:
     summary = {name: decision[name] for name in fields if decision.get(name)}
     provenance = decision.get("provenance", {})
     summary |= {name: provenance[name] for name in ("valid_until", "is_copy") if name in provenance}
+    if hold := provenance.get("copy_status", {}).get("hold"):
+        summary["reason"] = "; ".join(filter(None, (f"it is {hold}, and does not count", summary.get("reason"))))
     return summary | {"file": version["file"], "line": version["line"]}
