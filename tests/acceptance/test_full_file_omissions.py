@@ -175,3 +175,13 @@ def test_invalid_optional_value_costs_only_itself(trust):
     assert not is_trained(trust, learner, RESUSCITATION, "RESUS")
     assert read_figures(trust, "leavers-closed") == (1, 1)
     assert sum(read_figures(trust, "starters-ready")) == 2
+
+
+def test_omitted_record_of_a_completion_is_one_task(trust):
+    person, _ = start(trust)
+    trust.run_nights()
+    trust.lms.complete(trust.account(person), "SGA", trust.ago(5))
+    trust.run_nights(2)
+    run_full_file(trust, omits=trust.esr.elements(person, SAFEGUARDING))
+    trust.run_nights()
+    assert [task["what"] for task in trust.run("tasks list", "--json")["tasks"]] == ["differences"]

@@ -8,6 +8,7 @@ from services.competency.training.mappings.store import UNANSWERED
 from services.competency.training.recalls.store import FALSE_ORIGINALS
 from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS
 from services.competency.versioning.store import BRIDGE_YAML
+from shared.events import ConflictCode
 
 MAPPING_DRAFT: Final = """
 SELECT v.vpd, 1 AS number, v.at AS since, v.at AS latest
@@ -76,12 +77,14 @@ SELECT vpd, count(DISTINCT mapping ->> 'certification') AS number
 FROM ({MAPPINGS_WITHOUT_CERTIFICATION}) missing GROUP BY vpd
 """
 
-MISSING_IN_ESR: Final = """
+MISSING_IN_ESR: Final = f"""
 SELECT t.vpd, count(*) AS number
 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT max(c.file_no) AS file_no FROM competency.comparisons c WHERE c.vpd = t.vpd AND c.compared_at IS NOT NULL
 ) newest JOIN competency.differences d ON (d.vpd, d.file_no) = (t.vpd, newest.file_no)
-WHERE d.difference = 'missing' AND (SELECT k.verdict = 'to_esr' FROM competency.decisions k
+WHERE d.difference = 'missing' AND (SELECT k.verdict = 'to_esr'
+            AND k.decision #>> '{{provenance,conflict,0}}' IS DISTINCT FROM '{ConflictCode.CHANGED_IN_ESR}'
+        FROM competency.decisions k
         WHERE (k.vpd, k.person_id, k.source, k.key) = (d.vpd, d.person_id, 'lms', d.key))
     AND NOT EXISTS (SELECT FROM competency.decisions k
         WHERE (k.vpd, k.person_id, k.source) = (d.vpd, d.person_id, 'esr')
@@ -89,7 +92,10 @@ WHERE d.difference = 'missing' AND (SELECT k.verdict = 'to_esr' FROM competency.
         AND (k.decision ->> 'competence_id', k.decision ->> 'achieved_on') = (d.competence_id, d.achieved_on) OFFSET 0)
 GROUP BY t.vpd
 """
-"""One ends when the LMS removes the completion or a later file brings it, because another full file may never come."""
+"""One ends when the LMS removes the completion or a later file brings it, because another full file may never come.
+
+If the omission counted as a deletion, the task ``differences`` asks instead.
+"""
 
 UPLOADS_NOT_SHOWN: Final = f"""
 SELECT u.vpd, u.person_id, warned.decision

@@ -364,6 +364,10 @@ def plugin_that_is_out_of_date(case, trust):
 @row(IssueKind.MISSING_IN_ESR, is_intended=True)
 @row(IssueKind.MISSING_IN_ESR, is_intended=False)
 def completion_that_esr_lost(case, trust, is_intended):
+    trust.settings["profile"] = f"profile-{trust.vpd}.yaml"
+    (trust.folder / trust.settings["profile"]).write_text(
+        "extends: esr-cstf\nkinds: {CSF: {complete_for: [employees]}}"
+    )
     person = send_pass(case, trust)
     (element,) = trust.esr.elements(person, FIRE)
     trust.esr.delete(element)
