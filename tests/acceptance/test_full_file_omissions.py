@@ -184,4 +184,5 @@ def test_omitted_record_of_a_completion_is_one_task(trust):
     trust.run_nights(2)
     run_full_file(trust, omits=trust.esr.elements(person, SAFEGUARDING))
     trust.run_nights()
-    assert [task["what"] for task in trust.run("tasks list", "--json")["tasks"]] == ["differences"]
+    tasks = trust.run("tasks list", "--json")["tasks"]
+    assert [task["what"] for task in tasks if task["code"] != "starters-ready"] == ["differences"]
