@@ -354,7 +354,9 @@ class Nights:
         staff = [person for person, record in self.esr.people.items() if record.last_day is None]
         omitted = [person for person in staff if person in leavers]
         self.leave(omitted, 0)
-        self.remove_in_esr([person for person in staff if person in untrained and person not in omitted], name)
+        # By default a full file is not complete for training that has been renewed, as from a merged record.
+        renewed = {fact.person for fact in self.oracle.facts if fact.name == "returned"}
+        self.remove_in_esr(sorted(set(staff).intersection(untrained) - renewed - set(omitted)), name)
         self.esr.withhold_file(tomorrow)
         self.esr.write_full_file(tomorrow, omitted)
         self.counts["lost files"] += 1
