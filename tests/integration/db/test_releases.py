@@ -64,6 +64,7 @@ DROPPED = {
     *AUDIT_TABLES, "console.staff_keys",
 }  # fmt: skip
 """Tables and columns whose content a migration moves or resets. Their services' tests of migrations follow it."""
+RENAMED = {"outbound.accounts": ("borrowed_emails", "former_emails")}
 UNCHANGED_PARTS = {
     "competency.decisions.decision": "decision - 'provenance'",
     "competency.mapping_state.framework": "replace(framework, '+fates', '')",
@@ -114,6 +115,7 @@ async def test_released_database_migrates_and_keeps_its_rows(
     assert await every_catalogue(old) == await every_catalogue(new)
     await old.dispose()
     await new.dispose()
+    queries |= {table: queries[table].replace(*names) for table, names in RENAMED.items() if table in queries}
     after = await read_rows(empty_database, queries)
     assert {name: lost for name, rows in before.items() if (lost := rows - after[name])} == {}
     trail = {tuple(row) for row in await rows_of(empty_database, "SELECT vpd, who, why FROM settings.audit")}
