@@ -1,5 +1,6 @@
 """After a database restore: archived files are ingested again, and no number or reference is used twice."""
 
+import hashlib
 import os
 import shutil
 from pathlib import Path
@@ -18,6 +19,10 @@ from tests.e2e.trusts import Trust, open_trust
 VPD = "999"
 HEADER = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"
 ROWANS_COMPLETION = f"C0000000009,{VPD}-9000002,BLS,2026-03-03T15:15:02+00:00,2027-03-03,BLS-F2F,Course Attendance"
+FIRST_RELEASES_VOLUNTEER = (
+    b"reference,action,kind,first_name,middle_names,last_name,email,birth_date,start,end,organisation_id,position_name\r\n"
+    b"V-1,put,volunteer,Ash,,Thistledown,,,2026-01-05,,,\r\n"
+)
 
 pytestmark = pytest.mark.usefixtures("reused_database")
 
@@ -97,13 +102,19 @@ async def test_acknowledged_batches_reach_esr_and_the_lms_after_a_restore(
                     await call_ingest(trust, "POST", "non-staff", json={"people": [volunteer]}),
                 ]
                 assert [response.status_code for response in responses] == [202, 202], responses[1].text
+        receipts = [response.json()["receipt"] for response in responses]
         if not with_records:
-            shutil.rmtree(archive_of(tmp_path) / VPD / "arrivals", ignore_errors=True)
+            archive = archive_of(tmp_path) / VPD
+            shutil.rmtree(archive / "arrivals", ignore_errors=True)
+            (batch,) = archive.glob(f"{receipts.pop()}*.dat")
+            checksum = hashlib.sha256(FIRST_RELEASES_VOLUNTEER).hexdigest()
+            batch.rename(archive / f"{checksum}.dat").write_bytes(FIRST_RELEASES_VOLUNTEER)
+            receipts.append(checksum[:32])
 
         async with open_trust(tmp_path, VPD) as trust:
             await trust.run_night()
-            for response in responses:
-                receipt = await call_ingest(trust, "GET", f"receipts/{response.json()['receipt']}")
+            for number in receipts:
+                receipt = await call_ingest(trust, "GET", f"receipts/{number}")
                 assert (receipt.status_code, receipt.json().get("accounted", {}).get("applied")) == (200, 1)
             assert await list_volunteers(trust) == ["Thistledown"]
             [sent] = trust.sent("CMP")
