@@ -63,7 +63,8 @@ def test_results_begin_with_the_four_outcomes(shown):
         for line, words in zip(lines, ("ready", "leaver", "training counts", "has reached ESR"), strict=False):
             assert words in line
         assert len(lines) > 4
-        assert "not verified" not in output.printed
+        assert [line for line in lines if "not verified" in line] == [lines[2]]
+        assert lines[2].endswith("; 1 more not verified")  # the person of the demo's one failed record
 
 
 def test_demo_counts_add_up(shown: tuple[DemoOutput, DemoOutput]) -> None:
