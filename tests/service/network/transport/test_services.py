@@ -65,10 +65,9 @@ async def test_the_services_collect_and_deliver_by_themselves(
     write_files(files / vpd / "to-esr", B=b"2")
     ingest_component = ingest.build(make_context("ingest", engine_of("ingest"), bridge_config, files))
     outbound_component = outbound.build(make_context("outbound", engine_of("outbound"), bridge_config, files))
-    assert [job.name for job in ingest_component.jobs][:6] == [
+    assert [job.name for job in ingest_component.jobs][:5] == [
         "totara-standings",
         "moodle-completions",
-        "moodle-competencies",
         "moodle-statuses",
         "collect",
         "door",
