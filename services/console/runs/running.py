@@ -32,7 +32,8 @@ MAX_SLEEP_SECONDS: Final = 1.0
 """A step sleeps up to this long for the rate limit. For a longer delay it returns and is run again."""
 
 REPLAY_COLUMNS: Final = tuple(
-    LETTERS.c[name] for name in ("id", "state", "replay", "edits", "hold_until", "queue", "message", "edited")
+    LETTERS.c[name]
+    for name in ("id", "state", "replay", "edits", "hold_until", "queue", "message", "edited", "file_no", "line")
 )
 """The columns needed for a replay, which a run reads for thousands of rows."""
 
