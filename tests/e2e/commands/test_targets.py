@@ -16,7 +16,7 @@ from tests.support.trust_settings import format_settings
 
 PEOPLE = (
     "reference,kind,first_name,last_name,birth_date,start\n"
-    "V1,volunteer,Orla,Mockford,1990-01-15,2026-01-01\nV2,volunteer,Fern,Sampleton,not a date,2026-01-01\n"
+    "V1,volunteer,Orla,Mockford,1990-01-15,2026-01-01\nV2,volunteer,Fern,Sampleton,1990-01-16,not a date\n"
 )
 SETTINGS = {"trusts": [{"vpd": "999"}]}
 

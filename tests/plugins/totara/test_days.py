@@ -10,6 +10,7 @@ from sandbox.totara.certifications import state as certs
 from sandbox.totara.plugin.comparison import BridgeChange, Comparison
 from tests.plugins.cases import ZONE, for_each_case, format_time, parse_time
 
+KEY = {"userid": 1, "certifid": 1}
 STATES = {
     "assigned": certs.ASSIGNED,
     "certified": certs.CERTIFIED,
@@ -53,7 +54,7 @@ def days(case, comparison, rows):
     if case["purged"]:
         certs.record_event(comparison.db, 0, certs.PURGE_EVENT, 1, 1, str(parse_time(case["purged"])))
     change = BridgeChange(1, case["bridge_change"], certs.CertificationRecord()) if case["bridge_change"] else None
-    return comparison._update_days({"userid": 1, "certifid": 1}, rows, stored, change)
+    return comparison._update_days(KEY, rows, stored, change)
 
 
 @for_each_case("totara_days", "update")
@@ -68,6 +69,6 @@ def test_update(case, days):
 def test_statuses(case, comparison, rows, days):
     actual = [
         [row["status"], format_time(row["completed"]), format_time(row["expires"]), row["origin"]]
-        for row in comparison._list_statuses(rows, days)
+        for row in comparison._list_statuses(KEY, rows, days)
     ]
     assert sorted(actual) == case["expected"]

@@ -39,7 +39,7 @@ async def trust(tmp_path, monkeypatch) -> AsyncIterator[Trust]:
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as opened:
             people = [
-                feed.person(9000000 + number, **({"date_of_birth": "1970-01-01"} if number in (2, 3, 7) else {}))
+                feed.person(9000000 + number, **({"effective_start": "1970-01-01"} if number in (2, 3, 7) else {}))
                 for number in range(1, 9)
             ]
             content = feed.feed(VPD, DAY, 1, people, full=True).replace(b"19700101", b"19701345")
@@ -97,7 +97,7 @@ async def test_dead_letters_that_were_not_lost_stay_as_they_are(trust: Trust) ->
     discarded, corrected, *_ = await read_letters(trust)
     operator = DeadLetterCommands(trust.bridge.components["console"].work, "test")
     await operator.discard(VPD, discarded.id, "a test record")
-    await operator.edit(VPD, corrected.id, {"date_of_birth": "1970-01-01"}, "typing error")
+    await operator.edit(VPD, corrected.id, {"effective_start": "1970-01-01"}, "typing error")
     await operator.replay(VPD, corrected.id, "corrected")
     await trust.run_night()
     before = await read_letters(trust)

@@ -78,7 +78,7 @@ def test_every_table_of_the_console_is_erased_or_has_no_data_about_staff() -> No
     impersonal = COMMON_TABLES | {
         "operations", "operation_letters", "matters", "night_issues", "task_marks", "failing_files",
         "acknowledgements", "told",
-        "comparisons",
+        "comparisons", "listed_failures",
         "notices", "failing_recipients", "sessions", "sign_ins", "attempts", "scheduled_steps",
     }  # fmt: skip
     assert {table.name for table in CONSOLE.tables.values()} - impersonal == erased

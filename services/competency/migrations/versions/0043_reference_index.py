@@ -13,3 +13,7 @@ def upgrade() -> None:
         "CREATE INDEX facts_by_reference ON competency.facts (vpd, ltrim(lower(data ->> 'reference'), '0')) "
         "WHERE entity = 'completion'"
     )
+
+
+def downgrade() -> None:
+    op.drop_index("facts_by_reference", schema="competency")

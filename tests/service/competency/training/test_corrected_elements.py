@@ -43,6 +43,7 @@ async def test_reinstated_completion_is_sent_although_esr_still_shows_it(
                 await rig.deliver_records(achieved("1", FIRE, "2026-03-02"))  # ESR's feed echoes what it was sent
         assert await rig.rows("decisions", "source, verdict") == [
             ("esr", "mirror"),
-            ("lms", "removed"),
+            ("lms", "removed"),  # the withdrawal
+            ("lms", "removed"),  # its day
             ("lms", "to_esr"),
         ]
