@@ -10,6 +10,7 @@ from services.outbound.delivery import purge_outgoing
 from services.outbound.store.reconciliation import run_store
 from services.outbound.store.retention_store import purge_expired
 from services.outbound.to_esr.completions import CompletionFileService
+from services.outbound.to_esr.cut_off_wait import CutOffWait
 from shared.config import TrustConfig
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -20,7 +21,7 @@ POLL_INTERVAL_SECONDS: Final = 1.0
 """Time between retries while another process is writing the trust's file."""
 
 
-def build_completion_task(completions: CompletionFileService) -> ScheduledTask:
+def build_completion_task(completions: CompletionFileService, wait: CutOffWait | None) -> ScheduledTask:
     """Return the task that sends pending completions once per cut-off. A manual run also sends newer ones."""
 
     async def run(night: StepRun) -> dict[str, int]:
@@ -37,7 +38,7 @@ def build_completion_task(completions: CompletionFileService) -> ScheduledTask:
         await completions.deliver(night.vpd)
         return {"completions": written}
 
-    return ScheduledTask(run)
+    return ScheduledTask(run, is_ready=wait.is_over if wait else None)
 
 
 def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig]) -> ScheduledTask:

@@ -1,7 +1,10 @@
-"""What ``FilesRead`` allows: a confirmation counts as missing only if ingest has just found nothing left to read."""
+"""What waits until ingest has found nothing left to read: calling a confirmation missing, and a cut-off."""
 
 from datetime import datetime, timedelta
 from typing import Final
+
+REPORT_LEAD: Final = timedelta(minutes=2)
+"""How long before a deadline the report is published, so that the other services have it in time."""
 
 VALID_FOR: Final = timedelta(minutes=15)
 """An older report may be from before an outage, during which files arrived."""

@@ -88,7 +88,7 @@ class FeedSilent(FileEvent, frozen=True, kw_only=True):
 
 
 class FilesRead(Event, frozen=True, kw_only=True):
-    """No file from ESR is waiting to be read, so a confirmation that has not been seen is really missing."""
+    """No file from ESR or the LMS is waiting to be read, so an unseen confirmation is missing and a cut-off may run."""
 
     at: str
     """When this was true (ISO, with offset)."""

@@ -78,11 +78,11 @@ class FileCollector:
         """Poll the connections that are due. Return the files fetched, or at least 1 while a poll is running."""
         return await self._poller.run()
 
-    async def has_unread(self, vpd: str) -> bool:
-        """Whether ESR's server has not been polled yet, or has files to fetch. One that is failing has none."""
-        is_failing = f"{vpd}/esr" in self.waiting
+    async def has_unread(self, vpd: str, origin: str) -> bool:
+        """Whether an origin's server has not been polled yet, or has files to fetch. One that is failing has none."""
+        is_failing = f"{vpd}/{origin}" in self.waiting
         return not is_failing and any(
-            (line.vpd, line.folder) == (vpd, "esr") and source.may_have_files for line, source in self._folders.items()
+            (line.vpd, line.folder) == (vpd, origin) and source.may_have_files for line, source in self._folders.items()
         )
 
     async def _poll(self, source: "_RemoteFolder") -> PollResult:

@@ -148,15 +148,15 @@ class InboxScanner:
             return False
         return bool(await self._filter_new(vpd, origin, [(path, *signature)]))
 
-    async def has_unread(self, vpd: str) -> bool:
-        """Whether ESR's folder has a file that is not ingested, even one still being written, or cannot be listed."""
-        if (vpd, "esr") not in self._sources:
+    async def has_unread(self, vpd: str, origin: str) -> bool:
+        """Whether an inbox has a file that is not ingested, even one still being written, or cannot be listed."""
+        if (vpd, origin) not in self._sources:
             return True
         try:
-            files = await asyncio.to_thread(self._folders[vpd, "esr"].list_new)
+            files = await asyncio.to_thread(self._folders[vpd, origin].list_new)
         except OSError:
             return True
-        return bool(await self._filter_new(vpd, "esr", self._select_stable(vpd, "esr", files, 0.0)))
+        return bool(await self._filter_new(vpd, origin, self._select_stable(vpd, origin, files, 0.0)))
 
     def _scan(self, unreadable: set[tuple[str, str]]) -> tuple[dict[tuple[str, str], list[_Candidate]], OSError | None]:
         """Return each folder's new files, and any read error. One unreadable folder does not block the others."""

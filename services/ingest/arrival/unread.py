@@ -1,4 +1,4 @@
-"""Finds files from ESR that have arrived but are unread. Nothing may be called late or missing until they are read."""
+"""Finds files that have arrived but are unread. Until they are read, nothing is called late and no cut-off runs."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import datetime, time, timedelta
@@ -10,6 +10,7 @@ from shared.config import TrustConfig
 from shared.db.conditions import check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.specification.layout import ANSWER_STREAM
+from shared.events.files_read import REPORT_LEAD
 from shared.events.terms import NO_CAUSE
 
 JOB: Final = "files-read"
@@ -17,21 +18,35 @@ JOB: Final = "files-read"
 MAX_WAIT_SECONDS: Final = 3600.0
 """A file that is unread for this long is stuck, and no longer holds back alarms and resends."""
 
-REPORT_LEAD: Final = timedelta(minutes=2)
-"""How long before a deadline the report is published, so that the other services have it in time."""
+_IN_PROGRESS: Final = "status IN ('checked', 'ready', 'splitting', 'split')"
+
+_UNAPPLIED: Final = {
+    "esr": f"status = 'received' OR stream = '{ANSWER_STREAM}' AND {_IN_PROGRESS}",
+    # A cut-off would send what a later export withdraws, or judge only a part of a surge.
+    "lms": f"status = 'received' OR {_IN_PROGRESS}",
+}
+ORIGINS: Final = tuple(_UNAPPLIED)
+
+FolderCheck = Callable[[str, str], Awaitable[bool]]
+"""Whether a trust's folder of an origin has unread files."""
 
 UnreadCheck = Callable[[str], Awaitable[bool]]
 """Whether a trust has unread files."""
 
 
 class UnreadFiles:
-    """Follows ESR's files from the remote folder until they are checked, and confirmations until they are applied."""
+    """Follows an origin's files from its server until they are applied, or for ESR's feed until they are checked."""
 
     def __init__(
-        self, work: UnitOfWorkFactory, folders: Sequence[UnreadCheck], timer: Callable[[], float] = monotonic
+        self,
+        work: UnitOfWorkFactory,
+        origin: str,
+        folders: Sequence[FolderCheck],
+        timer: Callable[[], float] = monotonic,
     ) -> None:
         """``folders`` are in the order that a file passes them, so that one which moves on meanwhile is not missed."""
         self._work = work
+        self._origin = origin
         self._checks = (*folders, self._has_unapplied)
         self._timer = timer
         self._unread_since: dict[str, float] = {}
@@ -39,38 +54,29 @@ class UnreadFiles:
     async def should_wait(self, vpd: str) -> bool:
         """Whether the trust has unread files that are not stuck. Held and rejected files count as read."""
         for has_unread in self._checks:
-            if await has_unread(vpd):
+            if await has_unread(vpd, self._origin):
                 return self._timer() - self._unread_since.setdefault(vpd, self._timer()) < MAX_WAIT_SECONDS
         self._unread_since.pop(vpd, None)
         return False
 
-    async def _has_unapplied(self, vpd: str) -> bool:
+    async def _has_unapplied(self, vpd: str, origin: str) -> bool:
         async with self._work.reading() as connection:
-            return await check_condition(connection, build_unapplied_condition([vpd]), self._work.clock.now())
+            return await check_condition(connection, build_unapplied_condition([vpd], origin), self._work.clock.now())
 
 
-def build_unapplied_condition(vpds: Sequence[str]) -> str:
-    """Return the SQL condition that these trusts have an unchecked file from ESR or a confirmation file in progress."""
-    return has_rows(
-        "ingest.files",
-        f"vpd = ANY('{{{','.join(vpds)}}}') AND origin = 'esr' AND (status = 'received' "
-        f"OR stream = '{ANSWER_STREAM}' AND status IN ('checked', 'ready', 'splitting', 'split'))",
-    )
-
-
-HAS_UNAPPLIED_EXPORTS: Final = has_rows(
-    "ingest.files", "origin = 'lms' AND status IN ('received', 'checked', 'ready', 'splitting', 'split')"
-)
-"""SQL condition: a cut-off would now send what a later export withdraws, or judge only a part of a surge."""
+def build_unapplied_condition(vpds: Sequence[str], origin: str) -> str:
+    """Return the SQL condition that these trusts have ingested a file of an origin, and it is still unread."""
+    own = f"vpd = ANY('{{{','.join(vpds)}}}') AND origin = '{origin}'"
+    return has_rows("ingest.files", f"{own} AND ({_UNAPPLIED[origin]})")
 
 
 class FilesReadReporter:
     """Publishes ``FilesRead`` at start-up and before each of a trust's deadlines, as soon as it is true."""
 
-    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], should_wait: UnreadCheck) -> None:
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], checks: Sequence[UnreadCheck]) -> None:
         self._work = work
         self._trusts = trusts
-        self._should_wait = should_wait
+        self._checks = checks
         self._reported_for: dict[str, datetime] = {}
 
     async def run(self) -> int:
@@ -79,7 +85,9 @@ class FilesReadReporter:
         for trust in self._trusts:
             now = self._work.clock.now()
             deadline = _find_last_deadline(trust, now + REPORT_LEAD)
-            if self._reported_for.get(trust.vpd) == deadline or await self._should_wait(trust.vpd):
+            if self._reported_for.get(trust.vpd) == deadline:
+                continue
+            if any([await should_wait(trust.vpd) for should_wait in self._checks]):
                 continue
             event = events.FilesRead(vpd=trust.vpd, cause=NO_CAUSE, at=now.isoformat())
             async with self._work.unit() as uow:

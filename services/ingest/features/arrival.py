@@ -46,14 +46,14 @@ def build_scanner(context: Context) -> InboxScanner:
     )
 
 
-def build_unread_check(context: Context) -> unread.UnreadCheck | None:
-    """Return the check for unread files. A folder's run has none: it reads first, and must not wait for a stuck one."""
+def build_unread_checks(context: Context) -> dict[str, unread.UnreadCheck]:
+    """Return the check for each origin. A folder's run has none: it reads first, and must not wait for a stuck file."""
     from services.ingest.arrival import unread
 
     if context.embedded:
-        return None
-    checks = (context.share(_build_collector).has_unread, context.share(build_scanner).has_unread)
-    return unread.UnreadFiles(context.work, checks).should_wait
+        return {}
+    folders = (context.share(_build_collector).has_unread, context.share(build_scanner).has_unread)
+    return {origin: unread.UnreadFiles(context.work, origin, folders).should_wait for origin in unread.ORIGINS}
 
 
 def _build_collector(context: Context) -> FileCollector:
@@ -93,7 +93,7 @@ def _build_parts(context: Context) -> Parts:
             ),
         ),
         reloadables={JOB: collector},
-        waiting_input=(unread.build_unapplied_condition(vpds), unread.HAS_UNAPPLIED_EXPORTS),
+        waiting_input=tuple(unread.build_unapplied_condition(vpds, origin) for origin in unread.ORIGINS),
     )
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from services.ingest import issue_store
 from services.ingest.arrival import calendar_monitor
-from services.ingest.features.arrival import build_scanner, build_unread_check
+from services.ingest.features.arrival import build_scanner, build_unread_checks
 from services.ingest.features.resources import build_reingester
 from shared.common.json_types import Json
 from shared.config import TrustConfig
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 def _build_monitor(context: Context) -> calendar_monitor.CalendarMonitor:
     scanner = context.share(build_scanner)
-    has_unread = context.share(build_unread_check)
+    has_unread = context.share(build_unread_checks).get("esr")
     return calendar_monitor.CalendarMonitor(
         context.work, context.config.trusts, lambda: scanner.ingested_count, has_unread
     )

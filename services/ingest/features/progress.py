@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from services.ingest.features.arrival import build_unread_check
+from services.ingest.features.arrival import build_unread_checks
 from services.ingest.features.lms_feeds import build_pollers
 from services.ingest.features.resources import build_policies, build_reingester
 from shared.platform.features.declaration import Feature
@@ -14,7 +14,8 @@ def _build_parts(context: Context) -> Parts:
     from services.ingest.progress.reporter import JOB as MARKS_JOB
     from services.ingest.progress.reporter import MarkReporter
 
-    has_unread = context.share(build_unread_check)
+    checks = context.share(build_unread_checks)
+    has_unread = checks.get("esr")
     policies = context.share(build_policies)
     applied = MarkReporter(context.work, context.config.trusts, policies, context.share(build_pollers), has_unread)
     if has_unread is None:  # a folder's run, which reports when it has read everything
@@ -22,7 +23,7 @@ def _build_parts(context: Context) -> Parts:
             MARKS_JOB, applied.report_all, phase=Phase.ANNOUNCE, gives_way=True, when=applied.get_change_condition
         )
         return Parts(jobs=(task,))
-    read = unread.FilesReadReporter(context.work, context.config.trusts, has_unread)
+    read = unread.FilesReadReporter(context.work, context.config.trusts, tuple(checks.values()))
     reingester = context.share(build_reingester)
     return Parts(
         jobs=(

@@ -59,8 +59,10 @@ def schedule_cut_off(trust: TrustConfig) -> Step | None:
 
 def _build_cut_off(context: Context) -> ScheduledTask:
     from services.outbound import scheduled_tasks
+    from services.outbound.to_esr.cut_off_wait import CutOffWait
 
-    return scheduled_tasks.build_completion_task(context.share(_build_files))
+    wait = None if context.embedded else CutOffWait(context.work, context.config.trusts)  # a folder's run reads first
+    return scheduled_tasks.build_completion_task(context.share(_build_files), wait)
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:

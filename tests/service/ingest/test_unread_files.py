@@ -86,7 +86,18 @@ async def test_confirmation_is_unread_until_it_is_applied_or_stuck(service: Serv
     assert await service.judge_after("door", "judge", "split") == []
 
     seconds = 0.0
-    unread = UnreadFiles(service.component.work, (), lambda: seconds)
+    unread = UnreadFiles(service.component.work, "esr", (), lambda: seconds)
     assert (await unread.should_wait("999"), await unread.should_wait("998")) == (True, False)
     seconds = MAX_WAIT_SECONDS
     assert not await unread.should_wait("999")
+
+
+async def test_export_holds_back_the_report_but_not_the_alarm_for_esrs_file(service: Service) -> None:
+    await service.judge_after()
+    exports = service.inbox.with_name("from-lms")
+    exports.mkdir()
+    (exports / "passes.csv").write_text(
+        "reference,user_idnumber,certification_idnumber,completed_at\nc1,999-1,FIRE,2026-03-01\n"
+    )
+    assert await service.judge_after(at="2026-03-02T18:00") == [LATE]
+    assert await service.judge_after("door", "judge", "split") == []

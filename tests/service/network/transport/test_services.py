@@ -90,12 +90,12 @@ async def test_server_may_have_unread_files_until_it_is_polled_or_fails(
     job = collector(
         ssh.connection(vpd), settle=5, failing=ssh.connection(vpd).model_copy(update={"collect_from": "/none"})
     )
-    assert [await job.has_unread(trust) for trust in (vpd, "failing", "unconnected")] == [True, True, False]
+    assert [await job.has_unread(trust, "esr") for trust in (vpd, "failing", "unconnected")] == [True, True, False]
     await run_until_idle(job)
-    assert [await job.has_unread(trust) for trust in (vpd, "failing")] == [True, False]
+    assert [await job.has_unread(trust, "esr") for trust in (vpd, "failing")] == [True, False]
     now.seconds += 5
     await run_until_idle(job)
-    assert not await job.has_unread(vpd)
+    assert not await job.has_unread(vpd, "esr")
 
 
 SAMPLES = Path(__file__).parents[3] / "samples"

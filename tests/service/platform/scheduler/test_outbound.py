@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
-from datetime import date
+from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
@@ -11,7 +11,12 @@ from services.outbound import scheduled_tasks
 from services.outbound.features.completions import schedule_cut_off
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.schema import METADATA
+from services.outbound.to_esr.cut_off_wait import MAX_WAIT, CutOffWait
+from shared import events
+from shared.events.files_read import REPORT_LEAD
+from shared.events.terms import NO_CAUSE
 from shared.platform.scheduler.runner import Scheduler
+from shared.platform.scheduler.schedule import compute_due_at
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench, completion_bench
 from tests.support.waiting import eventually
 
@@ -27,9 +32,8 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 def make_scheduler(bench: CompletionBench) -> Scheduler:
     """Return the scheduler of a new replica."""
-    return Scheduler(
-        bench.work, [bench.trust], {schedule_cut_off: scheduled_tasks.build_completion_task(bench.files)}, METADATA
-    )
+    task = scheduled_tasks.build_completion_task(bench.files, CutOffWait(bench.work, [bench.trust]))
+    return Scheduler(bench.work, [bench.trust], {schedule_cut_off: task}, METADATA)
 
 
 async def states(bench: CompletionBench) -> list[str]:
@@ -43,6 +47,23 @@ async def test_the_step_writes_the_nights_file_and_delivers_it(bench: Completion
     assert await bench.status() == ("sent", "")
     assert await make_scheduler(bench).run() == 0
     assert await states(bench) == ["done", "due"]
+
+
+@pytest.mark.parametrize("does_ingest_report", [True, False])
+async def test_cut_off_after_an_outage_waits_for_ingest_but_not_for_ever(bench, does_ingest_report):
+    async def report_files_read(at):
+        await bench.handle_events(events.FilesRead(vpd=VPD, cause=NO_CAUSE, at=at.isoformat()))
+
+    due_at = compute_due_at(DAY, bench.trust.completions.cut_off)
+    await report_files_read(due_at - timedelta(hours=1))
+    await bench.send_completion()
+    scheduler = make_scheduler(bench)
+    assert (await scheduler.run(), bench.file_names) == (0, [])
+    if does_ingest_report:
+        await report_files_read(due_at - REPORT_LEAD)
+    else:
+        bench.clock.set(bench.clock.now() + MAX_WAIT)
+    assert (await scheduler.run(), len(bench.file_names)) == (1, 1)
 
 
 async def test_step_waits_while_another_process_writes_for_the_trust(
