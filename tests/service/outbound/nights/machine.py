@@ -366,6 +366,7 @@ class Nights:
         """The day's changes arrive after the next day's, which corrects some of the same records."""
         self.skip_nights(1)
         deliver = self.esr.withhold_file(self.clock.today())
+        self.oracle.note_overtaken(people)
         self.correct_details(people, name, variant)
         self.train_in_esr(people, "FIRE", day, variant)
         before = self._begin_night()

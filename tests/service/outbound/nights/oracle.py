@@ -37,6 +37,8 @@ class Oracle:
         self._edited: set[Topic] = set()
         """What has changed in the LMS behind the bridge's back."""
         self._with_news = set()
+        self._overtaken = set()
+        """Who has news in a late file that the next one corrects. They were in the batch when it was judged."""
         self._waiting: set[Topic] = set()
         self._held_values = set()
         """The key and new value of each change that was on hold yesterday."""
@@ -76,6 +78,9 @@ class Oracle:
                 self._unverified |= list_topics(fact.person, _IN_LMS)
             elif has_come_or_gone and fact.name not in IN_ESR:
                 self._unverified.add(fact.topic)
+
+    def note_overtaken(self, people):
+        self._overtaken = self._with_news.intersection(people)
 
     def note_outage(self, before):
         """Take in the writes of a night that was cut short. The bridge may not have heard that they were made."""
@@ -259,7 +264,7 @@ class Oracle:
                 assert not is_needed, f"a change left its hold undecided: {topic}"
         self.unconfirmed = screens.unconfirmed
         self._held_values = {(change.key, change.after) for hold in screens.holds for change in hold.changes}
-        self._was_rolled_back = False
+        self._was_rolled_back, self._overtaken = False, set()
         self._end_night(before, screens)
         self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
 
@@ -373,7 +378,7 @@ class Oracle:
             group = self._limits.classify_leaver(person) if hold.kind == "suspensions" else hold.kind
             groups[group].append(person)
         for group, waiting in groups.items():
-            self._limits.check_held(group, waiting)
+            self._limits.check_held(group, [*waiting, *self._overtaken.difference(waiting)])
 
     def _has_used_no_limit(self, before, screens):
         is_in_transit = self.unconfirmed or screens.unconfirmed
