@@ -54,6 +54,28 @@ def test_a_surge_from_the_lms_counts_only_once_it_is_approved(trust):
     assert list_misses(trust, "esr-training-counts") == {}
 
 
+def test_a_rejection_covers_the_same_training_under_another_certification(trust):
+    trust.lms.add_certification("FIRE-CLASS", 2, name="Fire Safety (classroom)")
+    trust.settings["mappings"].append({"competence_id": FIRE, "certification": "FIRE-CLASS"})
+    false, mistaken = people = hold_every_surge(trust, 2)
+    day, earlier = trust.ago(1), trust.received_by_esr()
+    for person in people:
+        for certification in ("FIRE", "FIRE-CLASS"):
+            trust.lms.assign(account(person), certification)
+            trust.lms.complete(account(person), certification, day)
+    trust.run_nights()
+    decide(trust, "reject")
+    trust.settings["surges"] = {}  # the rest would fit in the limit
+    trust.run_nights(2)
+    assert (trust.received_by_esr(), trust.compliance()) == (earlier, {})
+
+    trust.lms.remove(account(false), "FIRE-CLASS", day)  # the one that the approver saw
+    decide(trust, "approve", "--only", mistaken)
+    trust.run_nights(2)
+    assert (trust.received_by_esr(), set(trust.compliance())) == ([*earlier, ("NEW", day)], {(mistaken, FIRE)})
+    assert list_misses(trust, "esr-training-counts") == {false: ("still-valid", "rejection-uncorrected")}
+
+
 def test_a_surge_from_esr_counts_only_once_it_is_approved(trust):
     trained, false, earlier = people = hold_every_surge(trust, 3)
     for person in people:

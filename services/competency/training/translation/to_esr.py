@@ -330,7 +330,7 @@ def deduplicate_for_esr(
     """Send a completion to ESR only once when several certifications map to the same competence.
 
     One module may count towards two such certifications. A completion sent earlier takes precedence. One that may
-    be a waiver, or was rejected, never stands in for training. One that is held has the others wait with it.
+    be a waiver never stands in for training. One that is held or rejected has the others share its fate.
     """
 
     def is_new(decision: Decision) -> bool:
@@ -359,7 +359,7 @@ def deduplicate_for_esr(
         provenance = decision.provenance
         if not provenance.is_uncounted:
             sent_days[family][day] = None
-        elif provenance.hold == "held" and not provenance.is_doubted:
+        elif provenance.hold and not provenance.is_doubted:
             sent_days[family].setdefault(day, provenance.copy_status)
         results.append(decision)
     return results

@@ -35,9 +35,12 @@ class EsrCompletions(HoldSource):
 
     async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
         is_sendable = await surge_store.list_unadmitted(self.connection, self.trust, self.today)
+        rejected = {(item.person_id, item.fingerprint) for item in stored.values() if item.state == "rejected"}
         proposed = []
         async for change in _decide_completions(self, list(is_sendable)):
             proposal = describe_completion(change.case, self.today)
+            if (proposal.person_id, proposal.fingerprint) in rejected:  # perhaps from another course or record
+                proposal = replace(proposal, state="rejected")
             if not is_sendable[change.key]:
                 proposed.append(replace(proposal, state="unsettled"))
             elif find_esr_hold(change) is self.kind and not change.case.is_kept_back:
