@@ -110,7 +110,7 @@ class Nights:
     def train_in_esr(self, people, name, day, variant):
         for person in self._list_known(people):
             self.esr.train(Topic(person, name), day, f"2027-12-1{'abc'.index(variant)}")
-            self.oracle.unblock([Topic(person, name)])
+            self.oracle.unblock(Topic(record, name) for record in self.truth.list_records(person))
 
     def contradict_dates(self, people, day):
         for topic in {Topic(person, "FIRE") for person in people} & self.esr.training.keys():
@@ -381,9 +381,12 @@ class Nights:
 
     def run_planned_night(self):
         before = self._begin_night()
+        self.esr.load_files()  # a delayed file of an earlier night is not the plan's doing
+        self.oracle.look()
+        before_plan = self.oracle.facts
         with self.services.in_plan_mode():
             items = self._make_plan()
-        assert self.oracle.facts == before, "a plan made changes"
+        assert self.oracle.facts == before_plan, "a plan made changes"
         evidence = self.lms.count_evidence()
         self._run()
         self.oracle.check_plan(before, evidence, items, self._console.read_holds())
