@@ -53,6 +53,25 @@ def test_removed_address_and_its_password_stop_working(trust):
     assert list_starter_misses(trust) == {unused}
 
 
+def test_corrected_address_shuts_out_whoever_used_a_newcomers_password(trust):
+    at_work, at_home, moving = add_starter(trust, WRONG), add_starter(trust, ""), add_starter(trust, "own@home.example")
+    edit_person(trust, at_home, contact_email="stranger@home.example")
+    established = trust.employ()
+    edit_person(trust, established, office_email="nurse@trust.example")
+    people = (at_work, at_home, moving, established)
+    trust.run_nights()
+    for person in people:
+        sign_in(trust, person)
+    edit_person(trust, at_work, office_email="right@trust.example")
+    edit_person(trust, at_home, contact_email="right@post.example")
+    edit_person(trust, moving, office_email="own@trust.example")
+    edit_person(trust, established, office_email="sister@trust.example")
+    trust.run_nights()
+    known_to = [describe_login(trust, account(person))[1] for person in people]
+    assert known_to == ["right@trust.example", "right@post.example", "own@home.example", "nurse@trust.example"]
+    assert (list_starter_misses(trust), list_issues(trust)) == (set(), {})
+
+
 def test_restored_lms_loses_the_removed_address_and_its_password_again(trust):
     person = add_starter(trust, WRONG)
     trust.run_nights()

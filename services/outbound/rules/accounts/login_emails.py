@@ -43,7 +43,8 @@ def must_revoke_password(row: AccountRow, after: Account, day: date) -> bool:
     """Whether an update takes away an address that was not the person's alone, and whose reader may have the password.
 
     Whoever has signed in has chosen their own password, which stays. The exception is a newcomer whose address is
-    removed rather than corrected: the password went only there, so a stranger may have used it.
+    removed or corrected: the password went only there, so a stranger may have used it. An address at work in another
+    domain is no correction, but the ordinary move from the address that they applied with.
     """
     before = row.seen
     if before is None or "manual" not in (before.auth, after.auth) or after.auth not in ("", "manual"):
@@ -54,8 +55,9 @@ def must_revoke_password(row: AccountRow, after: Account, day: date) -> bool:
     if address not in row.former_emails:
         return row.is_unused and not row.is_linked and uses_shared_address(row, before)
     is_newcomer = is_starter(row.person, day) and not (row.is_linked or row.has_been_grouped or row.closed_on)
-    is_removed = not row.person.email or (before.has_work_email and row.person.has_home_email)
-    return row.is_unused or (is_newcomer and is_removed)
+    has_work_address = bool(row.person.email) and not row.person.has_home_email
+    is_move = has_work_address and _get_domain(row.person.email) != _get_domain(address)
+    return row.is_unused or (is_newcomer and not is_move)
 
 
 def add_revocation(trust: TrustConfig, row: AccountRow, step: AccountChange, day: date) -> AccountChange:
@@ -123,6 +125,10 @@ def keeps_edited_address(trust: TrustConfig, row: AccountRow) -> bool:
     """Whether an address that is entered in the LMS stays, instead of being repaired."""
     is_from_esr = row.seen is not None and is_work_address_from_esr(row, row.seen.email)
     return "email" in list_owned_by_lms(trust, row) or not is_from_esr
+
+
+def _get_domain(address: str) -> str:
+    return address.strip().lower().rpartition("@")[2]
 
 
 def _may_invite_again(trust: TrustConfig, row: AccountRow, day: date) -> bool:
