@@ -24,6 +24,15 @@ def choose_part(cases, parts, name):
     return cases[first::parts]
 
 
+def list_seeds(default):
+    """Return the seeds of the histories to run, from a list such as ``7,20-29``."""
+    seeds = []
+    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", default).split(","):
+        first, _, last = part.partition("-")
+        seeds += range(int(first), int(last or first) + 1)
+    return seeds
+
+
 def is_in_part(name, parts):
     """Return whether to run a case of a sweep whose cases are not known beforehand."""
     return 0 in choose_part(range(parts), parts, name)

@@ -11,6 +11,7 @@ from random import Random
 import pytest
 
 from tests.acceptance.trust import CERTIFICATIONS
+from tests.support.sweeps import list_seeds
 
 FILE_DAYS = 5
 MAX_DELAY = 2
@@ -21,14 +22,6 @@ COURSES = {name: competence for competence, (name, _) in CERTIFICATIONS.items()}
 EXPORT_HEADINGS = "reference,employee_number,certification_idnumber,completed_at,expires_on,method,withdrawn"
 LIST_HEADINGS = "Assignment Number,Organisation Name,Position Title,Assignment Start Date,Assignment Status"
 WITHOUT_POSTS = "extends: esr-cstf\nrouting: {ASA: none, ASD: none, POA: none, POD: none, ORA: none, ORD: none}\n"
-
-
-def list_seeds():
-    seeds = []
-    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "1").split(","):
-        first, _, last = part.partition("-")
-        seeds += range(int(first), int(last or first) + 1)
-    return seeds
 
 
 @dataclass(frozen=True)
@@ -185,7 +178,7 @@ def employ_staff(trust):
     return {trust.esr.details(person)["employee_number"]: person for person in people}
 
 
-@pytest.mark.parametrize("seed", list_seeds())
+@pytest.mark.parametrize("seed", list_seeds("1"))
 def test_esr_ends_with_what_the_exports_say_in_the_order_of_their_dates(trust, seed):
     random, people = Random(seed), employ_staff(trust)
     exports = generate_exports(random, list(people), trust.first_day)
@@ -218,7 +211,7 @@ def test_esr_ends_with_what_the_exports_say_in_the_order_of_their_dates(trust, s
     assert (report["parked"], report["dead_letters"], report["needs_somebody"]) == ([], {}, [])
 
 
-@pytest.mark.parametrize("seed", list_seeds())
+@pytest.mark.parametrize("seed", list_seeds("1"))
 def test_lms_has_the_posts_that_the_staff_lists_give_in_the_order_of_their_dates(trust, seed):
     random, people = Random(seed), employ_staff(trust)
     lists = generate_lists(random, list(people))

@@ -14,6 +14,7 @@ import pytest
 
 from sandbox.esr.format import format_day
 from tests.acceptance.established import edit_person
+from tests.support.sweeps import list_seeds
 
 NIGHTS = 7
 PEOPLE_PER_SCRIPT = 8
@@ -24,14 +25,6 @@ OFFER_DAYS = 30
 
 REQUIRED = ("reference", "kind", "first_name", "last_name", "start")
 NO_ADDRESS = "none"
-
-
-def list_seeds():
-    seeds = []
-    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "1").split(","):
-        first, _, last = part.partition("-")
-        seeds += range(int(first), int(last or first) + 1)
-    return seeds
 
 
 @dataclass
@@ -165,8 +158,9 @@ def starter(world, number):
         yield Expected(person, is_open=True, address=address or NO_ADDRESS, password_known_to=known_to)
         action = random.choice(["replace", "replace", "remove", "share", "sign-in", "nothing"])
         if action == "replace":
+            keeps_password = known_to and not address  # it was used before the address turned out to be shared
             address = f"mailbox{number}.{night}@trust.example"
-            known_to = known_to if is_used and known_to else address
+            known_to = known_to if keeps_password else address
             edit_person(trust, person, office_email=address)
         elif action == "remove" and address:
             address = known_to = ""
@@ -192,7 +186,7 @@ def list_differences(trust, expected):
             yield f"has a password that is known to '{known_to}', not '{expected.password_known_to}'"
 
 
-@pytest.mark.parametrize("seed", list_seeds())
+@pytest.mark.parametrize("seed", list_seeds("1"))
 def test_access_follows_what_the_sources_still_say(trust, seed):
     # The limits have histories of their own. Here most people change in a week.
     trust.settings["accounts"] = {"max_suspensions_always": 1000}

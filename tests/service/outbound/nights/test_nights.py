@@ -1,6 +1,5 @@
 """Histories of a small trust, run through the real services and judged by ``oracle``. See docs/development/tests.md."""
 
-import os
 from pprint import pformat
 
 import pytest
@@ -16,14 +15,7 @@ from tests.service.outbound.nights.rare_histories import (
     ROUGH_WEEK,
 )
 from tests.support.embedded import reuse_database
-
-
-def list_seeds():
-    seeds = []
-    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "3-6").split(","):
-        first, _, last = part.partition("-")
-        seeds += range(int(first), int(last or first) + 1)
-    return seeds
+from tests.support.sweeps import list_seeds
 
 
 def list_named_cases():
@@ -55,7 +47,7 @@ def play(tmp_path, record_property):
 
 
 @pytest.mark.sweep(2)
-@pytest.mark.parametrize("seed", list_seeds())
+@pytest.mark.parametrize("seed", list_seeds("3-6"))
 def test_random_history_keeps_the_promises(play, seed):
     play(draw_history(seed), choose_policy(seed))
 
