@@ -204,7 +204,8 @@ def record_refused(
 ) -> AccountResult:
     """Return the result of a refusal.
 
-    An account that exists is recorded despite any error, or it would never be suspended. A suspension is retried daily.
+    An account that exists is recorded despite any error, or it would never be suspended. A suspension is retried daily,
+    and does not wait for the update that was to precede it.
     """
     code = result.code or "refused"
     created = None
@@ -212,9 +213,10 @@ def record_refused(
         code = TEMPORARY_VALUE_REFUSED  # or it would be moved again at once
     if step and result.account_exists and row.seen is None:
         created = replace(step.written, email="", has_work_email=False, fields=(), lms_id=result.lms_id)
-    if step and (step.operation == "suspend" or step.purpose == "precedes-suspension"):
+    precedes_suspension = step is not None and step.purpose == "precedes-suspension"
+    if step and (step.operation == "suspend" or precedes_suspension):
         look_on = day + timedelta(days=1)
-    return AccountResult(row.person_id, row.revision, created, refused=code, look_on=look_on)
+    return AccountResult(row.person_id, row.revision, created, code, done=not precedes_suspension, look_on=look_on)
 
 
 def build_result(trust: TrustConfig, row: AccountRow, account: Account | None, *, done: bool) -> AccountResult:
