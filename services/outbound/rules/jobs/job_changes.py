@@ -245,7 +245,7 @@ def _build_put(row: JobsRow, job: JobAssignment, limit: Limit) -> JobChange:
     written = row.jobs.get(key)
     change = Change(row.person_id, "put_job_assignment", job, limit, written, key, unedited=job)
     existing = row.existing.get(key)
-    if existing and not written and row.has_been_grouped:  # a merge could not take it from this account
+    if existing and not written:  # a restore has brought it back, or a merge could not take it from this account
         edits = find_job_edits(row.person_id, job, existing)
         return structs.replace(change, overwrites=edits if edits.values else None)
     if written and not existing and key in row.targets:
