@@ -187,7 +187,7 @@ class Nights:
                 if edit == "remove":
                     self.site.remove(account.id, "FIRE", day)
                 else:
-                    self.site.redate(account.id, "FIRE", day, day.replace(month=2))
+                    self.site.redate(account.id, "FIRE", day, day.replace(month=2, day=min(day.day, 28)))
         self.oracle.note_lost_or_regained()
 
     def edit_expiry(self, people):

@@ -295,7 +295,8 @@ class Oracle:
         was_missing = select(topic, before).keys() != select(topic, self.facts).keys()
         manager = self._find_manager(topic.person)
         changed = {fact.person for fact in list_differences(before, self.facts)}
-        has_news = self._with_news & {topic.person, manager} or manager in changed
+        is_approved = self.approved & list_topics(topic.person, JOB)  # news that had waited
+        has_news = self._with_news & {topic.person, manager} or manager in changed or is_approved
         return has_news and (was_missing or topic.name == "manager")
 
     def _came_with_merge(self, topic, before):
