@@ -157,7 +157,8 @@ class AccountPreview(SyncWorker):
         page = await self._decide(rows)
         steps: list[AccountChange] = []
         for decision in page.decisions.values():
-            steps += decision.steps
+            if not decision.row.is_held:
+                steps += decision.steps
         admitted = await admit(self._holds, steps)
         return list_releases(admitted.changes)
 

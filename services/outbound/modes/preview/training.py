@@ -55,6 +55,8 @@ class TrainingPreview(SyncWorker):
         """Return the changes to the training in these accounts."""
         async with self._work.reading() as connection:
             rows = await delivery_store.load_due_deliveries(connection, self._vpd, accounts.with_account)
+            merged = {person_id for person_id, decision in accounts.decisions.items() if decision.row.person.same_as}
+            rows = [replace(row, is_merged=True) if row.person_id in merged else row for row in rows]
             known = await delivery_store.load_known_training(connection, self._vpd, rows)
         for person_id, handover in accounts.handovers.items():
             known.inherited[person_id] = list(handover.training)
@@ -64,7 +66,7 @@ class TrainingPreview(SyncWorker):
             if row.delivery.withdrawals:
                 retired = decide_withdrawals(self._vpd, row, known)
                 withdrawals += [change for change in retired if change.before in row.delivery.written]
-            if not is_due(row, today) or accounts.decisions[row.person_id].row.person.same_as:
+            if not is_due(row, today):
                 continue
             change = decide_write(self._vpd, row, known)
             if change:
