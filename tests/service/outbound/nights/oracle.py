@@ -37,6 +37,8 @@ class Oracle:
         self._edited: set[Topic] = set()
         """What has changed in the LMS behind the bridge's back."""
         self._with_news = set()
+        self._asked_withdrawals: set[Fact] = set()
+        """The copies whose withdrawal from the LMS has been on hold."""
         self._overtaken = set()
         """Who has news in a late file that the next one corrects. They were in the batch when it was judged."""
         self._waiting: set[Topic] = set()
@@ -141,7 +143,8 @@ class Oracle:
             if select(topic, self.facts) != block.actual:
                 is_other_change = block.kind.endswith(("updates", "withdrawals", LOADS)) and self._is_outstanding(block)
                 is_other_change |= topic in self.unconfirmed and select(topic, self.facts) != block.wanted
-                is_other_change |= self._came_with_merge(topic, before)
+                is_other_change |= self._came_with_merge(topic, before) or self._is_other_copy(topic, before)
+                is_other_change |= self._follows_other_record(topic, block)
                 assert is_other_change or self._came_with_job(topic, before), (
                     f"a change that was {block.state} was made: {topic}"
                 )
@@ -299,6 +302,17 @@ class Oracle:
         has_news = self._with_news & {topic.person, manager} or manager in changed or is_approved
         return has_news and (was_missing or topic.name == "manager")
 
+    def _is_other_copy(self, topic, before):
+        """Whether only an outdated copy has gone, which a restore had put in the place of the one that waits."""
+        changed = set(list_differences(select(topic, before), select(topic, self.facts)))
+        is_unwanted = changed.isdisjoint(self.facts.keys() | self.expected.keys() | self._asked_withdrawals)
+        return self.blocks[topic].kind == "lms-withdrawals" and topic in self._edited and bool(changed) and is_unwanted
+
+    def _follows_other_record(self, topic, block):
+        """Which of two merged records is current shows only after the night. Another one is news from ESR."""
+        wanted = self._build_block(topic, block.state, block.kind).wanted
+        return topic.person in self._truth.merges and wanted != block.wanted
+
     def _came_with_merge(self, topic, before):
         """Whether the only change is what ESR already had under the person's other record."""
         if topic.name != "sent" or topic.person not in self._truth.merges:
@@ -346,6 +360,8 @@ class Oracle:
             topics = list_held_topics(hold.kind, change)
             self.block(topics - self.blocks.keys(), "held", hold.kind)
             waiting |= topics
+            if hold.kind == "lms-withdrawals":
+                self._asked_withdrawals |= {Fact(*topic, change.before) for topic in topics}
         return waiting
 
     def _check_rejections(self, hold, screens):
