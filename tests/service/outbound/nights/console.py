@@ -42,7 +42,7 @@ class Console:
                 if entry.code == "earlier-certification-date":
                     continue  # the earlier day holds meanwhile, so this excuses no difference
                 topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
-                if view == "attention" and entry.code != "job-left-over":  # nobody can have rejected that one
+                if view == "attention" and not entry.code.endswith("left-over"):  # nobody can have rejected those
                     differences.append(topics)
                 if view != "repairs" or entry.state == "watched":  # for a day at most
                     listed |= topics

@@ -39,6 +39,8 @@ class Oracle:
         self._with_news = set()
         self._asked_withdrawals: set[Fact] = set()
         """The copies whose withdrawal from the LMS has been on hold."""
+        self._never_managed: set[Fact] = set()
+        """The manager of each job that was created without one. Until ESR names one, the LMS's value stays."""
         self._overtaken = set()
         """Who has news in a late file that the next one corrects. They were in the batch when it was judged."""
         self._waiting: set[Topic] = set()
@@ -149,6 +151,7 @@ class Oracle:
                     f"a change that was {block.state} was made: {topic}"
                 )
                 del self.blocks[topic]
+        self._note_managers(before)
         unapproved = defaultdict(set)
         for fact in list_differences(before, self.facts):
             if fact.topic not in self.approved:
@@ -157,6 +160,11 @@ class Oracle:
         unapproved.pop(None, None)
         for kind, people in unapproved.items():
             self._limits.check_made(kind, people)
+
+    def _note_managers(self, before):
+        managers = {fact for fact in self.facts if fact.name == "manager"}
+        self._never_managed |= {fact for fact in managers - before.keys() if not self.facts[fact]}
+        self._never_managed -= {fact for fact in managers if self.expected.get(fact)}
 
     def list_lost_edits(self, before):
         """Return the values that someone typed into the LMS and that the night overwrote."""
@@ -339,6 +347,8 @@ class Oracle:
         for person in self._truth.esr.people:
             if Fact(person, "account") not in self.facts or self.expected[Fact(person, "account")] != "open":
                 self.unblock(list_topics(person, CONTENTS) - self._list_lasting(person))  # a leaver needs no repair
+                if Fact(person, "account") not in self.facts and self.expected[Fact(person, "account")] != "open":
+                    self.unblock(list_topics(person, ("account", "idnumber")))
             elif self._is_open(person) and not listed & list_topics(person, ("account", *JOB, *TRAINING)):
                 self._unverified -= list_topics(person, _IN_LMS)
             elif self._is_open(person):
@@ -486,7 +496,7 @@ class Oracle:
         if fact.name == "manager" and not self.expected[fact] and self._awaits_suspension(self.facts.get(fact)):
             return False
         if fact.name != "manager" or not record.manager:
-            return True
+            return fact not in self._never_managed
         manager = self._truth.get_merge(record.manager).holder
         if self.expected[fact] and self._truth.get_merge(record.manager).current != record.manager:
             last_day = self._truth.esr.people[record.manager].last_day
