@@ -226,7 +226,7 @@ class Nights:
         for question in self.services.call(accounts.LIST_MATCHES):
             if not self._list_accounts(to_person(question.person_id)):
                 self.services.call(accounts.DECIDE_MATCH, question.person_id, decision="new")
-                self.oracle.approve(list_topics(question.person_id, ("account", *CONTENTS)))
+                self.oracle.approve(list_topics(question.person_id, ("account", "idnumber", *CONTENTS)))
 
     def decide(self, kind, verdict, people="", age=1):
         """Decide on the last list that was shown of a kind, or of any. A greater ``age`` takes an earlier one."""
