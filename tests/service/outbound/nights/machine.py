@@ -29,7 +29,7 @@ from tests.service.outbound.nights.screens import (
 )
 from tests.service.outbound.nights.sent_files import list_file_errors
 from tests.service.outbound.nights.services import open_services
-from tests.service.outbound.nights.truth import Merge, Truth
+from tests.service.outbound.nights.truth import PARTNERS, Merge, Truth
 from tests.service.outbound.nights.world import EVIDENCE, OWN, Employee, Fact, Topic, to_id, to_person
 from tests.support.serving import UNTHROTTLED
 
@@ -479,11 +479,13 @@ class Nights:
         if verdict == "approve":
             if is_named or not self.oracle.is_rejected(kind, change):
                 self.oracle.approve(topics)
-        elif (
-            kind == "esr-withdrawals" and Topic(to_person(change.person_id), "sent") in topics
-        ):  # the completion counts again
-            self.truth.completions.setdefault(to_person(change.person_id), change.before)
-            self.oracle.approve(list_topics(change.person_id, [OWN]))
+        elif kind == "esr-withdrawals" and Topic(to_person(change.person_id), "sent") in topics:
+            learner = to_person(change.person_id)
+            if "/shared-" in change.key and learner in self.truth.merges:
+                learner = PARTNERS[learner]
+                self.oracle.unblock([Topic(learner, "sent")])
+            self.truth.completions.setdefault(learner, change.before)  # the completion counts again
+            self.oracle.approve(list_topics(learner, [OWN]) | list_topics(change.person_id, [OWN]))
         else:
             self.oracle.reject(topics, kind)
             self.oracle.rejected_keys.add(change.key)

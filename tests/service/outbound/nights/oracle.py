@@ -322,8 +322,8 @@ class Oracle:
         return topic.person in self._truth.merges and wanted != block.wanted
 
     def _came_with_merge(self, topic, before):
-        """Whether the only change is what ESR already had under the person's other record."""
-        if topic.name != "sent" or topic.person not in self._truth.merges:
+        """Whether the only change is a completion that this side already had under the person's other record."""
+        if topic.name not in ("sent", OWN) or topic.person not in self._truth.merges:
             return False
         changed = list_differences(select(topic, before), select(topic, self.facts))
         return bool(changed) and all(fact._replace(person=PARTNERS[topic.person]) in before for fact in changed)
