@@ -209,8 +209,8 @@ class Oracle:
     def _is_job_unplanned(self, fact, before, predicted):
         manager = fact._replace(name="manager")
         managers = {predicted.get(manager), before.get(manager)}
-        if fact == manager and fact not in before and self._has_left_with_open_account(self.facts.get(fact)):
-            return True  # a plan shows a new job as it will be once the manager's suspension is approved
+        if fact == manager and not before.get(fact) and self._has_left_with_open_account(self.facts.get(fact)):
+            return True  # a plan shows a job as it will be once the manager's suspension is approved
         if any(Topic(person, "title") in self._unverified or is_renamed(person, before) for person in managers):
             return True
         has_ended = fact not in self.expected or self._truth.has_left(fact.person, self._clock.today())
