@@ -22,6 +22,8 @@ class Lineage:
         self.counting: set[str] = set()
         """The keys of the completions that were live in the last round."""
         self._copied_days: set[_Day] = set()
+        self._shared_days: set[_Day] = set()
+        """The certification and day of what the person's other records have shared."""
         self._sent_days: set[_Day] = set()
         self._sent_lms_days: set[_Day] = set()
         """Sent days that came from the LMS, and not from another of the person's records."""
@@ -42,6 +44,8 @@ class Lineage:
                 element_id = decision.key.partition("|")[0]
                 self.by_element[element_id][decision.key] = decision
                 self._copied_days.update((copy.certification, copy.day) for copy in provenance.copies)
+                if provenance.shared_from:
+                    self._shared_days.add((decision.certification, decision.achieved_on))
                 if decision.why == "taken_back" and provenance.is_copy:
                     self._withdrawn_elements[decision.competence_id, decision.achieved_on].add(element_id)
                 continue
@@ -118,7 +122,7 @@ class Lineage:
         """Whether the bridge wrote a completion as a copy of an ESR achievement, in any version ever written."""
         certification, day = record.certification_day
         same_day = self._by_day.get((certification, day.isoformat()), ())
-        if self._has_replaced_unsent(record):
+        if self._has_replaced_removed(record):
             same_day = [known for known in same_day if known.is_copy]
         edited = self._list_known(certification, record.earlier_days)
         # The bridge also writes the LMS's own completions, after a restore. The steps of an edit arrive in any order,
@@ -135,12 +139,20 @@ class Lineage:
         time = record.completion.completed_at
         return (certification, day.isoformat()) in self._copied_days and not (time.minute or time.second)
 
-    def _has_replaced_unsent(self, record: LmsRecord) -> bool:
-        """Whether the LMS removed the completions of this day unsent, and ESR's own record was then copied to it."""
+    def _has_replaced_removed(self, record: LmsRecord) -> bool:
+        """Whether the LMS removed the completions of this day, and the bridge then wrote other training to it.
+
+        That is ESR's own record if they were never sent, or what another of the person's records shares.
+        """
         key = (record.completion.certification_idnumber, record.day.isoformat())
-        if key not in self._copied_days or key in self._sent_passes:
+        is_esrs_own = key in self._copied_days and key not in self._sent_passes
+        if not (is_esrs_own or self._is_shared_copy(record)):
             return False
         return all(known.is_copy or known.completion not in self.counting for known in self._by_day.get(key, ()))
+
+    def _is_shared_copy(self, record: LmsRecord) -> bool:
+        key = (record.completion.certification_idnumber, record.day.isoformat())
+        return record.origin == "bridge" and key in self._shared_days
 
     def is_removed_copy(self, record: LmsRecord) -> bool:
         """Whether a day that the LMS has removed held only a copy."""
@@ -186,6 +198,8 @@ class Lineage:
         )
 
     def _earlier_identities(self, record: LmsRecord) -> Iterable[str]:
+        if self._is_shared_copy(record) and self._has_replaced_removed(record):
+            return ()
         days = (*record.earlier_days, record.day)  # the same day again: it was removed, and then put back
         return [known.identity for known in self._list_known(record.completion.certification_idnumber, days)]
 
