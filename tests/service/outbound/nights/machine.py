@@ -236,8 +236,8 @@ class Nights:
         hold = lists[-age:][0]
         try:
             current = self.services.call(approvals.GET_HOLD, hold.id, reveal=True)
-            unchanged = [_as_shown(change) for change in current.changes]
-            covered = [change for change in hold.changes if _as_shown(change) in unchanged]
+            unchanged = [_as_shown(hold.kind, change) for change in current.changes]
+            covered = [change for change in hold.changes if _as_shown(hold.kind, change) in unchanged]
             named = [change for change in covered if to_person(change.person_id) in people]
             only = [change.key for change in named]
             if (hold.kind, verdict) == ("esr-withdrawals", "reject") and self._has_trained_again(named or covered):
@@ -521,8 +521,10 @@ class Nights:
         return learners
 
 
-def _as_shown(change):
-    return change.key, change.subject, change.before, change.after, change.state
+def _as_shown(kind, change):
+    """A decision on training is about what would be written, whatever the other side has by then."""
+    before = "" if kind.endswith("-completions") else change.before
+    return change.key, change.subject, before, change.after, change.state
 
 
 @contextmanager
