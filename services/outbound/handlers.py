@@ -13,7 +13,7 @@ from services.outbound.store.outdated_plan_store import mark_outdated
 from services.outbound.store.schema import SCHEMA
 from services.outbound.store.to_esr import confirmation_store, esr_record_store
 from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS
-from services.outbound.store.to_lms import catalogue_link_store, delivery_store
+from services.outbound.store.to_lms import catalogue_link_store, delivery_store, restore_store
 from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
@@ -33,6 +33,7 @@ EventT = TypeVar("EventT", bound=events.Event)
 
 _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]], ...]] = (
     (confirmation_store.upsert_completions, COMPLETION_EVENTS),
+    (restore_store.end_outdated, COMPLETION_EVENTS),
     (confirmation_store.save_confirmations, (events.CompletionAnswer,)),
     (confirmation_store.mark_overdue, (events.ConfirmationOverdue,)),
     (confirmation_store.save_file_confirmations, (events.CompletionFileAnswered,)),

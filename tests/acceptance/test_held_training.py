@@ -76,6 +76,30 @@ def test_a_rejection_covers_the_same_training_under_another_certification(trust)
     assert list_misses(trust, "esr-training-counts") == {false: ("still-valid", "rejection-uncorrected")}
 
 
+def test_a_held_write_back_does_not_outlast_its_completion(trust):
+    removed, kept = people = hold_every_surge(trust, 2)
+    trust.settings["reconciliation"] = {"max_changes_always": 1}
+    day = trust.ago(100)
+    for person in people:
+        trust.lms.complete(account(person), "FIRE", day)
+    trust.run_nights()
+    decide(trust, "approve")
+    trust.run_nights(2)
+    for person in people:
+        trust.lms.remove(account(person), "FIRE", day)
+    trust.run_nights()
+    decide(trust, "reject", hold="esr-withdrawals")
+    trust.run_nights()
+
+    trust.lms.complete(account(removed), "FIRE", day)
+    trust.run_nights()
+    trust.lms.remove(account(removed), "FIRE", day)
+    trust.run_nights()
+    decide(trust, "approve", hold="lms-completions")
+    trust.run_nights(2)
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in (removed, kept)] == [None, day]
+
+
 def test_a_surge_from_esr_counts_only_once_it_is_approved(trust):
     trained, false, earlier = people = hold_every_surge(trust, 3)
     for person in people:
