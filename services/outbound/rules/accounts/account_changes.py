@@ -216,7 +216,8 @@ def record_refused(
     precedes_suspension = step is not None and step.purpose == "precedes-suspension"
     if step and (step.operation == "suspend" or precedes_suspension):
         look_on = day + timedelta(days=1)
-    return AccountResult(row.person_id, row.revision, created, code, done=not precedes_suspension, look_on=look_on)
+    is_done = not precedes_suspension
+    return AccountResult(row.person_id, row.revision, created, refused=code, done=is_done, look_on=look_on)
 
 
 def build_result(trust: TrustConfig, row: AccountRow, account: Account | None, *, done: bool) -> AccountResult:

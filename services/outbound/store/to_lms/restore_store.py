@@ -19,14 +19,15 @@ async def end_outdated(
     rows = []
     for event in received:
         day = event.achieved_on if isinstance(event, events.CertificationCompleted) else ""
-        if event.revision > 1:
+        if event.revision > 1:  # a new completion has no write-back, so a first load needs no query
             rows.append((event.vpd, event.person_id, RESTORE_KEY_PREFIX + event.key, event.revision, day))
     if rows:
         outdated = await execute_bulk(connection, _OUTDATED, ("vpd", "person_id", "key", "revision", "day"), rows)
-        await change_deliveries(connection, {(row.vpd, row.person_id, row.key): _end for row in outdated})
+        await change_deliveries(connection, {(row.vpd, row.person_id, row.key): _cancel for row in outdated})
 
 
-def _end(delivery: Delivery) -> Delivery:
+def _cancel(delivery: Delivery) -> Delivery:
+    """Leave it if a sync pass has written it meanwhile."""
     return record_duplicate(delivery, delivery.revision) if delivery.state == "wanted" else delivery
 
 
