@@ -187,6 +187,17 @@ async def test_adopted_job_is_updated_and_restored(rig: PluginRig) -> None:
         assert site.jobs(LEARNER) == before
 
 
+async def test_restoring_a_job_that_was_written_again_keeps_its_newer_values(rig: PluginRig) -> None:
+    site, driver = rig.site, rig.accounts
+    site.add_job(LEARNER, SiteJob("J1", "Nurse", days_ago(900)))
+    (earlier,) = await driver.list_jobs([LEARNER])
+    site.add_job(LEARNER, SiteJob("J2", "Bank"))  # or the simulator would use the same ID again
+    await driver.remove_job_assignment([earlier.job])
+    await driver.put_job_assignment([JobAssignment("J1", LEARNER, "Sister", str(days_ago(5)))])
+    await driver.restore_jobs([replace(earlier, keeps=("full_name",))])
+    assert SiteJob("J1", "Sister", days_ago(900)) in site.jobs(LEARNER)
+
+
 async def test_invitation_goes_only_to_a_manual_account_that_never_signed_in(rig: PluginRig) -> None:
     rig.site.add_accounts(
         [

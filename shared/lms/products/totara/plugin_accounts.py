@@ -95,10 +95,13 @@ class PluginAccountOperations:
     async def restore_jobs(self, jobs: Sequence[ExistingJob]) -> list[OperationResult]:
         """Write snapshots back. A job assignment that has been deleted is created again."""
         listed = await self.list_jobs([item.job.account for item in jobs if item.fills or item.keeps])
-        current = {(item.job.account, item.lms_id): item for item in listed}
+        by_id = {(item.job.account, item.lms_id): item for item in listed}
+        by_idnumber = {(item.job.account, item.job.idnumber): item for item in listed if item.job.idnumber}
         rows = {}
         for index, item in enumerate(jobs):
-            present = current.get((item.job.account, item.lms_id))
+            # As the plugin finds it: a job that was removed and written again has another ID.
+            account = item.job.account
+            present = by_id.get((account, item.lms_id)) or by_idnumber.get((account, item.job.idnumber))
             if item.copied_to:
                 copy = json.loads(item.snapshot) | {"userid": item.copied_to}
                 rows[index] = {"id": item.lms_id, "snapshot": json.dumps(copy)}
