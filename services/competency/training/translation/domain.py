@@ -52,6 +52,7 @@ from services.competency.training.translation.to_esr import (
     EsrAchievements,
     decide_completion,
     deduplicate_for_esr,
+    note_withdrawn_copies,
     track_newer_records,
 )
 from services.competency.training.translation.to_lms import CertificationContext, decide_achievement
@@ -140,6 +141,7 @@ def decide(
         completions = deduplicate_for_esr(completions, before, catalogue)
         newest = _find_newest_days(achievements)
         completions = [track_newer_records(decision, before, newest) for decision in completions]
+        completions = [note_withdrawn_copies(decision, lineage) for decision in completions]
         completions = [mark_left_over(decision, certifications.statuses, context) for decision in completions]
         completions = drop_repeated_conflicts(completions, achievements)
         completions = note_uncounted_work(completions, lms, catalogue)

@@ -37,6 +37,7 @@ class Lineage:
         """The same for each that was doubted, held or rejected."""
         self._by_completion: dict[str, Provenance] = {}
         self._by_day: dict[_Day, list[Provenance]] = defaultdict(list)
+        sent = []
         # Where several decisions are about one completion, an active one that was sent takes precedence.
         for decision in sorted(before.values(), key=lambda item: (item.verdict == "removed", not item.was_sent)):
             provenance = decision.provenance
@@ -56,7 +57,9 @@ class Lineage:
                     self.counting.add(provenance.completion)
                 self._note_pass(decision)
             if decision.was_sent and (provenance.identity or provenance.shared_from):
-                self._note_sent(decision)
+                sent.append(decision)
+        for decision in sent:
+            self._note_sent(decision)
 
     def _note_pass(self, decision: Decision) -> None:
         provenance = decision.provenance
@@ -76,8 +79,15 @@ class Lineage:
         if not provenance.shared_from:
             self._sent_lms_days |= days
         was_shown = provenance.seen_in_esr or provenance.seen_before_withdrawal
-        if decision.verdict != "removed" or not was_shown:
-            self._awaited_days.add((decision.competence_id, decision.achieved_on))
+        key = (decision.competence_id, decision.achieved_on)
+        # ESR may show a copy only after its withdrawal.
+        was_shown_late = self.count_withdrawn_copies(*key) > provenance.withdrawn_copies
+        if decision.verdict != "removed" or not (was_shown or was_shown_late):
+            self._awaited_days.add(key)
+
+    def count_withdrawn_copies(self, competence_id: str, day: str) -> int:
+        """Return how many records ESR has shown of what the bridge sent for a day and then withdrew."""
+        return len(self._withdrawn_elements.get((competence_id, day), ()))
 
     def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
         """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""

@@ -19,6 +19,7 @@ from services.competency.training.translation.achievements import PersonContext
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.copy_statuses import stop_counting
 from services.competency.training.translation.decision import Decision, PreviousDecisions
+from services.competency.training.translation.lineage import Lineage
 from services.competency.training.translation.lms_records import LmsRecord
 from services.competency.training.translation.provenance import NO_PROVENANCE, Provenance
 from services.competency.training.translation.recall_rulings import RECALLED
@@ -308,6 +309,14 @@ def find_reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalog
         until = newest.until or "it is ended in ESR"
         return Reason("kept_by_esr", f"ESR's achievement on {newest.day} is valid until {until}")
     return None
+
+
+def note_withdrawn_copies(decision: Decision, lineage: Lineage) -> Decision:
+    """Note the earlier copies of a completion's day, so that none is taken for its own if it is withdrawn too."""
+    count = lineage.count_withdrawn_copies(decision.competence_id, decision.achieved_on)
+    if decision.verdict != "to_esr" or not count:
+        return decision
+    return replace(decision, provenance=replace(decision.provenance, withdrawn_copies=count))
 
 
 def track_newer_records(decision: Decision, before: PreviousDecisions, newest_in_esr: Mapping[str, str]) -> Decision:

@@ -215,9 +215,17 @@ def withdraw_after_its_echo(exports):
     return recipient.receive([], element("777")).receive([])
 
 
+def withdraw_before_its_echo(exports):
+    return Recipient().receive(exports).receive([]).receive([], element("777")).receive([])
+
+
+WITHDRAWALS = pytest.mark.parametrize("withdraw", [withdraw_after_its_echo, withdraw_before_its_echo])
+
+
+@WITHDRAWALS
 @pytest.mark.parametrize("source", [completion(), element()], ids=["completion", "achievement"])
-def test_training_that_is_entered_in_esr_on_the_day_of_a_withdrawn_copy_counts(source):
-    recipient = withdraw_after_its_echo(export(source))
+def test_training_that_is_entered_in_esr_on_the_day_of_a_withdrawn_copy_counts(source, withdraw):
+    recipient = withdraw(export(source))
     for _ in range(2):
         recipient.receive([], element("778"))
         assert (recipient.list_days("certification"), recipient.counted) == ([str(DAY)], [DAY])
@@ -235,10 +243,11 @@ def test_withdrawn_copy_that_esr_shows_again_does_not_count():
     assert recipient.receive([], element("777")).counted == []
 
 
+@WITHDRAWALS
 @pytest.mark.parametrize("is_late", [False, True], ids=["in time", "after the withdrawal"])
-def test_echo_of_training_that_was_sent_and_withdrawn_twice_does_not_count(is_late):
+def test_echo_of_training_that_was_sent_and_withdrawn_twice_does_not_count(is_late, withdraw):
     exports = export(completion())
-    recipient = withdraw_after_its_echo(exports).receive(exports).receive(exports)
+    recipient = withdraw(exports).receive(exports).receive(exports)
     if is_late:
         recipient.receive([])
     else:
