@@ -7,6 +7,7 @@ from typing import NamedTuple
 from tests.service.outbound.nights.world import EVIDENCE, IN_ESR, JOB, OWN, TRAINING, VALUES, Fact, Topic, to_person
 
 CONTENTS = (*VALUES, *JOB, *TRAINING)
+IN_LMS = ("account", "idnumber", *CONTENTS)
 _TITLES = {"Fire": "FIRE", "Safeguarding": OWN, "Gases": EVIDENCE}
 _NAMES_BY_FIELD = {"login": ("username",), "full_name": ("title",), "job": JOB}
 

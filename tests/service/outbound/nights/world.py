@@ -17,6 +17,9 @@ from sandbox.esr.unreliable_transport import UnreliableTransport
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.site_interface import to_day
 
+FIRST_DAY = date(2026, 3, 3)
+DAY = "2026-01-05"
+"""When everyone had trained before the first night."""
 VPD = "999"
 OWN = "SGA"
 """The certification that people complete in the LMS. The other training comes from ESR."""
