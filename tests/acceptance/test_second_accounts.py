@@ -116,6 +116,26 @@ def test_other_answers_withdraw_only_what_is_someone_elses(trust):
     assert (list_reasons(trust), list_issues(trust)) == (["NEW"] * 6 + ["WITHDRAWAL"] * 2, {})
 
 
+def test_passes_that_followed_someone_into_the_wrong_account_are_a_task_once_its_owner_is_linked(trust):
+    (nurse,) = employ_nurses(trust, 1)
+    move_number(trust, nurse)
+    trust.run("accounts link", nurse.person, nurse.new, "--previous", "own", *WHY, code=None)
+    trust.run_nights(2)
+    assert trust.lms.certified_on(nurse.new, "RESUS") == trust.ago(5)
+    trust.run("accounts link", nurse.person, nurse.old, "--previous", "wrong", *WHY, code=None)
+    owner = trust.employ()
+    trust.run_nights()
+    trust.run("accounts link", owner, nurse.new, "--confirm", *WHY, code=None)
+    trust.run_nights(2)
+    (difference,) = trust.run("reconciliation list")
+    assert (difference["person_id"], difference["code"]) == (owner, "copy-left-over")
+
+    trust.run("reconciliation repair", difference["id"], *WHY, code=None)
+    trust.run_nights()
+    assert trust.lms.certified_on(nurse.new, "RESUS") is None
+    assert [trust.esr.days(person, RESUSCITATION) for person in (nurse.person, owner)] == [[trust.ago(5)], []]
+
+
 def test_number_is_followed_where_the_bridge_owns_idnumbers(trust):
     by_key, by_number, wrong = nurses = employ_nurses(trust, 3, idnumbers="bridge")
     move_number(trust, by_key)

@@ -105,8 +105,8 @@ class DifferenceCode(StrEnum):
         "copy-left-over",
         "ask",
         (
-            "the LMS still has training that ESR corrected or removed, because someone changed its date or the "
-            "bridge's database was restored"
+            "the LMS still has a copy of training that ESR does not have, because someone changed its date, the "
+            "account was linked to someone else, or the bridge's database was restored"
         ),
         "If the LMS is right, enter the training in ESR. Otherwise repair it, which withdraws the record.",
     )
