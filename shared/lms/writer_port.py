@@ -234,6 +234,9 @@ class Evidence:
     reason: WithdrawalReason = field(default="", compare=False)
 
 
+NO_EXPIRY: Final = "9999-12-31"
+
+
 @dataclass(frozen=True, slots=True)
 class ObservedTraining:
     """A training record that the LMS holds, or a marker for one that a person removed there. Dates are ISO days.
@@ -264,6 +267,21 @@ class ObservedTraining:
     """
     replaces: str = ""
     """The day that it had before a person edited it."""
+    lasts_until: str = ""
+    """Where ``expires_on`` is empty, the last valid day in an LMS that may shorten the bridge's expiry but never
+    extends it. It is ``NO_EXPIRY`` if the record has none, and empty if the LMS cannot tell.
+    """
+
+    def agrees_with(self, written_expiry: str) -> bool:
+        """Whether the record may still have the expiry that the bridge wrote, which is empty for none."""
+        if self.expires_on:
+            return self.expires_on == written_expiry
+        return self.lasts_until <= (written_expiry or NO_EXPIRY)
+
+    @property
+    def shown_expiry(self) -> str:
+        """The expiry to write so that the LMS shows what it shows now."""
+        return "" if self.lasts_until == NO_EXPIRY else self.expires_on or self.lasts_until
 
 
 class ListingUnsupportedError(Exception):

@@ -308,8 +308,8 @@ class Site(ABC):
         """Change the current record's expiry in the editor. Unlike an extension, it moves the baseline and window."""
 
     @abstractmethod
-    def edit_evidence_expiry(self, idnumber: Person, reference: str, day: date) -> None:
-        """Change the date in the field *Certification short name* of the bridge's evidence."""
+    def edit_evidence_expiry(self, idnumber: Person, reference: str, day: date | None) -> None:
+        """Change or remove the date in the field *Certification short name* of the bridge's evidence."""
 
     @abstractmethod
     def remove_evidence(self, idnumber: Person, reference: str) -> None: ...
@@ -445,8 +445,9 @@ def build_lms_settings(url: str, client_id: str, secret_file: str) -> dict[str, 
     }
 
 
-def replace_expiry(evidence_name: str, day: date) -> str:
-    return f"{evidence_name.partition(' (until ')[0]} (until {day})"
+def replace_expiry(evidence_name: str, day: date | None) -> str:
+    title = evidence_name.partition(" (until ")[0]
+    return f"{title} (until {day})" if day else title
 
 
 def to_account(user: Mapping[str, Any]) -> SiteAccount:

@@ -26,6 +26,24 @@ def test_edited_evidence_and_edited_or_removed_jobs_are_put_back(trust):
     assert list_issues(trust) == {}
 
 
+def test_removed_expiry_of_evidence_is_put_back_and_that_can_be_undone(trust):
+    learner, until = trust.employ(), trust.first_day + timedelta(days=100)
+    element = trust.esr.add(learner, LOCAL, trust.ago(40), until)
+    trust.run_nights()
+
+    trust.lms.edit_evidence_expiry(account(learner), element, None)
+    trust.run_nights()
+    (overwritten,) = trust.run("reconciliation overwritten", learner)
+    assert (overwritten["before"], overwritten["after"]) == ("expires_on: ", f"expires_on: {until}")
+    assert trust.run("reconciliation run", "--dry-run", "--json")["to_repair"] == 0
+
+    trust.run("reconciliation undo", learner, *WHY)
+    trust.run_nights(2)
+    (evidence,) = trust.lms.evidence(account(learner))
+    assert "until" not in evidence.name
+    assert list_issues(trust) == {}
+
+
 def test_managers_changed_idnumber_is_one_repair(trust):
     trust.settings["reconciliation"] = {"max_changes_always": 1}
     trust.settings["accounts"] = {"owners": {"idnumber": "bridge"}}

@@ -115,10 +115,10 @@ class RealSite(RealProduct, MoodleSite):
         self.act("correct", user=idnumber, course=course, day=str(day), time=0)
 
     def edit_expiry(self, idnumber, course, day):
-        self.act("edit_expiry", user=idnumber, course=course, day=str(day))
+        self.act("edit_expiry", user=idnumber, course=course, day=str(day or ""))
 
     def edit_evidence_expiry(self, idnumber, reference, day):
-        self.act("edit_evidence_expiry", user=idnumber, reference=reference, day=str(day))
+        self.act("edit_evidence_expiry", user=idnumber, reference=reference, day=str(day or ""))
 
     def delete_row(self, idnumber, course):
         self.act("delete_row", user=idnumber, course=course)

@@ -112,14 +112,14 @@ class SimulatedSite(MoodleSite):
         assert self._select(
             "update plugin_record set esr_expires = ?1, expires = ?1 where course = ?2 and user = ?3 "
             "and state = 'current' and origin = 'bridge' returning 1",
-            SiteCalendar(LONDON.key).to_midnight(str(day)),
+            SiteCalendar(LONDON.key).to_midnight(str(day or "")),
             *self._require_pair(idnumber, course),
         )
 
     def edit_evidence_expiry(self, idnumber, reference, day):
         query = "update plugin_evidence set expires = ? where user = ? and reference = ? returning 1"
         assert self._select(
-            query, SiteCalendar(LONDON.key).to_midnight(str(day)), self._require_user(idnumber), reference
+            query, SiteCalendar(LONDON.key).to_midnight(str(day or "")), self._require_user(idnumber), reference
         )
 
     def delete_row(self, idnumber, course):

@@ -162,12 +162,12 @@ class MoodleSite(ABC):
         """Remove a completion on the plugin's correction page."""
 
     @abstractmethod
-    def edit_expiry(self, idnumber: Person, course: str, day: date) -> None:
-        """Change the expiry of the current copy from ESR in the plugin's table, because no page does that."""
+    def edit_expiry(self, idnumber: Person, course: str, day: date | None) -> None:
+        """Change or clear the expiry of the current copy from ESR in the plugin's table, because no page does that."""
 
     @abstractmethod
-    def edit_evidence_expiry(self, idnumber: Person, reference: str, day: date) -> None:
-        """Change the expiry of evidence in the plugin's table."""
+    def edit_evidence_expiry(self, idnumber: Person, reference: str, day: date | None) -> None:
+        """Change or clear the expiry of evidence in the plugin's table."""
 
     @abstractmethod
     def delete_row(self, idnumber: Person, course: str) -> None:

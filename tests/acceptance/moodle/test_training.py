@@ -74,6 +74,25 @@ def test_expiry_follows_esr_when_it_is_brought_forward_or_put_back(trust):
     assert trust.lms.record(account(person), "FIRE").expires_on == trust.ago(-200)
 
 
+@pytest.mark.parametrize("has_period", [True, False])
+def test_removed_expiry_is_put_back_and_that_can_be_undone(trust, has_period):
+    if not has_period:
+        trust.lms.set_period("FIRE", 0)
+    person, day, until = trust.employ(), trust.ago(100), trust.ago(-300)
+    trust.esr.add(person, FIRE, day, until)
+    trust.run_nights()
+
+    trust.lms.edit_expiry(account(person), "FIRE", None)
+    trust.run_nights()
+    assert trust.lms.record(account(person), "FIRE").expires_on == until
+    assert (trust.run("reports outcomes", "--json"), trust.people_needing_attention()) == ([], set())
+
+    trust.run("reconciliation undo", person, "--why", "agreed")
+    trust.run_nights(2)
+    assert trust.lms.record(account(person), "FIRE").expires_on == (add_years(day, 2) if has_period else None)
+    assert [miss["reason"] for miss in trust.run("reports outcomes", "--json")] == ["wrong-validity"]
+
+
 def test_copy_counts_beside_an_older_completion_which_returns_afterwards_if_it_has_no_expiry(trust):
     trust.lms.add_certification("OPEN", years=0)
     trust.lms.set_period("FIRE", 24, renewal_days=30)

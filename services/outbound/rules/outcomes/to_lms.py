@@ -169,7 +169,7 @@ def _has_other_dates(record: ObservedTraining, item: _Training, valid: list[_Tra
 def _is_same_training(record: ObservedTraining, item: _Training) -> bool:
     if record.reference != item.certification or record.completed_on != item.completed_on:
         return False
-    return not record.expires_on or item.expires_on in ("", record.expires_on)
+    return not item.expires_on or record.agrees_with(item.expires_on)
 
 
 def _find_removed(

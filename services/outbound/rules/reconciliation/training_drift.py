@@ -99,13 +99,13 @@ class TrainingComparison:
         key = delivery.copy
         record = self._present.get(key)
         if record:
-            if record.origin != "bridge" or record.expires_on in ("", delivery.expires_on) or not delivery.expires_on:
+            if record.origin != "bridge" or not delivery.expires_on or record.agrees_with(delivery.expires_on):
                 return None
             # ESR may have two records of that day, and the one written last has set the expiry.
             valid = (other for other in self._records.deliveries if other.status != "ended" or other.outdated)
-            if any((other.copy, other.expires_on) == (key, record.expires_on) for other in valid):
+            if any(other.copy == key and record.agrees_with(other.expires_on) for other in valid):
                 return None
-            edit = EditedValue("expires_on", record.expires_on, delivery.expires_on)
+            edit = EditedValue("expires_on", record.shown_expiry, delivery.expires_on)
             return replace(self._build_drift(Code.EXPIRY_CHANGED, key, delivery), values=(edit,))
         if key not in self._markers:
             return self._build_drift(Code.COPY_PURGED if self._is_purged(key) else Code.COPY_MISSING, key, delivery)

@@ -12,7 +12,7 @@ from shared.errors import LmsUnavailableError
 from shared.lms.assignment_port import OwnAssignment, RemovalEffect
 from shared.lms.products.totara.plugin_client import MAX_ROWS_PER_CALL, PluginClient, PluginResponse
 from shared.lms.products.totara.users import read_user
-from shared.lms.writer_port import Candidate, LostBooking, ObservedTraining
+from shared.lms.writer_port import NO_EXPIRY, Candidate, LostBooking, ObservedTraining
 
 _RECORDS_DECODER: Final = msgspec.json.Decoder(
     list[tuple[str, Literal["certification", "evidence"], str, str, str, Literal["bridge", "lms", ""], bool, str]]
@@ -63,12 +63,16 @@ async def list_training(
                 records = _RECORDS_DECODER.decode(page["records"])
             except msgspec.DecodeError:
                 raise LmsUnavailableError("the plugin's list of training cannot be read") from None
-            yield [_drop_calculated_expiry(ObservedTraining(*record)) for record in records]
+            yield [_interpret_expiry(ObservedTraining(*record)) for record in records]
 
 
-def _drop_calculated_expiry(record: ObservedTraining) -> ObservedTraining:
+def _interpret_expiry(record: ObservedTraining) -> ObservedTraining:
     """Totara's import takes no expiry, so that of the bridge's certifications is always Totara's own."""
-    return replace(record, expires_on="") if (record.kind, record.origin) == ("certification", "bridge") else record
+    if record.origin != "bridge" or record.is_removed:
+        return record
+    if record.kind == "certification":
+        return replace(record, expires_on="")
+    return record if record.expires_on else replace(record, lasts_until=NO_EXPIRY)
 
 
 async def list_own_assignments(plugin: PluginClient, prefix: str) -> list[OwnAssignment]:

@@ -11,7 +11,7 @@ from services.outbound.model.drift import ExpectedTraining, PersonRecords
 from services.outbound.rules.reconciliation.drift import ObservedState, decide_drift
 from shared.events import Person, TrainingCopy
 from shared.lms.linking_port import ExistingJob
-from shared.lms.writer_port import Account, Candidate, JobAssignment, ObservedTraining
+from shared.lms.writer_port import NO_EXPIRY, Account, Candidate, JobAssignment, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
 MOODLE = {"driver": "moodle-rest", "url": "https://lms.example", "token_file": "token"}
@@ -27,6 +27,7 @@ IN_LMS = Candidate("17", "999-1", "20000001", auth="manual", **NAMES)
 JOB = JobAssignment("999-5", "999-1", "Porter", start="2020-01-01")
 FIRE = ExpectedTraining("1", "key", "certification", "FIRE", "2026-01-05", "2027-01-05", "written")
 COPY = ObservedTraining("999-1", "certification", "FIRE", "2026-01-05", "2030-01-01", "bridge")
+UNLIMITED = replace(COPY, expires_on="", lasts_until=NO_EXPIRY)
 
 
 def compare(account=IN_LMS, row=ROW, lms=MOODLE, owners=(), job=JOB, deliveries=(), **observed):
@@ -63,9 +64,14 @@ def test_job_is_not_a_difference(case):
     assert [found for found in compare(**case) if found[0].treatment != "pending"] == []
 
 
-def test_edited_expiry_is_found():
-    edit = ("expires_on", "2030-01-01", "2027-01-05")
-    assert compare(deliveries=[FIRE], training=[COPY]) == [("expiry-changed", edit)]
+@pytest.mark.parametrize(
+    ("record", "in_lms"),
+    [(COPY, "2030-01-01"), (UNLIMITED, ""), (replace(UNLIMITED, lasts_until="2027-01-06"), "2027-01-06")],
+    ids=["changed", "removed", "left to a longer period"],
+)
+def test_edited_expiry_is_found(record, in_lms):
+    edit = ("expires_on", in_lms, "2027-01-05")
+    assert compare(deliveries=[FIRE], training=[record]) == [("expiry-changed", edit)]
 
 
 @pytest.mark.parametrize(
@@ -75,11 +81,28 @@ def test_edited_expiry_is_found():
         ([FIRE], replace(COPY, expires_on="")),
         ([msgspec.structs.replace(FIRE, expires_on="")], COPY),
         ([FIRE, msgspec.structs.replace(FIRE, key="other", expires_on=COPY.expires_on)], COPY),
+        ([msgspec.structs.replace(FIRE, expires_on="")], UNLIMITED),
+        ([FIRE, msgspec.structs.replace(FIRE, key="other", expires_on="")], UNLIMITED),
+        ([FIRE], replace(UNLIMITED, lasts_until="2026-07-05")),
     ],
-    ids=["the LMS's own", "not reported", "none in ESR", "from another record of that day"],
+    ids=[
+        "the LMS's own",
+        "not reported",
+        "none in ESR",
+        "from another record of that day",
+        "none on either side",
+        "none in another record of that day",
+        "shortened by a period",
+    ],
 )
 def test_expiry_is_not_a_difference(deliveries, record):
     assert compare(deliveries=deliveries, training=[record]) == []
+
+
+def test_stored_record_that_does_not_say_how_long_it_lasts_is_no_difference():
+    stored = msgspec.to_builtins(UNLIMITED)
+    del stored["lasts_until"]
+    assert compare(deliveries=[FIRE], training=[msgspec.convert(stored, ObservedTraining)]) == []
 
 
 def test_record_that_esr_removed_does_not_explain_an_expiry():

@@ -25,7 +25,7 @@ from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
 from shared.events.fates import TrainingCoverage, TrainingGap
-from shared.lms.writer_port import Candidate, ObservedTraining
+from shared.lms.writer_port import NO_EXPIRY, Candidate, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
 NOW = datetime(2026, 3, 3, 4, tzinfo=UTC)
@@ -72,6 +72,9 @@ def test_placeholder_address_matters_only_while_a_password_is_needed(values, rea
     [
         ({}, ""),
         ({"expires_on": ""}, ""),
+        ({"expires_on": "", "lasts_until": "2026-06-01"}, ""),
+        ({"expires_on": "", "lasts_until": "2028-01-05"}, "wrong-validity"),
+        ({"expires_on": "", "lasts_until": NO_EXPIRY}, "wrong-validity"),
         ({"expires_on": "2026-06-01"}, "wrong-validity"),
         ({"expires_on": "2036-01-05"}, "wrong-validity"),
         ({"completed_on": "2026-02-05", "replaces": "2026-01-05"}, "wrong-validity"),

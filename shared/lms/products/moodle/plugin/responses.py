@@ -1,10 +1,11 @@
 """The results of the plugin's functions. ``lms-plugins/moodle/classes/external/base.php`` describes each value."""
 
+from dataclasses import replace
 from typing import Generic, Literal, TypeVar
 
 import msgspec
 
-from shared.lms.writer_port import Candidate, ObservedTraining, OperationResult
+from shared.lms.writer_port import NO_EXPIRY, Candidate, ObservedTraining, OperationResult
 
 ItemT = TypeVar("ItemT")
 
@@ -141,11 +142,14 @@ class Training(msgspec.Struct, frozen=True, gc=False):
 
     def to_observed(self) -> ObservedTraining:
         """Return the record as the port describes it."""
-        is_comparable = self.kind == "evidence" or not self.calculated
-        expires = self.expires if is_comparable or self.origin != "bridge" else ""
-        return ObservedTraining(
-            self.user, self.kind, self.reference, self.completed, expires, self.origin, self.removed, self.replaces
+        record = ObservedTraining(
+            self.user, self.kind, self.reference, self.completed, self.expires, self.origin, self.removed, self.replaces
         )
+        if self.origin != "bridge" or self.removed:
+            return record
+        if self.kind == "certification" and self.calculated:  # the plugin takes the earlier of the two dates
+            return replace(record, expires_on="", lasts_until=self.expires)
+        return record if self.expires else replace(record, lasts_until=NO_EXPIRY)
 
 
 class Status(msgspec.Struct, frozen=True, gc=False):
