@@ -13,7 +13,8 @@ class FateRule(StrEnum):
     FOLLOWS_LMS = "follows-lms"
     MISS = "miss"
     UNKNOWN = "unknown"
-    """These four are no rules: the record's fate is known otherwise, or not at all."""
+    PARKED = "parked"
+    """These five are no rules: the record's fate is known otherwise, or not at all."""
 
     LOCAL = "local"
     DECLARED = "declared"

@@ -142,10 +142,10 @@ class ScriptedEsr(SandboxEsr):
         self.edit(element, date_to=until)
         return element
 
-    def add_without_expiry(self, person: str, competence_id: str, day: date) -> str:
-        """Enter an achievement of a competence from ``add_version``, and return its element ID."""
+    def add_without_expiry(self, person: str, competence_id: str, day: date, name: str = "") -> str:
+        """Enter an achievement of a competence that has this name or is from ``add_version``. Return its element ID."""
         with self._open() as stores:
-            name = stores.ledger.get_latest("CDA", competence_id)["competence_name"]
+            name = name or stores.ledger.get_latest("CDA", competence_id)["competence_name"]
             values = {"competency_name": name, "competence_id": competence_id, "date_from": format_day(day)}
             saved = {"date_to": "", "last_update": f"{format_day(self._clock.today())} 120000"}
             return add_achievement(stores.ledger, self._vpd, person, values | saved)

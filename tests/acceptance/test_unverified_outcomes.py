@@ -150,3 +150,20 @@ def test_correction_that_a_stopped_feed_cannot_show_is_no_difference(trust):
     trust.clock.set(trust.clock.now() + timedelta(days=7))
     trust.run_nights()
     assert {issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]} == {"file-held"}
+
+
+def test_holder_of_a_parked_achievement_is_not_verified_until_its_competence_is_defined(trust):
+    def read_training():
+        (figures,) = [item for item in read_outcomes(trust) if item["outcome"] == "esr-training-counts"]
+        return figures["held"], figures["unverified"], [(item["fate"], item["number"]) for item in figures["fates"]]
+
+    person = trust.employ()
+    trust.esr.add(person, SAFEGUARDING, trust.ago(20))
+    name = f"{trust.vpd}|LOCAL|Ward Induction|"
+    trust.esr.add_without_expiry(person, "3199999", trust.ago(10), name)
+    trust.run_nights()
+    assert read_training() == (0, 1, [("counts", 1), ("not-verified", 1)])
+
+    trust.esr.add_version(FIRE, "3199999", name, trust.ago(100))
+    trust.run_nights()
+    assert read_training() == (1, 0, [("counts", 1)])

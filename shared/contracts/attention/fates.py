@@ -73,6 +73,7 @@ _ACHIEVEMENTS: Final[dict[str, _Meaning]] = {
     FateRule.REMOVED: _Meaning(Fate.REFUSED, "Refused: removed in the LMS, or ended early"),
     FateRule.RECALLED: _Meaning(Fate.REFUSED, "Refused: recalled"),
     **_SHARED,
+    FateRule.PARKED: _Meaning(Fate.NOT_VERIFIED, "Not verified: ESR has yet to define the competence or its period"),
 }
 
 

@@ -1,7 +1,7 @@
 """Builds a person's coverage: what becomes of the training that their decisions do not simply carry across."""
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import Final
 
@@ -60,6 +60,7 @@ def build_coverage(
         _describe_achievement(element_id, own, presumed.get(element_id, ()), findings, presumption)
         for element_id, own in by_element.items()
     ]
+    achievements += _describe_parked(facts, decided, presumption.day)
     deleted = _list_deleted(decided, presumption)
     return TrainingCoverage(
         gaps=tuple(sorted(findings.gaps)),
@@ -156,6 +157,20 @@ def _describe_achievement(
         rule = _RULES_BY_WHY.get(first.why, FateRule.UNKNOWN)
     certification = findings.repeated.get(element_id, first.certification) if rule is FateRule.FOLLOWS_LMS else ""
     return UncopiedAchievement(element_id, first.achieved_on, first.valid_until, rule.value, certification)
+
+
+def _describe_parked(facts: Iterable[Fact], decided: Iterable[Decision], day: date) -> Iterator[UncopiedAchievement]:
+    """Yield the achievements that wait for a definition, and have not ended. Their decisions have no dates."""
+    parked = [item for item in decided if item.source == "esr" and item.verdict == "parked_competence"]
+    if not parked:
+        return
+    # A renamed competence's achievement keeps its first key, so only the line identifies its fact.
+    elements = {fact.version: fact.data for fact in facts if fact.data.keys() >= {"competency_element_id", "date_from"}}
+    for decision in parked:
+        element = elements[decision.version]
+        until = element.get("date_to", "")
+        if not until or day.isoformat() <= until:
+            yield UncopiedAchievement(decision.key, element["date_from"], until, FateRule.PARKED.value)
 
 
 def _choose_unmapped_rule(decision: Decision, presumed: Sequence[Decision], catalogue: Catalogue) -> FateRule:

@@ -64,6 +64,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     misses = _find_repeats(facts, site) | misses
     fates = count_achievements(facts, site, misses)
     is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
+    is_verified &= FateRule.PARKED not in fates
     is_verified &= not any(gap.is_doubtful for gap in _list_gaps(facts, site))
     is_judged = bool(valid or misses) or not is_verified
     if not (is_judged or fates):

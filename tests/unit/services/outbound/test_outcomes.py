@@ -24,7 +24,7 @@ from services.outbound.rules.outcomes.to_esr import judge_lms_training
 from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
-from shared.events.fates import TrainingCoverage, TrainingGap
+from shared.events.fates import TrainingCoverage, TrainingGap, UncopiedAchievement
 from shared.lms.writer_port import NO_EXPIRY, Candidate, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
@@ -86,6 +86,23 @@ def test_placeholder_address_matters_only_while_a_password_is_needed(values, rea
 )
 def test_training_is_judged_by_what_the_lms_shows(values, reason):
     assert name_reasons(build_records(deliveries=[FIRE], observed_training=[replace(COPY, **values)])) == reason
+
+
+@pytest.mark.parametrize(
+    ("has_copy", "until", "figures", "fates"),
+    [
+        (True, "", (0, 0, 1), {"counts": 1, "parked": 1}),
+        (False, "", (0, 1, 0), {"miss": 1, "parked": 1}),
+        (True, "2026-03-02", (1, 0, 0), {"counts": 1}),
+    ],
+    ids=["valid", "a miss stays one", "expired since"],
+)
+def test_parked_achievement_leaves_its_person_not_verified(has_copy, until, figures, fates):
+    coverage = TrainingCoverage(achievements=(UncopiedAchievement("2", "2026-01-05", until, "parked"),))
+    records = build_records(deliveries=[FIRE], observed_training=[COPY] * has_copy, coverage=coverage)
+    verdict = judge_esr_training(PersonFacts(ROW, records), SITE)
+    counted = count_verdicts(verdict.outcome, [verdict], TODAY, TODAY)
+    assert ((counted.held, counted.missed, counted.unverified), verdict.fates) == (figures, fates)
 
 
 def test_training_that_is_valid_on_one_side_only_misses():
