@@ -1,5 +1,7 @@
 """What ESR ends up with when an LMS delivers its completions as files."""
 
+import pytest
+
 from tests.acceptance.trust import FIRE
 from tests.support.acceptance.erasure import ERASE, search
 from tests.support.file_reports import printed
@@ -121,3 +123,40 @@ def test_report_by_employee_number_counts_and_does_not_bring_back_an_erased_pers
 
     assert (search(trust, ["7654321"]), list_parked(trust)) == ({}, set())
     assert trust.received_by_esr() == [("NEW", day)]
+
+
+@pytest.mark.parametrize(
+    ("earlier_references", "is_corrected"),
+    [((), True), (("S801", "S802"), True), (("S801", "S801"), False), (("C801", "C801"), True)],
+    ids=["no earlier file", "unique references", "sessions", "sessions have other references"],
+)
+def test_reference_that_goes_to_another_person_corrects_unless_such_references_are_shared(
+    trust, earlier_references, is_corrected
+):
+    first, second, *others = (trust.employ() for _ in range(4))
+    day = trust.ago(20)
+    trust.run_nights()
+    pairs = zip(earlier_references, others, strict=False)
+    earlier = [f"{reference},{trust.account(person)},FIRE,{trust.ago(30)}" for reference, person in pairs]
+    if earlier:
+        put_file(trust, "earlier.csv", HEADINGS, *earlier)
+    for name, key in (("mistyped", f"{trust.vpd}-404"), ("first", trust.account(first)), ("2", trust.account(second))):
+        put_file(trust, f"{name}.csv", HEADINGS, f"S907,{key},FIRE,{day}")
+        trust.run_nights(2)
+
+    assert [trust.esr.days(person, FIRE) for person in (first, second)] == [[] if is_corrected else [day], [day]]
+    assert list_parked(trust) == set()
+
+
+def test_third_person_under_a_reference_shows_a_session_and_one_file_brings_back_the_first(trust):
+    people, day = [trust.employ() for _ in range(3)], trust.ago(20)
+    trust.run_nights()
+    rows = [f"S907,{trust.account(person)},FIRE,{day}" for person in people]
+    for number, row in enumerate(rows):
+        put_file(trust, f"{number}.csv", HEADINGS, row)
+        trust.run_nights(2)
+    assert [trust.esr.days(person, FIRE) for person in people] == [[], [day], [day]]
+
+    put_file(trust, "session.csv", HEADINGS, *rows)
+    trust.run_nights(2)
+    assert [trust.esr.days(person, FIRE) for person in people] == [[day]] * 3

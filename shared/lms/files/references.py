@@ -25,6 +25,11 @@ class ReferencedRow(NamedTuple):
     is_withdrawn: bool = False
 
     @property
+    def event(self) -> tuple[str, str, str]:
+        """What the rows of one session have in common, as do a row and the correction of its person."""
+        return (self.reference, self.course, self.completed_at)
+
+    @property
     def may_be_row_number(self) -> bool:
         """Whether its reference could have come from counting the rows."""
         match = _LAST_NUMBER.search(self.reference)

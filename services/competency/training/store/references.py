@@ -1,5 +1,6 @@
 """Queries for the completions that have a reference, whoever they are for."""
 
+import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
@@ -8,6 +9,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import FOLDED_REFERENCE
 from shared.lms.files.references import fold_reference
+
+_DIGITS: Final = "[0-9]+"
 
 
 class StoredRow(NamedTuple):
@@ -25,6 +28,19 @@ class StoredRow(NamedTuple):
 async def list_sharing_rows(connection: AsyncConnection, vpd: str, file_no: int) -> list[StoredRow]:
     """Return the rows of a file whose reference another row has too, together with those."""
     return [StoredRow(*row) for row in await connection.execute(_SHARING, {"vpd": vpd, "file_no": file_no})]
+
+
+def describe_form(reference: str) -> str:
+    """Return what a folded reference shares with the others of its series. One sender may have several series."""
+    return re.sub(_DIGITS, "", reference)
+
+
+async def list_session_forms(connection: AsyncConnection, vpd: str, file_no: int) -> set[str]:
+    """Return the forms of reference of which, up to this file, half the rows share theirs within their file.
+
+    It takes so many so that one repeated reference does not stop a sender's corrections.
+    """
+    return set(await connection.scalars(_SESSION_FORMS, {"vpd": vpd, "file_no": file_no}))
 
 
 async def list_later_rows(
@@ -45,6 +61,15 @@ FROM own CROSS JOIN LATERAL (
     SELECT key, owner, file_no, line, data, count(*) OVER () AS sharers FROM competency.facts
     WHERE vpd = :vpd AND entity = 'completion' AND {FOLDED_REFERENCE} = own.reference
 ) f WHERE sharers > 1
+""")
+
+_SESSION_FORMS: Final = text(f"""
+SELECT regexp_replace(reference, '{_DIGITS}', '', 'g') FROM (
+    SELECT {FOLDED_REFERENCE} AS reference, count(DISTINCT owner) AS people FROM competency.facts
+    WHERE vpd = :vpd AND entity = 'completion' AND file_no <= :file_no AND {FOLDED_REFERENCE} <> ''
+        AND COALESCE(data ->> 'withdrawn', '') = ''
+    GROUP BY 1, file_no
+) used GROUP BY 1 HAVING 2 * sum(people) FILTER (WHERE people > 1) >= sum(people)
 """)
 
 _LATER_ROWS: Final = text(f"""
