@@ -81,6 +81,8 @@ class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     """Those of them that have only lost their ID number, and whose passes are not listed under another key."""
     parallel: tuple[str, ...] = ()
     """The certifications that their training counts for, but in whose place they are assigned another."""
+    former_keys: tuple[tuple[str, str], ...] = ()
+    """Each course in which they have passes, with a key that it had before. A day under both is one pass."""
 
 
 FULL_COVERAGE: Final = TrainingCoverage()

@@ -1,5 +1,9 @@
 """When a certification's ID number is edited, nothing changes but the ID number."""
 
+from collections import Counter
+
+import pytest
+
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
 
 
@@ -15,6 +19,12 @@ def start(trust, *others):
     trust.lms.complete(trust.account(passed), "SGA", trust.ago(10))
     trust.run_nights(2)
     return brought, passed
+
+
+def count_passes(trust):
+    outcomes = trust.report["trusts"][trust.vpd]["outcomes"]
+    (figures,) = [item for item in outcomes if item["outcome"] == "lms-training-reaches-esr"]
+    return Counter({item["rule"] or item["fate"]: item["number"] for item in figures["fates"]})
 
 
 def assert_quiet(trust):
@@ -74,3 +84,18 @@ def test_restored_lms_has_its_earlier_idnumber_again(trust):
     trust.run_nights(2)
     assert trust.lms.certified_on(trust.account(newcomer), "RESUS") == trust.ago(5)
     assert (trust.run("reports outcomes", "--json"), trust.received_by_esr()) == ([], received)
+
+
+@pytest.mark.parametrize("new_idnumbers", [("", "OLD"), ("OLD",)], ids=["cleared and numbered later", "edited"])
+def test_old_courses_pass_has_one_fate_after_a_copy_takes_its_idnumber(trust, new_idnumbers):
+    start(trust)
+    assert count_passes(trust) == {"in-esr": 2}
+    name = trust.run("mappings certifications", "--json")[0]["name"]
+    trust.lms.change_idnumber("FIRE", new_idnumbers[0])
+    trust.lms.add_certification("FIRE", name="Fire Safety 2027")
+    trust.run_nights(3)
+    assert count_passes(trust) == {"in-esr": 2}
+    for idnumber in new_idnumbers[1:]:
+        trust.lms.change_idnumber(name, idnumber)
+        trust.run_nights(3)
+        assert count_passes(trust) == {"in-esr": 2}

@@ -20,6 +20,7 @@ from tests.acceptance.test_corrections_in_lms import (
 )
 from tests.acceptance.test_edited_idnumbers import (
     test_edited_idnumber_changes_nothing_and_training_goes_on_flowing,
+    test_old_courses_pass_has_one_fate_after_a_copy_takes_its_idnumber,
     test_restored_lms_has_its_earlier_idnumber_again,
     test_swapped_idnumbers_swap_nothing,
 )

@@ -62,6 +62,8 @@ def build_coverage(
     ]
     achievements += _describe_parked(facts, decided, presumption.day)
     deleted = _list_deleted(decided, presumption)
+    passed = {certification for certification, _ in passes}
+    passed |= {decision.certification for decision in decided if decision.source == "lms"}
     return TrainingCoverage(
         gaps=tuple(sorted(findings.gaps)),
         passes=tuple(sorted(_describe_passes(passes, findings, catalogue))),
@@ -69,6 +71,7 @@ def build_coverage(
         deleted=tuple(sorted(deleted)),
         unnumbered=tuple(sorted(deleted & presumption.unnumbered)),
         parallel=tuple(sorted(_list_parallel(by_element.values(), assignments, catalogue))),
+        former_keys=tuple(sorted(_pair_former_keys(passed, catalogue))),
     )
 
 
@@ -78,8 +81,15 @@ def update_local_passes(person: PersonState, presumption: Presumption) -> Traini
     if person.coverage.gaps or not facts or any(fact.key in presumption.entries for fact in facts):
         return None
     passes = [item for item in person.coverage.passes if not is_entry_key(item.certification)]
-    passes += _describe_passes(_list_unsent_passes(facts, ()), Findings(), presumption.catalogue)
-    return replace(person.coverage, passes=tuple(sorted(passes)))
+    unsent = _list_unsent_passes(facts, ())
+    passes += _describe_passes(unsent, Findings(), presumption.catalogue)
+    former_keys = [pair for pair in person.coverage.former_keys if not is_entry_key(pair[0])]
+    former_keys += _pair_former_keys({key for key, _ in unsent}, presumption.catalogue)
+    return replace(person.coverage, passes=tuple(sorted(passes)), former_keys=tuple(sorted(former_keys)))
+
+
+def _pair_former_keys(keys: Iterable[str], catalogue: Catalogue) -> list[tuple[str, str]]:
+    return [(key, former) for key in keys for former in catalogue.list_former_keys(key)]
 
 
 def _list_unsent_passes(facts: Iterable[Fact], decided: Iterable[Decision]) -> dict[tuple[str, str], Decision | None]:

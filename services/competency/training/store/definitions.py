@@ -47,7 +47,8 @@ def decode_catalogue(row: Row[Any], mappings: MappingSet, framework: Framework) 
     unsettled = msgspec.convert(row.unsettled or [], list[UnsettledEntry])
     last_names = {key: course.get("name", "") for key, course in (row.mapped_courses or {}).items()}
     definitions = decode_definitions(row.definitions, framework)
-    return Catalogue(definitions, mappings, certifications, framework, unsettled, last_names)
+    all_keys = {int(lms_id): keys for lms_id, keys in (row.all_keys or {}).items()}
+    return Catalogue(definitions, mappings, certifications, framework, unsettled, last_names, all_keys)
 
 
 async def remember_definitions(connection: AsyncConnection, batch: Batch, today: date) -> None:
@@ -91,7 +92,8 @@ def select_catalogue(vpd: str) -> str:
     return f"""{select_definitions(vpd)} AS definitions,
     (SELECT l.certifications FROM competency.listings l WHERE l.vpd = {vpd}) AS certifications,
     (SELECT c.unsettled FROM competency.catalogue_checks c WHERE c.vpd = {vpd}) AS unsettled,
-    (SELECT c.memory -> 'mapped' FROM competency.catalogue_checks c WHERE c.vpd = {vpd}) AS mapped_courses"""
+    (SELECT c.memory -> 'mapped' FROM competency.catalogue_checks c WHERE c.vpd = {vpd}) AS mapped_courses,
+    (SELECT c.memory -> 'all_keys' FROM competency.catalogue_checks c WHERE c.vpd = {vpd}) AS all_keys"""
 
 
 _CATALOGUE: Final = text(f"SELECT {select_catalogue(':vpd')}")

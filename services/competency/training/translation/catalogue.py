@@ -17,7 +17,7 @@ from services.competency.training.renewal.periods import MonthRule, Period
 from services.competency.training.renewal.totara_expiry import RenewalMethod, RenewalRules
 from services.competency.training.translation.definitions import Definition as Definition  # noqa: PLC0414
 from services.competency.training.translation.mismatches import Mismatch, NameComparison, find_mismatch
-from services.competency.training.translation.unsettled import UnsettledEntry
+from services.competency.training.translation.unsettled import UnsettledEntry, is_entry_key
 from shared.config.mappings import Acceptance, AcceptanceRule, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError
 from shared.events import ListedCertification
@@ -39,16 +39,19 @@ class Catalogue:
         framework: Framework | None = None,
         unsettled: Sequence[UnsettledEntry] = (),
         last_names: Mapping[str, str] | None = None,
+        all_keys: Mapping[int, Sequence[str]] | None = None,
     ) -> None:
         """Index definitions by name. If several share a name, the latest wins unless a date is given.
 
         ``listed`` holds the LMS's certifications by ID number, or None if it has not reported them. ``framework``
         defaults to that of the definitions. ``last_names`` has the names of mapped certifications, also deleted ones.
+        ``all_keys`` has every key that each of the LMS's IDs has had.
         """
         self.definitions = definitions
         self.listed = listed
         self.unsettled = unsettled
         self.last_names = last_names or {}
+        self.all_keys = all_keys or {}
         self.framework = framework or next((item.read_by for item in definitions.values()), load_built_in())
         if not isinstance(mappings, MappingSet):
             mappings = mappings_from_config(MappingSet(mappings=tuple(mappings)))
@@ -75,7 +78,21 @@ class Catalogue:
 
     def with_mappings(self, mappings: MappingSet) -> "Catalogue":
         """Return the same competences and certifications with other mappings."""
-        return Catalogue(self.definitions, mappings, self.listed, self.framework, self.unsettled, self.last_names)
+        return Catalogue(
+            self.definitions, mappings, self.listed, self.framework, self.unsettled, self.last_names, self.all_keys
+        )
+
+    def list_former_keys(self, key: str) -> list[str]:
+        """Return the other keys under which the LMS may have reported a course's passes."""
+        listed = (self.listed or {}).get(key)
+        kind, _, lms_id = key.partition(":")
+        if listed:
+            keys = self.all_keys.get(listed.id, ())
+        elif is_entry_key(key) and kind == "certification":
+            keys = self.all_keys.get(int(lms_id), ())
+        else:  # Totara's courses have IDs of their own, and Moodle does not list an unnumbered course's passes again
+            keys = ()
+        return [other for other in keys if other != key]
 
     def compare_names(self, row: MappingRow) -> Mismatch | None:
         """Return how a mapping joins different subjects, levels or topics, whether or not that is confirmed."""

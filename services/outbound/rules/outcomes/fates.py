@@ -1,7 +1,8 @@
 """Gives each of a person's passes in the LMS, and each of their valid achievements in ESR, exactly one fate."""
 
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
+from typing import Final
 
 from services.outbound.model.copies import RESTORE_KEY_PREFIX
 from services.outbound.model.outcomes import PersonFacts, SiteFacts
@@ -11,6 +12,9 @@ from shared.events.fates import FateRule
 
 _Pass = tuple[str, str]
 """A certification and an ISO day."""
+
+_PRECEDENCE: Final = (Fate.MISS, Fate.ON_ITS_WAY, Fate.IN_ESR)
+"""Of a pass's two fates, the cautious one holds, and any of these says more than a rule does."""
 
 
 def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass]) -> Counter[str]:
@@ -38,7 +42,20 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
     fates.update((key, Fate.MISS) for key in missed if key in fates)
     # What the LMS no longer has is counted only while something is still to happen to it.
     gone = set(records.coverage.deleted).difference(records.coverage.unnumbered)
-    return Counter(fate for key, fate in fates.items() if key[0] not in gone or fate in (Fate.MISS, Fate.ON_ITS_WAY))
+    fates = {key: fate for key, fate in fates.items() if key[0] not in gone or fate in (Fate.MISS, Fate.ON_ITS_WAY)}
+    _merge_passes(fates, records.coverage.former_keys)
+    return Counter(fates.values())
+
+
+def _merge_passes(fates: dict[_Pass, str], former_keys: Iterable[tuple[str, str]]) -> None:
+    """Keep one fate for each pass that a course has under both its present key and a former one."""
+    for present, former in former_keys:
+        days = [day for certification, day in fates if certification == present and (former, day) in fates]
+        for day in days:
+            present_fate = fates[present, day]
+            former_fate = fates.pop((former, day))
+            ranked = [fate for fate in _PRECEDENCE if fate in (present_fate, former_fate)]
+            fates[present, day] = ranked[0] if ranked else present_fate
 
 
 def _list_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[tuple[_Pass, str]]:

@@ -24,7 +24,7 @@ from services.outbound.rules.outcomes.to_esr import judge_lms_training
 from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
-from shared.events.fates import TrainingCoverage, TrainingGap, UncopiedAchievement
+from shared.events.fates import TrainingCoverage, TrainingGap, UncopiedAchievement, UnsentPass
 from shared.lms.writer_port import NO_EXPIRY, Candidate, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
@@ -127,6 +127,24 @@ def test_training_that_is_valid_on_one_side_only_misses():
 )
 def test_completion_misses_unless_it_has_arrived_or_is_on_time(state, values, reason):
     assert name_reasons(build_records(), CompletionProgress("1", "FIRE", TODAY, state, **values)) == reason
+
+
+@pytest.mark.parametrize(
+    ("state", "deleted", "day", "fates"),
+    [
+        ("confirmed", (), "2026-03-03", {"in-esr": 1}),
+        ("confirmed", ("FIRE",), "2026-03-03", {"declared": 1}),
+        ("sent", ("FIRE",), "2026-03-03", {"on-its-way": 1}),
+        ("overdue", (), "2026-03-03", {"miss": 1}),
+        ("confirmed", (), "2026-03-02", {"in-esr": 1, "declared": 1}),
+    ],
+)
+def test_pass_under_two_keys_of_one_course_has_one_fate(state, deleted, day, fates):
+    passes = (UnsentPass("certification:7", day, "declared"),)
+    coverage = TrainingCoverage(passes=passes, deleted=deleted, former_keys=(("certification:7", "FIRE"),))
+    records = build_records(completions=[LmsCompletion("FIRE", TODAY.isoformat(), mapped=True)], coverage=coverage)
+    progress = CompletionProgress("1", "FIRE", TODAY, state, is_in_esr=state == "confirmed")
+    assert judge_lms_training(PersonFacts(ROW, records, [progress]), SITE).fates == fates
 
 
 def test_resend_does_not_end_a_miss():

@@ -73,11 +73,16 @@ class _Comparison:
         listed = self._catalogue.listed or {}
         has_changed = listed.keys() != memory.listed or self._entries.first_seen.keys() != memory.first_seen.keys()
         has_changed |= any(course.memory.lost_on == self._day for course in self._mapped.values())
+        keys_by_id = {item.id: key for key, item in listed.items() if item.id}
+        all_keys = dict(memory.all_keys)
+        for lms_id, key in (*memory.keys_by_id.items(), *keys_by_id.items()):
+            all_keys[lms_id] = tuple(sorted({*all_keys.get(lms_id, ()), key}))
         return CatalogueMemory(
             began_on=memory.began_on if memory.began_on and not self._observed.is_planning else self._day,
             checked_on=self._day,
             has_listing=bool(listed),
-            keys_by_id={item.id: key for key, item in listed.items() if item.id},
+            keys_by_id=keys_by_id,
+            all_keys=all_keys,
             first_seen=self._entries.first_seen,
             listed=frozenset(listed),
             mapped=mapped,

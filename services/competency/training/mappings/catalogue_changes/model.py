@@ -73,6 +73,8 @@ class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     has_listing: bool = False
     keys_by_id: dict[int, str] = {}
     """Empty if the LMS gives no IDs, and so lists nothing that cannot be mapped."""
+    all_keys: dict[int, tuple[str, ...]] = {}
+    """Every key that each ID has had. An entry loses its key to a copy that takes its ID number."""
     first_seen: dict[str, date | None] = {}
     """When each entry appeared. None if it was there from the start, or has been mapped."""
     listed: frozenset[str] = frozenset()

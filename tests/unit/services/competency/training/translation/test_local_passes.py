@@ -16,7 +16,7 @@ from tests.support.competency.facts import FIRE, MAPPED, completion
 TODAY = date(2026, 3, 10)
 UNSETTLED = UnsettledEntry("course:9", "Fire Safety 2027", (FIRE,), ("FIRE",), unmappable_kind="course")
 MAPPINGS = MAPPED.mapping_set.model_copy(update={"not_for_esr": ("course:3", "OTHER")})
-PRESUMPTION = Presumption(Catalogue(MAPPED.definitions, MAPPINGS, unsettled=[UNSETTLED]), TODAY)
+PRESUMPTION = Presumption(Catalogue(MAPPED.definitions, MAPPINGS, unsettled=[UNSETTLED], all_keys={2: ["FIRE"]}), TODAY)
 
 
 def derive(person):
@@ -35,3 +35,10 @@ def describe_person(*courses):
 def test_only_work_that_no_question_concerns_needs_no_decisions(before, after, is_local):
     person = replace(describe_person(*after), coverage=derive(describe_person(*before)))
     assert update_local_passes(person, PRESUMPTION) == (derive(person) if is_local else None)
+
+
+@pytest.mark.parametrize(("kind", "former_keys"), [("certification", (("certification:2", "FIRE"),)), ("course", ())])
+def test_work_in_a_certification_that_lost_its_key_names_that_key(kind, former_keys):
+    person = PersonState("employee", unmappable=(UnmappableWork(kind, 2, TODAY),), coverage=derive(describe_person()))
+    assert update_local_passes(person, PRESUMPTION) == derive(person)
+    assert derive(person).former_keys == former_keys
