@@ -69,6 +69,13 @@ class TrainingGap(msgspec.Struct, frozen=True, order=True, omit_defaults=True, g
     """Whether it is only not verified, and no miss."""
 
 
+class FormerKey(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A key that a course had before its present one. A day under both is one pass."""
+
+    present: str
+    former: str
+
+
 class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The exceptions among a person's training. An unmapped pass that it does not list is local training."""
 
@@ -81,8 +88,8 @@ class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     """Those of them that have only lost their ID number, and whose passes are not listed under another key."""
     parallel: tuple[str, ...] = ()
     """The certifications that their training counts for, but in whose place they are assigned another."""
-    former_keys: tuple[tuple[str, str], ...] = ()
-    """Each course in which they have passes, with a key that it had before. A day under both is one pass."""
+    former_keys: tuple[FormerKey, ...] = ()
+    """Those of the courses in which they have passes."""
 
 
 FULL_COVERAGE: Final = TrainingCoverage()

@@ -15,7 +15,7 @@ from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.unsettled import is_entry_key
-from shared.events.fates import FateRule, TrainingCoverage, UncopiedAchievement, UnsentPass
+from shared.events.fates import FateRule, FormerKey, TrainingCoverage, UncopiedAchievement, UnsentPass
 from shared.facts import Fact
 
 Decide = Callable[[Sequence[Fact], Catalogue], Mapping[tuple[str, str], Decision]]
@@ -83,13 +83,13 @@ def update_local_passes(person: PersonState, presumption: Presumption) -> Traini
     passes = [item for item in person.coverage.passes if not is_entry_key(item.certification)]
     unsent = _list_unsent_passes(facts, ())
     passes += _describe_passes(unsent, Findings(), presumption.catalogue)
-    former_keys = [pair for pair in person.coverage.former_keys if not is_entry_key(pair[0])]
+    former_keys = [pair for pair in person.coverage.former_keys if not is_entry_key(pair.present)]
     former_keys += _pair_former_keys({key for key, _ in unsent}, presumption.catalogue)
     return replace(person.coverage, passes=tuple(sorted(passes)), former_keys=tuple(sorted(former_keys)))
 
 
-def _pair_former_keys(keys: Iterable[str], catalogue: Catalogue) -> list[tuple[str, str]]:
-    return [(key, former) for key in keys for former in catalogue.list_former_keys(key)]
+def _pair_former_keys(keys: Iterable[str], catalogue: Catalogue) -> list[FormerKey]:
+    return [FormerKey(key, former) for key in keys for former in catalogue.list_former_keys(key)]
 
 
 def _list_unsent_passes(facts: Iterable[Fact], decided: Iterable[Decision]) -> dict[tuple[str, str], Decision | None]:

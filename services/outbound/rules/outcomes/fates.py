@@ -8,7 +8,7 @@ from services.outbound.model.copies import RESTORE_KEY_PREFIX
 from services.outbound.model.outcomes import PersonFacts, SiteFacts
 from shared.contracts.attention.fates import Fate
 from shared.events import NON_STAFF_PREFIX
-from shared.events.fates import FateRule
+from shared.events.fates import FateRule, FormerKey
 
 _Pass = tuple[str, str]
 """A certification and an ISO day."""
@@ -47,9 +47,10 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
     return Counter(fates.values())
 
 
-def _merge_passes(fates: dict[_Pass, str], former_keys: Iterable[tuple[str, str]]) -> None:
+def _merge_passes(fates: dict[_Pass, str], former_keys: Iterable[FormerKey]) -> None:
     """Keep one fate for each pass that a course has under both its present key and a former one."""
-    for present, former in former_keys:
+    for keys in former_keys:
+        present, former = keys.present, keys.former
         days = [day for certification, day in fates if certification == present and (former, day) in fates]
         for day in days:
             present_fate = fates[present, day]

@@ -24,7 +24,7 @@ from services.outbound.rules.outcomes.to_esr import judge_lms_training
 from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
-from shared.events.fates import TrainingCoverage, TrainingGap, UncopiedAchievement, UnsentPass
+from shared.events.fates import FormerKey, TrainingCoverage, TrainingGap, UncopiedAchievement, UnsentPass
 from shared.lms.writer_port import NO_EXPIRY, Candidate, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
@@ -141,7 +141,7 @@ def test_completion_misses_unless_it_has_arrived_or_is_on_time(state, values, re
 )
 def test_pass_under_two_keys_of_one_course_has_one_fate(state, deleted, day, fates):
     passes = (UnsentPass("certification:7", day, "declared"),)
-    coverage = TrainingCoverage(passes=passes, deleted=deleted, former_keys=(("certification:7", "FIRE"),))
+    coverage = TrainingCoverage(passes=passes, deleted=deleted, former_keys=(FormerKey("certification:7", "FIRE"),))
     records = build_records(completions=[LmsCompletion("FIRE", TODAY.isoformat(), mapped=True)], coverage=coverage)
     progress = CompletionProgress("1", "FIRE", TODAY, state, is_in_esr=state == "confirmed")
     assert judge_lms_training(PersonFacts(ROW, records, [progress]), SITE).fates == fates

@@ -11,6 +11,7 @@ from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.domain import PersonState, decide
 from services.competency.training.translation.unsettled import UnsettledEntry
 from shared.events import UnmappableWork
+from shared.events.fates import FormerKey
 from tests.support.competency.facts import FIRE, MAPPED, completion
 
 TODAY = date(2026, 3, 10)
@@ -37,7 +38,9 @@ def test_only_work_that_no_question_concerns_needs_no_decisions(before, after, i
     assert update_local_passes(person, PRESUMPTION) == (derive(person) if is_local else None)
 
 
-@pytest.mark.parametrize(("kind", "former_keys"), [("certification", (("certification:2", "FIRE"),)), ("course", ())])
+@pytest.mark.parametrize(
+    ("kind", "former_keys"), [("certification", (FormerKey("certification:2", "FIRE"),)), ("course", ())]
+)
 def test_work_in_a_certification_that_lost_its_key_names_that_key(kind, former_keys):
     person = PersonState("employee", unmappable=(UnmappableWork(kind, 2, TODAY),), coverage=derive(describe_person()))
     assert update_local_passes(person, PRESUMPTION) == derive(person)
