@@ -13,7 +13,8 @@ class FateRule(StrEnum):
     FOLLOWS_LMS = "follows-lms"
     MISS = "miss"
     UNKNOWN = "unknown"
-    """These four are no rules: the record's fate is known otherwise, or not at all."""
+    PARKED = "parked"
+    """These five are no rules: the record's fate is known otherwise, or not at all."""
 
     LOCAL = "local"
     DECLARED = "declared"
@@ -68,6 +69,13 @@ class TrainingGap(msgspec.Struct, frozen=True, order=True, omit_defaults=True, g
     """Whether it is only not verified, and no miss."""
 
 
+class FormerKey(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A key that a course had before its present one. A day under both is one pass."""
+
+    present: str
+    former: str
+
+
 class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The exceptions among a person's training. An unmapped pass that it does not list is local training."""
 
@@ -80,6 +88,8 @@ class TrainingCoverage(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     """Those of them that have only lost their ID number, and whose passes are not listed under another key."""
     parallel: tuple[str, ...] = ()
     """The certifications that their training counts for, but in whose place they are assigned another."""
+    former_keys: tuple[FormerKey, ...] = ()
+    """Those of the courses in which they have passes."""
 
 
 FULL_COVERAGE: Final = TrainingCoverage()

@@ -1,7 +1,7 @@
 """Builds a person's coverage: what becomes of the training that their decisions do not simply carry across."""
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import Final
 
@@ -15,7 +15,7 @@ from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.unsettled import is_entry_key
-from shared.events.fates import FateRule, TrainingCoverage, UncopiedAchievement, UnsentPass
+from shared.events.fates import FateRule, FormerKey, TrainingCoverage, UncopiedAchievement, UnsentPass
 from shared.facts import Fact
 
 Decide = Callable[[Sequence[Fact], Catalogue], Mapping[tuple[str, str], Decision]]
@@ -60,7 +60,10 @@ def build_coverage(
         _describe_achievement(element_id, own, presumed.get(element_id, ()), findings, presumption)
         for element_id, own in by_element.items()
     ]
+    achievements += _describe_parked(facts, decided, presumption.day)
     deleted = _list_deleted(decided, presumption)
+    passed = {certification for certification, _ in passes}
+    passed |= {decision.certification for decision in decided if decision.source == "lms"}
     return TrainingCoverage(
         gaps=tuple(sorted(findings.gaps)),
         passes=tuple(sorted(_describe_passes(passes, findings, catalogue))),
@@ -68,6 +71,7 @@ def build_coverage(
         deleted=tuple(sorted(deleted)),
         unnumbered=tuple(sorted(deleted & presumption.unnumbered)),
         parallel=tuple(sorted(_list_parallel(by_element.values(), assignments, catalogue))),
+        former_keys=tuple(sorted(_pair_former_keys(passed, catalogue))),
     )
 
 
@@ -77,8 +81,15 @@ def update_local_passes(person: PersonState, presumption: Presumption) -> Traini
     if person.coverage.gaps or not facts or any(fact.key in presumption.entries for fact in facts):
         return None
     passes = [item for item in person.coverage.passes if not is_entry_key(item.certification)]
-    passes += _describe_passes(_list_unsent_passes(facts, ()), Findings(), presumption.catalogue)
-    return replace(person.coverage, passes=tuple(sorted(passes)))
+    unsent = _list_unsent_passes(facts, ())
+    passes += _describe_passes(unsent, Findings(), presumption.catalogue)
+    former_keys = [pair for pair in person.coverage.former_keys if not is_entry_key(pair.present)]
+    former_keys += _pair_former_keys({key for key, _ in unsent}, presumption.catalogue)
+    return replace(person.coverage, passes=tuple(sorted(passes)), former_keys=tuple(sorted(former_keys)))
+
+
+def _pair_former_keys(keys: Iterable[str], catalogue: Catalogue) -> list[FormerKey]:
+    return [FormerKey(key, former) for key in keys for former in catalogue.list_former_keys(key)]
 
 
 def _list_unsent_passes(facts: Iterable[Fact], decided: Iterable[Decision]) -> dict[tuple[str, str], Decision | None]:
@@ -156,6 +167,20 @@ def _describe_achievement(
         rule = _RULES_BY_WHY.get(first.why, FateRule.UNKNOWN)
     certification = findings.repeated.get(element_id, first.certification) if rule is FateRule.FOLLOWS_LMS else ""
     return UncopiedAchievement(element_id, first.achieved_on, first.valid_until, rule.value, certification)
+
+
+def _describe_parked(facts: Iterable[Fact], decided: Iterable[Decision], day: date) -> Iterator[UncopiedAchievement]:
+    """Yield the achievements that wait for a definition, and have not ended. Their decisions have no dates."""
+    parked = [item for item in decided if item.source == "esr" and item.verdict == "parked_competence"]
+    if not parked:
+        return
+    # A renamed competence's achievement keeps its first key, so only the line identifies its fact.
+    elements = {fact.version: fact.data for fact in facts if fact.data.keys() >= {"competency_element_id", "date_from"}}
+    for decision in parked:
+        element = elements[decision.version]
+        until = element.get("date_to", "")
+        if not until or day.isoformat() <= until:
+            yield UncopiedAchievement(decision.key, element["date_from"], until, FateRule.PARKED.value)
 
 
 def _choose_unmapped_rule(decision: Decision, presumed: Sequence[Decision], catalogue: Catalogue) -> FateRule:

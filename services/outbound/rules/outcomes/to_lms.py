@@ -64,6 +64,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     misses = _find_repeats(facts, site) | misses
     fates = count_achievements(facts, site, misses)
     is_verified = FateRule.UNKNOWN not in fates or not records.coverage.deleted
+    is_verified &= FateRule.PARKED not in fates
     is_verified &= not any(gap.is_doubtful for gap in _list_gaps(facts, site))
     is_judged = bool(valid or misses) or not is_verified
     if not (is_judged or fates):
@@ -169,7 +170,7 @@ def _has_other_dates(record: ObservedTraining, item: _Training, valid: list[_Tra
 def _is_same_training(record: ObservedTraining, item: _Training) -> bool:
     if record.reference != item.certification or record.completed_on != item.completed_on:
         return False
-    return not record.expires_on or item.expires_on in ("", record.expires_on)
+    return not item.expires_on or record.agrees_with(item.expires_on)
 
 
 def _find_removed(

@@ -24,8 +24,8 @@ from services.outbound.rules.outcomes.to_esr import judge_lms_training
 from services.outbound.rules.outcomes.to_lms import judge_esr_training
 from shared.contracts.attention.outcomes import MissReason, Outcome, describe_outcome
 from shared.events import LmsCompletion, Person, TrainingConflict, UncountedWork
-from shared.events.fates import TrainingCoverage, TrainingGap
-from shared.lms.writer_port import Candidate, ObservedTraining
+from shared.events.fates import FormerKey, TrainingCoverage, TrainingGap, UncopiedAchievement, UnsentPass
+from shared.lms.writer_port import NO_EXPIRY, Candidate, ObservedTraining
 from tests.support.trust_settings import build_trust_config
 
 NOW = datetime(2026, 3, 3, 4, tzinfo=UTC)
@@ -72,6 +72,9 @@ def test_placeholder_address_matters_only_while_a_password_is_needed(values, rea
     [
         ({}, ""),
         ({"expires_on": ""}, ""),
+        ({"expires_on": "", "lasts_until": "2026-06-01"}, ""),
+        ({"expires_on": "", "lasts_until": "2028-01-05"}, "wrong-validity"),
+        ({"expires_on": "", "lasts_until": NO_EXPIRY}, "wrong-validity"),
         ({"expires_on": "2026-06-01"}, "wrong-validity"),
         ({"expires_on": "2036-01-05"}, "wrong-validity"),
         ({"completed_on": "2026-02-05", "replaces": "2026-01-05"}, "wrong-validity"),
@@ -83,6 +86,23 @@ def test_placeholder_address_matters_only_while_a_password_is_needed(values, rea
 )
 def test_training_is_judged_by_what_the_lms_shows(values, reason):
     assert name_reasons(build_records(deliveries=[FIRE], observed_training=[replace(COPY, **values)])) == reason
+
+
+@pytest.mark.parametrize(
+    ("has_copy", "until", "figures", "fates"),
+    [
+        (True, "", (0, 0, 1), {"counts": 1, "parked": 1}),
+        (False, "", (0, 1, 0), {"miss": 1, "parked": 1}),
+        (True, "2026-03-02", (1, 0, 0), {"counts": 1}),
+    ],
+    ids=["valid", "a miss stays one", "expired since"],
+)
+def test_parked_achievement_leaves_its_person_not_verified(has_copy, until, figures, fates):
+    coverage = TrainingCoverage(achievements=(UncopiedAchievement("2", "2026-01-05", until, "parked"),))
+    records = build_records(deliveries=[FIRE], observed_training=[COPY] * has_copy, coverage=coverage)
+    verdict = judge_esr_training(PersonFacts(ROW, records), SITE)
+    counted = count_verdicts(verdict.outcome, [verdict], TODAY, TODAY)
+    assert ((counted.held, counted.missed, counted.unverified), verdict.fates) == (figures, fates)
 
 
 def test_training_that_is_valid_on_one_side_only_misses():
@@ -107,6 +127,24 @@ def test_training_that_is_valid_on_one_side_only_misses():
 )
 def test_completion_misses_unless_it_has_arrived_or_is_on_time(state, values, reason):
     assert name_reasons(build_records(), CompletionProgress("1", "FIRE", TODAY, state, **values)) == reason
+
+
+@pytest.mark.parametrize(
+    ("state", "deleted", "day", "fates"),
+    [
+        ("confirmed", (), "2026-03-03", {"in-esr": 1}),
+        ("confirmed", ("FIRE",), "2026-03-03", {"declared": 1}),
+        ("sent", ("FIRE",), "2026-03-03", {"on-its-way": 1}),
+        ("overdue", (), "2026-03-03", {"miss": 1}),
+        ("confirmed", (), "2026-03-02", {"in-esr": 1, "declared": 1}),
+    ],
+)
+def test_pass_under_two_keys_of_one_course_has_one_fate(state, deleted, day, fates):
+    passes = (UnsentPass("certification:7", day, "declared"),)
+    coverage = TrainingCoverage(passes=passes, deleted=deleted, former_keys=(FormerKey("certification:7", "FIRE"),))
+    records = build_records(completions=[LmsCompletion("FIRE", TODAY.isoformat(), mapped=True)], coverage=coverage)
+    progress = CompletionProgress("1", "FIRE", TODAY, state, is_in_esr=state == "confirmed")
+    assert judge_lms_training(PersonFacts(ROW, records, [progress]), SITE).fates == fates
 
 
 def test_resend_does_not_end_a_miss():
