@@ -7,6 +7,7 @@ from tests.acceptance.trust import account
 from tests.support.acceptance.decisions import WHY, list_issues
 
 WRONG = "stranger@trust.example"
+WARD = "ward7@trust.example"
 WITHOUT_PLUGIN = {
     "totara-plugin": {"driver": "totara-graphql"},
     "moodle-plugin": {"driver": "moodle-rest", "moodle": {"known_user": "known"}},
@@ -46,6 +47,7 @@ def test_removed_address_and_its_password_stop_working(trust):
     logins = [describe_login(trust, account(person)) for person in people]
     assert logins == [("", ""), ("", ""), ("", "nurse@trust.example")]
     assert list_starter_misses(trust) == {unused, used}
+    assert list_issues(trust) == {"cannot-sign-in": 2}
 
     edit_person(trust, used, office_email="own@trust.example")
     trust.run_nights()
@@ -72,6 +74,50 @@ def test_corrected_address_shuts_out_whoever_used_a_newcomers_password(trust):
     assert (list_starter_misses(trust), list_issues(trust)) == (set(), {})
 
 
+def test_shared_address_shuts_out_whoever_used_a_newcomers_password(trust):
+    newcomer, established = add_starter(trust, WARD), trust.employ()
+    edit_person(trust, established, office_email=f"2.{WARD}", contact_email="")
+    trust.run_nights()
+    for person, address in ((newcomer, WARD), (established, f"2.{WARD}")):
+        sign_in(trust, person)
+        add_starter(trust, address)
+    trust.run_nights(2)
+    logins = [describe_login(trust, account(person)) for person in (newcomer, established)]
+    assert logins == [("", ""), ("", f"2.{WARD}")]
+    assert list_issues(trust) == {"cannot-sign-in": 3}  # with the two who never had a password
+
+    edit_person(trust, newcomer, office_email="own@trust.example")
+    trust.run_nights()
+    assert describe_login(trust, account(newcomer)) == ("own@trust.example", "own@trust.example")
+    assert list_issues(trust) == {"cannot-sign-in": 2}
+
+
+@pytest.mark.parametrize(("other_name", "known_to"), [("Mockford", "t.vosper@trust.example"), ("Vosper", "")])
+def test_newcomer_keeps_the_password_if_a_shared_address_spells_only_their_name(trust, other_name, known_to):
+    address = "t.vosper@trust.example"
+    newcomer = add_starter(trust, address)
+    edit_person(trust, newcomer, first_name="Tamsin", last_name="Vosper")
+    trust.run_nights()
+    sign_in(trust, newcomer)
+    edit_person(trust, add_starter(trust, address), first_name="Tom", last_name=other_name)
+    trust.run_nights()
+    assert describe_login(trust, account(newcomer)) == ("", known_to)
+
+
+def test_login_before_the_revocation_does_not_reclaim_a_shared_address(trust):
+    newcomer = add_starter(trust, WARD)
+    trust.run_nights()
+    sign_in(trust, newcomer)
+    colleague = add_starter(trust, WARD)
+    trust.run_nights()
+    edit_person(trust, colleague, office_email="own@trust.example")
+    trust.run_nights()
+    trust.lms.edit_account(account(newcomer), email=WARD)
+    trust.run_nights(2)
+    assert [email.address for email in trust.lms.emails()].count(WARD) == 1
+    assert list_starter_misses(trust) == {newcomer}
+
+
 def test_restored_lms_loses_the_removed_address_and_its_password_again(trust):
     person = add_starter(trust, WRONG)
     trust.run_nights()
@@ -96,13 +142,18 @@ def test_linked_account_gets_back_the_address_that_it_had(trust):
     assert trust.lms.account(user).email == "own@trust.example"
 
 
-def test_driver_without_a_plugin_replaces_the_password_itself(trust):
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_driver_without_a_plugin_replaces_the_password_itself(trust, is_shared):
     trust.lms.add_account("known")
     trust.lms.lms_settings |= WITHOUT_PLUGIN[trust.lms.lms_settings["driver"]]
     person = add_starter(trust, WRONG)
     trust.run_nights()
     assert describe_login(trust, account(person)) == (WRONG, WRONG)
-    edit_person(trust, person, office_email="")
+    if is_shared:
+        sign_in(trust, person)
+        add_starter(trust, WRONG)
+    else:
+        edit_person(trust, person, office_email="")
     trust.run_nights()
     assert describe_login(trust, account(person)) == ("", "")
 

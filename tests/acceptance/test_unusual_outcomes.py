@@ -113,9 +113,8 @@ def test_address_that_was_shared_returns_to_the_person_for_whom_it_is_entered_in
     def read_address(person):
         return trust.lms.account(trust.account(person)).email
 
-    starter, nurse, invited, still_sharing, imported, *others = (
-        trust.esr.add_employee(trust.ago(1)) for _ in range(10)
-    )
+    starter, invited, still_sharing, imported, *others = (trust.esr.add_employee(trust.ago(1)) for _ in range(9))
+    nurse = trust.esr.add_employee(trust.ago(100))
     addresses = {person: f"{person}@trust.example" for person in (starter, nurse, invited, still_sharing, imported)}
     share(addresses[starter], others[0])
     share(addresses[imported], others[3])

@@ -80,6 +80,8 @@ class AccountRow:
     """See ``unique_values``."""
     has_shared_address: bool = False
     """Whether several people have, or have had, the person's e-mail address."""
+    is_likely_address_owner: bool = False
+    """Whether the names of those who have it now show that it is this person's."""
     has_been_grouped: bool = False
     """Whether the account may have been written from another of the person's records."""
     former_emails: Sequence[str] = ()
@@ -117,6 +119,10 @@ class AccountRow:
             return Suspension.ADMINISTRATOR
         is_untouched = self.matched == MatchState.LINKED and self.closed_on is None and not is_retired(self.seen)
         return Suspension.BEFORE_LINK if is_untouched else Suspension.BRIDGE
+
+    def has_been_used(self, last_login: str | None) -> bool:
+        """Whether a login shows that the person has a password. One from before its revocation does not."""
+        return (last_login or "") > (self.seen.revoked_on if self.seen else "")
 
     def is_leaver(self, day: date) -> bool:
         """Whether the account should be closed on a day."""

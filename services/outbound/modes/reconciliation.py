@@ -275,7 +275,7 @@ class Reconciler(SiteObserver):
             if observed and is_edited and keeps_edited_address(self._trust, row):
                 addresses[row.person_id] = observed.email
             if observed and has_reclaimed_address(row, observed):
-                reclaimed[row.person_id] = bool(observed.last_login)
+                reclaimed[row.person_id] = row.has_been_used(observed.last_login)
             if observed and may_have_lost_password(self._trust, row, observed, today):
                 locked_out[row.person_id] = True
         if changed or usernames or addresses or reclaimed or locked_out:

@@ -119,9 +119,10 @@ UNWANTED_COPIES: Final = """CASE WHEN d.state = 'withdrawn' THEN d.written
 """The copies that row ``d`` has left in the LMS, if it meets ``schema.UNWANTED_IN_LMS``."""
 
 HAS_WAY_IN: Final = f"""EXISTS (SELECT FROM outbound.observed_accounts o
-    WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id) AND (o.account->>'last_login' <> ''
+    WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id) AND (
+        o.account->>'last_login' > COALESCE(a.seen->>'revoked_on', '')
         OR o.account->>'email' <> '' AND strpos(o.account->>'email', '@{NO_MAIL_DOMAIN}') = 0))"""
-"""SQL condition: the LMS shows that account ``a`` has been used, or has been given an address there."""
+"""SQL condition: the LMS shows that account ``a`` has been used since any revocation, or has an address there."""
 
 IS_UNDECIDED: Final = "state = 'held'"
 IS_REJECTED_REPAIR: Final = """({row}.state = 'held' AND EXISTS (SELECT FROM outbound.held_changes h

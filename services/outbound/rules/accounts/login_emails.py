@@ -43,8 +43,8 @@ def must_revoke_password(row: AccountRow, after: Account, day: date) -> bool:
     """Whether an update takes away an address that was not the person's alone, and whose reader may have the password.
 
     Whoever has signed in has chosen their own password, which stays. The exception is a newcomer whose address is
-    removed or corrected: the password went only there, so a stranger may have used it. An address at work in another
-    domain is no correction, but the ordinary move from the address that they applied with.
+    removed, corrected or shared: the password went only there, so a stranger may have used it. An address at work in
+    another domain is no correction, but the ordinary move from the address that they applied with.
     """
     before = row.seen
     if before is None or "manual" not in (before.auth, after.auth) or after.auth not in ("", "manual"):
@@ -52,9 +52,11 @@ def must_revoke_password(row: AccountRow, after: Account, day: date) -> bool:
     address = before.email.strip().lower()
     if address == after.email.strip().lower() or not is_working_address(address):
         return False
-    if address not in row.former_emails:
-        return row.is_unused and not row.is_linked and uses_shared_address(row, before)
     is_newcomer = is_starter(row.person, day) and not (row.is_linked or row.has_been_grouped or row.closed_on)
+    if address not in row.former_emails:
+        is_shared = not row.is_linked and uses_shared_address(row, before)
+        may_be_stranger = is_newcomer and not row.is_likely_address_owner
+        return is_shared and (row.is_unused or may_be_stranger)
     has_work_address = bool(row.person.email) and not row.person.has_home_email
     is_move = has_work_address and _get_domain(row.person.email) != _get_domain(address)
     return row.is_unused or (is_newcomer and not is_move)

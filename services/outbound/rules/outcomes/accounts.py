@@ -115,8 +115,7 @@ def _find_sign_in_miss(facts: PersonFacts, site: SiteFacts, first_day: date) -> 
 def _lacks_password(row: AccountRow, account: Candidate) -> bool:
     """Whether the account needs a password that cannot have been sent to its owner."""
     written = row.seen or account  # stands in for the values that a site hides
-    is_in_use = (account.last_login or "") > (row.seen.revoked_on if row.seen else "")
-    if is_in_use or (account.auth or written.auth) != "manual":
+    if row.has_been_used(account.last_login) or (account.auth or written.auth) != "manual":
         return False
     address = (account.email or written.email).strip().lower()
     is_shared = row.has_shared_address and address == row.person.email.strip().lower()

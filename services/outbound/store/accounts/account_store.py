@@ -298,6 +298,8 @@ _MAILBOX: Final = _LETTERS.format("split_part(a.person->>'email', '@', 1)")
 _INITIAL: Final = _LETTERS.format("left(a.person->>'first_name', 1)")
 _LAST_NAME: Final = _LETTERS.format("a.person->>'last_name'")
 
+_NAME: Final = "lower(concat(a.person->>'first_name', a.person->>'last_name'))"
+
 _SPELLS_NAME: Final = f"""(length({_LAST_NAME}) > 1 AND
     ({_MAILBOX} LIKE {_INITIAL} || '%' || {_LAST_NAME} OR {_MAILBOX} LIKE {_LAST_NAME} || {_INITIAL} || '%'))"""
 
@@ -310,9 +312,8 @@ WITH noted AS ({NOTE_NEWS}), sharing AS MATERIALIZED (
     SELECT a.person_id FROM outbound.accounts a
     WHERE a.vpd = :vpd AND {USES_ADDRESS} AND NOT {_IS_FILE_ARRIVING} AND a.shared_address IS DISTINCT FROM {_ADDRESS}
         AND {_ADDRESS} = ANY(ARRAY(
-            SELECT lower(btrim(person->>'email')) FROM outbound.accounts WHERE vpd = :vpd AND {USES_ADDRESS} GROUP BY 1
-            HAVING min(lower(concat(person->>'first_name', person->>'last_name')))
-                <> max(lower(concat(person->>'first_name', person->>'last_name')))))
+            SELECT {_ADDRESS} FROM outbound.accounts a WHERE vpd = :vpd AND {USES_ADDRESS} GROUP BY 1
+            HAVING min({_NAME}) <> max({_NAME})))
     ORDER BY a.person_id FOR UPDATE OF a
 )
 UPDATE outbound.accounts a SET shared_address = {_ADDRESS}
@@ -396,3 +397,9 @@ RETRY_ACCOUNTS: Final = build_retry("outbound.accounts", "person_id", "refused",
 RETRY_JOBS: Final = build_retry(
     "outbound.accounts", "person_id", "jobs_refused", "jobs_refused <> ''", "jobs_dirty = true"
 )
+
+IS_LIKELY_ADDRESS_OWNER: Final = f"""CASE WHEN {_IS_SHARED} THEN (
+    SELECT bool_and({_NAME} = own.name) OR bool_and({_SPELLS_NAME} = ({_NAME} = own.name))
+    FROM (SELECT a.vpd, {_ADDRESS} AS address, {_NAME} AS name) own
+    JOIN outbound.accounts a ON (a.vpd, {_ADDRESS}) = (own.vpd, own.address) AND {USES_ADDRESS}) ELSE false END"""
+"""SQL condition on the account ``a``: all who share the address have its person's name, or it spells only that."""

@@ -20,7 +20,7 @@ from services.outbound.model.drift import PersonRecords
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.matches import MatchSubject, StoredMatch
 from services.outbound.store.accounts import match_store
-from services.outbound.store.accounts.account_store import HAS_SHARED_ADDRESS
+from services.outbound.store.accounts.account_store import HAS_SHARED_ADDRESS, IS_LIKELY_ADDRESS_OWNER
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
     AWAITS_ADMISSION,
@@ -147,6 +147,7 @@ SELECT CAST(to_json(r) AS text) FROM (
         CASE WHEN closes_on IS NOT NULL THEN GREATEST(closes_on, '0001-01-01') END AS closes_on,
         COALESCE(former_emails, '{{}}') AS former_emails, string_to_array(login_messages, ' ') AS login_messages,
         {HAS_SHARED_ADDRESS} AS has_shared_address, {_LINKED_EMAIL} AS linked_email,
+        {IS_LIKELY_ADDRESS_OWNER} AS is_likely_address_owner,
         COALESCE((SELECT m.holder FROM outbound.accounts m
             WHERE (m.vpd, m.person_id) = (a.vpd, a.person->>'manager_person_id')), '') AS manager_account,
         {AWAITS_ADMISSION} IS TRUE AND EXISTS (SELECT FROM outbound.held_changes h
