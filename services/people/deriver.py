@@ -31,6 +31,7 @@ from services.people.links import audit
 from services.people.links.linker import add_links
 from services.people.links.locking import LockedRecords, lock_related
 from services.people.links.store import close_open_pairs
+from services.people.offer_notes import note_offers
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.posts.joining import join_waiting
 from services.people.restriction_store import DerivationSettings
@@ -173,7 +174,8 @@ class PersonDeriver:
         locked = await self.lock_people(uow, rules, causes)
         stored = locked.stored
         standings = {key: row for key, row in stored.items() if not (changes_scope and key in causes)}
-        derived = await self.derive_people(uow, rules, locked.facts, day, standings)
+        facts = await note_offers(uow.connection, self._facts, locked.facts, day)
+        derived = await self.derive_people(uow, rules, facts, day, standings)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
         changed_pairs = await add_links(uow, locked, derived, self._work.clock.now())

@@ -23,8 +23,8 @@ from services.people.derivation.jobs import (
     staff_group_and_role,
 )
 from services.people.derivation.last_assignment import add_leaving_date, apply_end_date
-from services.people.derivation.offers import end_lapsed_offers
-from services.people.derivation.omissions import end_omitted_assignments, end_omitted_person, find_omissions
+from services.people.derivation.offers import end_lapsed_offers, read_notes
+from services.people.derivation.omissions import read_slices
 from services.people.derivation.posts import combine_posts, select_posts
 from services.people.derivation.result import (
     DEFAULT_RULES,
@@ -38,7 +38,6 @@ from services.people.derivation.slices import (
     LEFT_TYPES,
     AssignmentSlice,
     PersonSlice,
-    parse_facts,
 )
 from shared import events
 from shared.facts import Fact
@@ -69,13 +68,11 @@ def derive_person(
     """
     if any(fact.entity == non_staff.ENTITY for fact in facts):
         return non_staff.derive_non_staff(person_id, facts, day, places, rules.short_break_days)
-    people = end_omitted_person(parse_facts(facts, "person", PersonSlice), find_omissions(facts, "person"))
-    assignments = parse_facts(facts, "assignment", AssignmentSlice)
-    assignments = end_omitted_assignments(assignments, find_omissions(facts, "assignment"))
+    people, assignments = read_slices(facts)
     if any(record.leaves_with_last_assignment for record in people):
         assignments = [apply_end_date(assignment) for assignment in assignments]
         people = [add_leaving_date(record, assignments) for record in people]
-    people, assignments = end_lapsed_offers(people, assignments)
+    people, assignments = end_lapsed_offers(people, assignments, read_notes(facts))
     current, posts = _current_slice(people, day), select_posts(facts, day)
     person = events.Person(person_id=person_id, state="unknown")
     needs_details = False

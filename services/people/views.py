@@ -32,6 +32,7 @@ _PUBLIC_COLUMNS: Final = frozenset(
         "applicant_number", "hire_date", "actual_termination_date", "assignment_type", "assignment_number",
         "user_assignment_status", "system_assignment_status", "primary_assignment", "position_id", "organisation_id",
         "assignment_category", "payroll_name", "reference", "kind", "start", "end", "employer_vpd",
+        "learned_on", "ended_on",
     }
 )  # fmt: skip
 """Columns with no private data. All others are masked."""

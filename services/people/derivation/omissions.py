@@ -11,13 +11,20 @@ from typing import Final, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from services.people.derivation.slices import LEFT_TYPES, AssignmentSlice, PersonSlice
+from services.people.derivation.slices import LEFT_TYPES, AssignmentSlice, PersonSlice, parse_facts
 from shared.esr.date_slices import OMITTED_ON
 from shared.facts import Fact
 
 _ONE_DAY: Final = timedelta(days=1)
 
 SliceT = TypeVar("SliceT", PersonSlice, AssignmentSlice)
+
+
+def read_slices(facts: Sequence[Fact]) -> tuple[list[PersonSlice], list[AssignmentSlice]]:
+    """Return a person's own slices and those of their assignments, with whatever is omitted ended."""
+    people = end_omitted_person(parse_facts(facts, "person", PersonSlice), find_omissions(facts, "person"))
+    assignments = parse_facts(facts, "assignment", AssignmentSlice)
+    return people, end_omitted_assignments(assignments, find_omissions(facts, "assignment"))
 
 
 def find_omissions(facts: Sequence[Fact], entity: str) -> dict[str, date]:
