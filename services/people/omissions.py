@@ -10,18 +10,19 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import store
 from services.people.derivation.omissions import classify_record
-from services.people.derivation.slices import POST_ENTITY
+from services.people.derivation.slices import POST_ENTITY, list_omissible_facts
 from services.people.posts.numbers import find_owners
 from services.people.schema import SCHEMA
 from shared import events
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
-from shared.esr.date_slices import OMITTED_ON, is_dropped
+from shared.esr.date_slices import DETAIL_ENTITY, OMITTED_ON, is_dropped
 from shared.esr.specification.layout import RECORD_CLASSES
 from shared.esr.translation.vocabulary import LISTED_POSTS
 from shared.facts import Fact, newest
 
 _POSTS: Final = "posts"
+_DETAILS: Final = "details"
 _FACTS: Final = FactStore(SCHEMA)
 
 
@@ -57,7 +58,26 @@ async def end_omitted(uow: UnitOfWork, event: events.FullFileApplied) -> None:
         count = await connection.scalar(_COUNT_LISTED, {"vpd": event.vpd, "file_no": event.cause.file_no})
         file_numbers = event.choose_file_numbers(len(assignments), count)
         await _mark(connection, event, [item for item in assignments if item.is_omitted(file_numbers)])
+    if _DETAILS in event.complete_for:
+        await _mark(connection, event, await _find_omitted_details(connection, event, listed))
     _publish_current_staff(uow, event, listed)
+
+
+async def _find_omitted_details(
+    connection: AsyncConnection, event: events.FullFileApplied, listed: set[str]
+) -> list[_MissingRecord]:
+    """Judge each layout by its own lines, because a file may have addresses but leave other details to changes."""
+    params = {"vpd": event.vpd, "file_no": event.cause.file_no}
+    omitted = []
+    for names, count in (await connection.execute(_COUNT_DETAILS, params)).all():
+        owners = set(await connection.scalars(_OWNERS_OF_MISSING_DETAIL, params | {"slice": names})) & listed
+        stored = await _FACTS.load_live(connection, [(event.vpd, owner) for owner in owners])
+        details = [fact for facts in stored.values() for fact in facts if fact.entity == DETAIL_ENTITY]
+        ending = [detail for detail in details if detail.slice == names and list_omissible_facts(detail)]
+        missing = [_MissingRecord([detail], _DETAILS) for detail in ending]
+        file_numbers = event.choose_file_numbers(len(missing), count)
+        omitted += [detail for detail in missing if detail.is_omitted(file_numbers)]
+    return omitted
 
 
 def _is_open(slices: Sequence[Fact], event: events.FullFileApplied) -> bool:
@@ -138,6 +158,18 @@ GROUP BY key HAVING max(file_no) < :file_no AND NOT bool_and(data ? '{OMITTED_ON
 _COUNT_LISTED: Final = text(
     "SELECT count(DISTINCT key) FROM people.facts WHERE (vpd, entity, file_no) = (:vpd, 'assignment', :file_no)"
 )
+
+_COUNT_DETAILS: Final = text(f"""
+SELECT slice, count(*) FROM people.facts WHERE (vpd, entity, file_no) = (:vpd, '{DETAIL_ENTITY}', :file_no) GROUP BY 1
+""")  # noqa: S608 - made of constants
+
+_OWNERS_OF_MISSING_DETAIL: Final = text(f"""
+SELECT owner FROM people.facts d
+WHERE (vpd, entity, slice) = (:vpd, '{DETAIL_ENTITY}', :slice) AND file_no < :file_no AND NOT data ? '{OMITTED_ON}'
+    AND (NOT EXISTS (SELECT FROM people.facts WHERE (vpd, entity, file_no) = (:vpd, 'person', :file_no))
+        OR (SELECT max(file_no) FROM people.facts WHERE (vpd, entity, key) = (d.vpd, 'person', d.key)) >= :file_no)
+""")  # noqa: S608 - made of constants
+"""A file that lists people speaks only for them. One that has only details speaks for those of the other files."""
 
 _MARK: Final = text(f"""
 UPDATE people.facts f SET data = f.data || jsonb_build_object('{OMITTED_ON}', CAST(:day AS text))

@@ -47,10 +47,11 @@ CHANGES = [
 NIGHTS = [FULL, *CHANGES]
 
 
-def write_file(folder, vpd, night, lines, *, is_full=False):
-    day, kind = FIRST_DAY + timedelta(days=night), "GOF" if is_full or not night else "GOC"
+def write_file(folder, vpd, night, lines, *, is_full=False, kind=""):
+    day = FIRST_DAY + timedelta(days=night)
+    kind = kind or ("GOF" if is_full or not night else "GOC")
     name = f"GO_{vpd}_CSF_{kind}_{day:%Y%m%d}_{night + 1:08d}.DAT"
-    previous = "00000000 000000" if kind == "GOF" else f"{day - timedelta(days=1):%Y%m%d} 000000"
+    previous = "00000000 000000" if kind != "GOC" else f"{day - timedelta(days=1):%Y%m%d} 000000"
     header = f"HDR~{name}~{day:%Y%m%d} 010000~{vpd}~{previous}~{day:%Y%m%d} 000000~01"
     sample.put(folder, vpd, name, "\r\n".join([header, *lines, f"TRL~{len(lines) + 2}", ""]).encode("iso-8859-1"))
     return name

@@ -70,10 +70,10 @@ class Site:
             await self.bridge.until_idle()
             yield
 
-    async def run_nights(self, *nights, is_full=False):
+    async def run_nights(self, *nights, is_full=False, kind=""):
         for lines in nights:
             for vpd in self.vpds:
-                write_file(self.folder, vpd, self.night, lines, is_full=is_full)
+                write_file(self.folder, vpd, self.night, lines, is_full=is_full, kind=kind)
             self.night += 1
             self.bridge.clock.set(self._now())
             await self.bridge.until_idle()

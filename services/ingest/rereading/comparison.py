@@ -93,11 +93,13 @@ def _correct_slices(pair: RecordPair, coverage: Coverage) -> RecordCorrection | 
 
 def _correct_details(
     pair: RecordPair, before: Mapping[str, Fact], restated: Sequence[Fact], misread: Sequence[str]
-) -> RecordCorrection:
+) -> RecordCorrection | None:
     """A detail has no deletion. It is taken back by one that leaves the same facts blank."""
+    omitted = {(fact.slice, fact.version.order) for fact in before.values() if OMITTED_ON in fact.data}
     lines = [CorrectionLine(PERSON_DETAIL, {"person_id": pair.key, DETAILS: names}) for names in misread]
-    lines += [CorrectionLine(PERSON_DETAIL, fact.data) for fact in restated]
-    return _describe(pair.entity, before, restated, lines)
+    current = [fact for fact in restated if (fact.slice, fact.version.order) not in omitted]
+    lines += [CorrectionLine(PERSON_DETAIL, fact.data) for fact in current]
+    return _describe(pair.entity, before, current, lines) if lines else None
 
 
 def _describe(

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
-from shared.esr.date_slices import DETAIL_ENTITY, is_dropped
+from shared.esr.date_slices import DETAIL_ENTITY, OMITTED_ON, is_dropped
 from shared.esr.translation.vocabulary import OFFERED
 from shared.facts import Fact
 
@@ -41,6 +41,8 @@ EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
 LEFT_TYPES: Final = frozenset({"EX_EMP", "EX_EMP_APL"})
 NO_APPLICATION_TYPES: Final = frozenset({"EMP", "EX_EMP", "EX_APL", "CWK"})
 """Person types with no open application. Any leftover applicant record is ignored (Oracle HR)."""
+
+_REMOVABLE_DETAILS: Final = ("office_email", "contact_email", "title", "middle_names", "preferred_name")
 
 END_OF_TIME: Final = date(4712, 12, 31)
 """Oracle's sentinel for an open-ended date range. A blank end date is equivalent."""
@@ -237,4 +239,20 @@ def _merge_details(facts: Iterable[Fact]) -> dict[str, Any]:
     details = [fact for fact in facts if fact.entity == DETAIL_ENTITY]
     for detail in sorted(details, key=lambda fact: fact.version.order):
         merged |= {name: detail.data.get(name) for name in detail.slice.split()}
+        if OMITTED_ON in detail.data:
+            merged |= dict.fromkeys(list_omissible_facts(detail))
     return {name: value for name, value in merged.items() if value}
+
+
+def list_omissible_facts(detail: Fact) -> list[str]:
+    """Return the facts of a detail that end if a full file omits it.
+
+    The others say who someone is, or hold back their access. A file may list former staff but only recent leaving
+    dates, so its silence must not reopen an account.
+    """
+    names = [name for name in _REMOVABLE_DETAILS if detail.data.get(name)]
+    if detail.data.get("applicant_status", "").lower() in APPLICANT_STATUSES:
+        names.append("applicant_status")
+    if detail.data.get("system_person_type") in EMPLOYED_TYPES:
+        names.append("system_person_type")
+    return names

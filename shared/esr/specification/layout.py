@@ -27,6 +27,7 @@ ANSWER_STREAM = "cmc"
 RECORD_CLASSES = {
     "employees": "person",
     "applicants": "person",
+    "details": "person.detail",
     "assignments": "assignment",
     "applications": "assignment",
     "achievements": "competency_element",

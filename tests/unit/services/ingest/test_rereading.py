@@ -83,6 +83,13 @@ def test_someone_out_of_scope_is_compared_by_what_is_stored(hire_date, is_correc
     assert bool(correct([(FULL, stored)], [(FULL, read)])) is is_corrected
 
 
+def test_correcting_one_detail_does_not_bring_back_an_omitted_one():
+    address = {"person_id": "1", "details": "office_email", "office_email": "a@trust.example"}
+    title = {"person_id": "1", "details": "title", "title": "Dr"}
+    stored = [(FULL, address | {"omitted_on": "2026-03-01"}), (CHANGES, title | {"title": "A"})]
+    assert correct(stored, [(FULL, address), (CHANGES, title)], "person_detail") == [("person.detail", title)]
+
+
 def test_a_misread_detail_is_left_blank_once():
     blank = {"person_id": "1", "details": "office_email"}
     stored = blank | {"office_email": "a@trust.example"}
