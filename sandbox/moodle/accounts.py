@@ -176,7 +176,7 @@ def _update_user(db: sqlite3.Connection, caller: Caller, user_data: Json) -> str
     names = (*_COLUMNS, "suspended")
     user = save_user(db, row["id"], {name: user_data[name] for name in names if name in user_data})
     _save_fields_and_preferences(db, caller, user, user_data)
-    if "password" in user_data:
+    if "password" in user_data and row["auth"] in ("manual", "email"):  # Moodle silently ignores a directory user's
         passwords.record_set(db, user)
     if user_data.get("suspended"):
         db.execute("delete from session where user = ?", (user,))

@@ -108,6 +108,8 @@ def update_user(db: sqlite3.Connection, settings: TotaraSettings, target: Json, 
     row = resolve_user(db, settings, target)
     if "moodle/user:update" not in settings.capabilities:
         raise RefusedError("You do not have capabilities to update a user.")
+    if values.get("password") and not AUTHS.get(row["auth"]):
+        raise RefusedError("The authentication method does not support password changes.")
     if values.get("suspended") is not None and "moodle/user:managelogin" not in settings.capabilities:
         raise RefusedError("You do not have capabilities to suspend a user.")
     if values.get("suspended") and row["username"] == "apiservice":

@@ -14,6 +14,8 @@ ERROR_HIDDEN: Final = "untold"
 
 NOT_FOUND: Final = "not-found"
 TOO_COMPLEX: Final = "too-complex"
+PASSWORD_PROTECTED: Final = "password-protected"  # noqa: S105 - a code
+"""The API may not set this account's password: it is a site administrator's, or its login method has none."""
 
 #: Patterns are anchored to Totara's fixed wording, because the rest of a message may contain user data.
 _ERROR_PATTERNS: Final = tuple(
@@ -32,6 +34,8 @@ _ERROR_PATTERNS: Final = tuple(
         (r": you must pass valid date values that represent an actual date\.$", "date-invalid"),
         (r"^field .* should be less than \d+ characters$", "value-too-long"),
         (r"^a service account user is not allowed to suspend itself", "own-account"),
+        (r"^the authentication method does not support password changes", PASSWORD_PROTECTED),
+        (r"^you can not update password for the admin user", PASSWORD_PROTECTED),
         (r"^tried to create job assignment idnumber which is not unique", "job-taken"),
         (r"^job assignment does not exist or you do not have permission", NOT_FOUND),
         (r"^position reference not found", "position-unknown"),

@@ -23,12 +23,15 @@ from shared.lms.products.totara.graphql.accounts import (
 from shared.lms.products.totara.graphql.dates import DateCorrector
 from shared.lms.products.totara.graphql.index import AccountCache
 from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
-from shared.lms.products.totara.responses import NOT_FOUND, Reply
+from shared.lms.products.totara.responses import NOT_FOUND, PASSWORD_PROTECTED, Reply
 from shared.lms.products.totara.rules import normalise_account, validate_account
 from shared.lms.writer_port import Account, Candidate, OperationResult, ProfileField
 
 MAX_ATTEMPTS: Final = 3
-"""Attempts per account in one call. A retry follows if it unexpectedly exists, is missing, or a date shifted."""
+"""Attempts per account in one call.
+
+A retry follows if it unexpectedly exists or is missing, if a date shifted, or if its password cannot be replaced.
+"""
 
 NO_ACCOUNT: Final = OperationResult("rejected", "unknown-account")
 
@@ -108,6 +111,8 @@ class AccountWriter:
             results[index] = self._account_result(desired[index], reply)
             if results[index] == DATE_NOT_KEPT:
                 retries[index] = desired[index]
+            if reply.code == PASSWORD_PROTECTED:  # Totara refused the whole update, so the wrong address is still there
+                retries[index] = replace(desired[index], revokes_password=False)
             if reply.code in _EXISTS or reply.code == NOT_FOUND:
                 before = cached[index]
                 after = await self._index.refresh_account(desired[index].idnumber)
