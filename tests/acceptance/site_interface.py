@@ -8,8 +8,6 @@ from datetime import UTC, date, datetime, time
 from pathlib import Path
 from typing import Any, Literal
 
-import pytest
-
 from sandbox.own_feeds import write_feed
 from sandbox.totara.certifications.assignments import GroupKind
 from sandbox.totara.certifications.catalogue import LearningKind
@@ -223,9 +221,9 @@ class Site(ABC):
     def follow_clock(self, today: date) -> None:
         """Bring the site's clock forward to the story's day."""
 
+    @abstractmethod
     def password_known_to(self, user_id: int) -> str:
-        """Return the address that was sent an account's working password, if any. Only a simulation knows."""
-        pytest.skip("a real site does not say who knows a password")
+        """Return the address that was sent an account's working password, if any."""
 
     def required_of(self, idnumber: Person) -> set[str]:
         return self.requirements().get(self.account(idnumber).id, set())

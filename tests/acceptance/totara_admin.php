@@ -339,6 +339,32 @@ final class admin_actions {
         role_assign($roleid, $userid, $context->id);
     }
 
+    public function filter_passwords() {
+        $works = fn($password) => validate_internal_user_password($this->user, $password);
+        echo json_encode(array_values(array_filter($this->input['passwords'], $works)));
+    }
+
+    public function allow_lasting_logins() {
+        set_config('persistentloginenable', 1);
+    }
+
+    // A remembered login outlives its session.
+    public function time_out_last_session() {
+        global $DB;
+        $id = $DB->get_field('sessions', 'MAX(id)', ['userid' => $this->user->id]);
+        $DB->set_field('sessions', 'timemodified', time() - WEEKSECS, ['id' => $id]);
+        \core\session\manager::gc();
+    }
+
+    public function sign_in_to_app() {
+        \core\session\manager::set_user($this->user);
+        echo \totara_mobile\local\device::register(\totara_mobile\local\device::request());
+    }
+
+    public function accepts_app_key() {
+        echo \totara_mobile\local\device::find($this->input['key']) ? 'yes' : '';
+    }
+
     public function forget_origins() {
         global $DB;
         $DB->delete_records(\local_esrbridge\days::TABLE);

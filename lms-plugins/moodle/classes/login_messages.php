@@ -53,21 +53,34 @@ final class login_messages {
     }
 
     /**
-     * Shuts out whoever reads an address that the account no longer has. They may also have asked for a reset.
+     * Shuts out whoever reads an address that the account no longer has.
      *
      * @param \stdClass $user
      * @return array
      */
     private static function revoke(\stdClass $user): array {
-        global $DB;
+        global $CFG, $DB;
+        require_once($CFG->dirroot . '/user/editlib.php');
         if ($user->auth !== 'manual' || is_siteadmin($user)) {
             return writes::outcome('skipped');
         }
         $DB->set_field('user', 'password', self::NO_PASSWORD, ['id' => $user->id]);
-        $DB->delete_records('user_password_resets', ['userid' => $user->id]);
+        self::cancel_reset($user);
+        // The link that confirms a new address needs no login, and a reset could then be sent there.
+        cancel_email_update($user->id);
         $DB->delete_records('external_tokens', ['userid' => $user->id]);
         \core\session\manager::destroy_user_sessions($user->id);
         return writes::outcome('sent');
+    }
+
+    /**
+     * Ends a reset link, which Moodle keeps when the password or the address changes.
+     *
+     * @param \stdClass $user
+     */
+    private static function cancel_reset(\stdClass $user): void {
+        global $DB;
+        $DB->delete_records('user_password_resets', ['userid' => $user->id]);
     }
 
     /**
@@ -88,6 +101,7 @@ final class login_messages {
         if (!self::is_reachable($user)) {
             return writes::refuse('not-sent');
         }
+        self::cancel_reset($user);
         set_user_preference('auth_forcepasswordchange', 1, $user);
         return setnew_password_and_mail($user) ? self::record_sent($user->id, 'invitation') : writes::refuse('not-sent');
     }

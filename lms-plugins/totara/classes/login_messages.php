@@ -41,17 +41,36 @@ final class login_messages {
     }
 
     /**
-     * Shuts out whoever reads an address that the account no longer has. They may also have asked for a reset.
+     * Shuts out whoever reads an address that the account no longer has.
      */
     private static function revoke(\stdClass $user): array {
-        global $DB;
+        global $CFG, $DB;
+        require_once($CFG->dirroot . '/user/editlib.php');
         if ($user->auth !== 'manual' || is_siteadmin($user)) {
             return operations::outcome('skipped');
         }
         $DB->set_field('user', 'password', self::NO_PASSWORD, ['id' => $user->id]);
-        $DB->delete_records('user_password_resets', ['userid' => $user->id]);
+        self::cancel_reset($user);
+        // The link that confirms a new address needs no login, and a reset could then be sent there.
+        cancel_email_update($user->id);
         \core\session\manager::kill_user_sessions($user->id);
+        // A remembered login and the mobile app's key both outlive their session.
+        \totara_core\persistent_login::kill_user($user->id);
+        \totara_mobile\local\device::delete($user->id);
         return operations::outcome('sent');
+    }
+
+    /**
+     * Ends a reset link, which Totara keeps when the password or the address changes.
+     */
+    private static function cancel_reset(\stdClass $user): void {
+        global $DB;
+        $DB->delete_records('user_password_resets', ['userid' => $user->id]);
+    }
+
+    private static function send_password(\stdClass $user): bool {
+        self::cancel_reset($user);
+        return setnew_password_and_mail($user);
     }
 
     private static function send_one(\stdClass $user, bool $isinvitation): array {
@@ -66,7 +85,7 @@ final class login_messages {
         }
         // Totara reports success for these without sending anything, and would still replace the password.
         $isreachable = !$user->suspended && validate_email($user->email) && substr($user->email, -8) !== '.invalid';
-        $issent = $isreachable && ($isinvitation ? setnew_password_and_mail($user) : self::send_username($user));
+        $issent = $isreachable && ($isinvitation ? self::send_password($user) : self::send_username($user));
         if (!$issent) {
             return operations::outcome('refused', 'not-sent');
         }

@@ -118,6 +118,21 @@ switch ($argv[2]) {
     case 'allow_sign_in':
         echo allow_sign_in($user, $input['password']);
         break;
+    case 'filter_passwords':
+        $works = fn($password) => validate_internal_user_password($user, $password);
+        echo json_encode(array_values(array_filter($input['passwords'], $works)));
+        break;
+    case 'allow_lasting_logins':
+    case 'time_out_last_session':
+        // Only Totara remembers a login beyond its session.
+        break;
+    case 'sign_in_to_app':
+        $service = $DB->get_record('external_services', ['shortname' => MOODLE_OFFICIAL_MOBILE_SERVICE], '*', MUST_EXIST);
+        echo core_external\util::generate_token(EXTERNAL_TOKEN_PERMANENT, $service, $user->id, context_system::instance());
+        break;
+    case 'accepts_app_key':
+        echo $DB->record_exists('external_tokens', ['token' => $input['key']]) ? 'yes' : '';
+        break;
     case 'train_everywhere':
         train_everywhere($input['keys']);
         break;
