@@ -148,6 +148,18 @@ def test_reference_that_goes_to_another_person_corrects_unless_such_references_a
     assert list_parked(trust) == set()
 
 
+def test_sessions_that_come_in_separate_files_go_on_showing_that_references_are_shared(trust):
+    people = [trust.employ(), trust.employ()]
+    days = [trust.ago(30), trust.ago(20), trust.ago(10)]
+    trust.run_nights()
+    rows = [f"S80{number},{trust.account(person)},FIRE,{day}" for number, day in enumerate(days) for person in people]
+    for number, lines in enumerate([rows[:2], *([row] for row in rows[2:])]):
+        put_file(trust, f"{number}.csv", HEADINGS, *lines)
+        trust.run_nights()
+    trust.run_nights()
+    assert [trust.esr.days(person, FIRE)[-1] for person in people] == [days[-1]] * 2
+
+
 def test_third_person_under_a_reference_shows_a_session_and_one_file_brings_back_the_first(trust):
     people, day = [trust.employ() for _ in range(3)], trust.ago(20)
     trust.run_nights()

@@ -36,9 +36,10 @@ def describe_form(reference: str) -> str:
 
 
 async def list_session_forms(connection: AsyncConnection, vpd: str, file_no: int) -> set[str]:
-    """Return the forms of reference of which, up to this file, half the rows share theirs within their file.
+    """Return the forms of reference of which, up to this file, half the rows share theirs with another person.
 
-    It takes so many so that one repeated reference does not stop a sender's corrections.
+    It takes so many so that one repeated reference does not stop a sender's corrections. Rows of separate files share
+    one only if both came before this file, and so have been kept as a session's.
     """
     return set(await connection.scalars(_SESSION_FORMS, {"vpd": vpd, "file_no": file_no}))
 
@@ -65,11 +66,14 @@ FROM own CROSS JOIN LATERAL (
 
 _SESSION_FORMS: Final = text(f"""
 SELECT regexp_replace(reference, '{_DIGITS}', '', 'g') FROM (
-    SELECT {FOLDED_REFERENCE} AS reference, count(DISTINCT owner) AS people FROM competency.facts
+    SELECT {FOLDED_REFERENCE} AS reference, min(owner) OVER in_file <> max(owner) OVER in_file
+        OR min(owner) OVER of_session <> max(owner) OVER of_session AS is_shared
+    FROM competency.facts
     WHERE vpd = :vpd AND entity = 'completion' AND file_no <= :file_no AND {FOLDED_REFERENCE} <> ''
         AND COALESCE(data ->> 'withdrawn', '') = ''
-    GROUP BY 1, file_no
-) used GROUP BY 1 HAVING 2 * sum(people) FILTER (WHERE people > 1) >= sum(people)
+    WINDOW in_file AS (PARTITION BY {FOLDED_REFERENCE}, file_no), of_session AS (
+        PARTITION BY {FOLDED_REFERENCE}, data ->> 'certification_idnumber', data ->> 'completed_at', file_no = :file_no)
+) used GROUP BY 1 HAVING 2 * count(*) FILTER (WHERE is_shared) >= count(*)
 """)
 
 _LATER_ROWS: Final = text(f"""
