@@ -244,7 +244,7 @@ class AccountCode(Code):
     )
     A105 = (
         "A105",
-        "the account has no working e-mail address, so the person has not been sent a password and cannot sign in",
+        "the account has no working e-mail address, so the person has no password and cannot sign in",
         "Add an address of their own in the source system, or set a password in the LMS and give it to them.",
     )
     A106 = (
@@ -257,7 +257,7 @@ class AccountCode(Code):
     )
     A107 = (
         "A107",
-        "several people have this e-mail address, so the bridge does not use it and has no password sent to it",
+        "several people have or had this e-mail address, so the bridge does not use it and sends no password to it",
         (
             "Add an address of their own in the source system. The account will update automatically. If these are "
             "two records of one person, record that decision instead. If the address is now theirs alone, enter it on "
