@@ -20,6 +20,13 @@ def site_opener():
 
 
 @pytest.fixture
+def site_with_pages(rig):
+    if not rig.site.is_real:
+        pytest.skip("a simulation has no login pages")
+    return rig.site
+
+
+@pytest.fixture
 def trust(request, tmp_path, site_opener):
     if _can_share(request.node):
         yield None  # the story is given its trust when the module's stories run

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from tests.dialects.test_rereading import VPD, Site
+from tests.dialects.profiled_site import VPD, Site
 from tests.e2e.trusts import open_lms
 from tests.support.embedded import reuse_database
 

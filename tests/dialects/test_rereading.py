@@ -1,20 +1,13 @@
 """After a profile is corrected and the correction released, the LMS is as if the profile had always been right."""
 
-from contextlib import asynccontextmanager
-from datetime import datetime, time, timedelta
-
 import pytest
 
-from esrbridge.local_client import create_local_client
-from shared.common.clock import LONDON
 from shared.contracts.administration import dead_letters
-from shared.contracts.administration.console import GET_ATTENTION
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES
 from shared.contracts.feeds import ingest
 from shared.contracts.staff import erasure
 from tests.dialects import misreading
 from tests.dialects.misreading import (
-    FIRST_DAY,
     NIGHTS,
     RIGHT_LMS,
     describe_lms,
@@ -25,17 +18,15 @@ from tests.dialects.misreading import (
     swap_day_and_month,
     take_as_current_state,
     write_file,
-    write_profile,
 )
+from tests.dialects.profiled_site import REASON, VPD, Site
 from tests.e2e import story as sample
-from tests.e2e.trusts import open_folder, open_lms, write_settings
+from tests.e2e.trusts import open_lms
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
 from tests.support.personal_data import search_tables
 from tests.support.sweeps import choose_part
 
-VPD = "901"
-REASON = {"who": "an operator", "why": "the profile was wrong"}
 DELETED_TRAINING = "9001 BLS 2025-10-03 2026-10-03 current"
 
 MISTAKES = {
@@ -50,48 +41,6 @@ MISTAKES = {
     "current state": ([], take_as_current_state),
 }
 """What the right profile has, and the edit that makes it wrong."""
-
-
-class Site:
-    """A folder whose bridge is opened again for each step, as a profile is read only then."""
-
-    def __init__(self, folder, vpds, **settings):
-        self.folder, self.vpds, self.night = folder, vpds, 0
-        own = {"calendar": {"absent_percent": 100}} | settings
-        write_settings(folder, {vpd: {"profile": f"{vpd}.yaml"} | own for vpd in vpds})
-
-    def write_profile(self, *edits, vpd=VPD):
-        write_profile(self.folder / f"{vpd}.yaml", *edits)
-
-    @asynccontextmanager
-    async def open(self):
-        async with open_folder(self.folder, now=str(self._now().replace(tzinfo=None))) as self.bridge:
-            self.client = create_local_client(self.bridge)
-            await self.bridge.until_idle()
-            yield
-
-    async def run_nights(self, *nights, is_full=False, kind=""):
-        for lines in nights:
-            for vpd in self.vpds:
-                write_file(self.folder, vpd, self.night, lines, is_full=is_full, kind=kind)
-            self.night += 1
-            self.bridge.clock.set(self._now())
-            await self.bridge.until_idle()
-
-    async def get_rereading(self, vpd=VPD):
-        return await self.client.call(ingest.GET_REREADING.at(vpd))
-
-    async def release(self):
-        for vpd in self.vpds:
-            await self.client.call(ingest.RELEASE_FILE.at(vpd, (await self.get_rereading(vpd)).correction), **REASON)
-        await self.bridge.until_idle()
-
-    async def list_issues(self, vpd=VPD):
-        attention = await self.client.call(GET_ATTENTION.at(vpd))
-        return {f"{issue.what} {issue.code}".strip() for issue in attention.needs_somebody}
-
-    def _now(self):
-        return datetime.combine(FIRST_DAY + timedelta(days=max(0, self.night - 1)), time(6), LONDON)
 
 
 @pytest.fixture

@@ -5,7 +5,6 @@
 import pytest
 
 from tests.acceptance.totara_plugin.test_revocations import (
-    real_site,
     test_address_is_corrected_without_a_plugin_whether_or_not_the_password_can_be_replaced,
     test_invitation_to_a_corrected_address_ends_the_reset_link_too,
     test_revocation_closes_every_other_way_in,

@@ -30,13 +30,6 @@ async def driver_without_plugin(rig):
     await driver.close()
 
 
-@pytest.fixture
-def real_site(rig):
-    if not rig.site.is_real:
-        pytest.skip("a simulation has no login pages")
-    return rig.site
-
-
 async def send(driver, kind: str) -> None:
     (result,) = await driver.send_login_messages([LoginMessage(ZOE.idnumber, kind)])
     assert result.status == "applied"
@@ -83,8 +76,8 @@ async def test_address_is_corrected_without_a_plugin_whether_or_not_the_password
     assert site.password_known_to(user) == known_to
 
 
-async def test_revocation_closes_every_other_way_in(real_site, driver):
-    site = real_site
+async def test_revocation_closes_every_other_way_in(site_with_pages, driver):
+    site = site_with_pages
     browser, remembered, newcomer = WebUser(site), WebUser(site), WebUser(site)
     await invite(driver, WRONG)
     password = site.find_in_mail(WRONG, PASSWORD_IN_MAIL)
@@ -115,9 +108,9 @@ async def test_revocation_closes_every_other_way_in(real_site, driver):
     assert [way for way in is_open if is_open[way]] == []
 
 
-async def test_invitation_to_a_corrected_address_ends_the_reset_link_too(real_site, driver):
+async def test_invitation_to_a_corrected_address_ends_the_reset_link_too(site_with_pages, driver):
     """An unused account gets no revocation, because the invitation replaces its password."""
-    site = real_site
+    site = site_with_pages
     stranger = WebUser(site)
     await invite(driver, WRONG)
     stranger.ask_for_reset(ZOE.username)
