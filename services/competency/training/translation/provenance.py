@@ -84,7 +84,7 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     seen_before_withdrawal: bool = False
     """What ``seen_in_esr`` was, once a withdrawal has reset that. Only earlier decisions have it, as they are read."""
     withdrawn_copies: int = 0
-    """How many withdrawn copies of its day ESR had shown while it was due there. The next to appear is its own."""
+    """How many earlier, withdrawn copies of its day ESR had shown. One more is the echo of this completion."""
     is_outranked: bool = False
     """Whether ESR shows a newer record and not this one. ESR then does not load it."""
     newer_removed: int = 0
