@@ -24,7 +24,8 @@ async def test_a_running_service_shows_its_steps_and_runs_one_again(serve: Serve
     assert (unknown_trust.status_code, anonymous.status_code) == (404, 422)
 
 
-async def test_service_runs_its_steps_and_exposes_a_late_steps_metric(serve: Serve) -> None:
+async def test_service_runs_its_steps_and_exposes_a_late_steps_metric(serve: Serve, monkeypatch) -> None:
+    monkeypatch.setenv("ESRBRIDGE_NOW", "2026-03-03T12:00")  # no file is due at a weekend
     async with serve("ingest") as running:
         night = await running.wait_for_json(
             "/v1/trusts/992/nights",
