@@ -151,26 +151,22 @@ def starter(world, number):
     """Has an address that HR replaces, removes or also gives to a colleague, before or after someone signs in."""
     random, trust = world.random, world.trust
     person, colleague = trust.esr.add_employee(world.in_days(-1)), trust.employ()
-    address, is_used = f"mailbox{number}@trust.example", False
+    address = f"mailbox{number}@trust.example"
     edit_person(trust, person, office_email=address, contact_email="")
-    known_to = address
     for night in range(NIGHTS):
-        yield Expected(person, is_open=True, address=address or NO_ADDRESS, password_known_to=known_to)
+        yield Expected(person, is_open=True, address=address or NO_ADDRESS, password_known_to=address)
         action = random.choice(["replace", "replace", "remove", "share", "sign-in", "nothing"])
         if action == "replace":
-            keeps_password = known_to and not address  # it was used before the address turned out to be shared
             address = f"mailbox{number}.{night}@trust.example"
-            known_to = known_to if keeps_password else address
             edit_person(trust, person, office_email=address)
         elif action == "remove" and address:
-            address = known_to = ""
+            address = ""
             edit_person(trust, person, office_email="")
         elif action == "share" and address:
             edit_person(trust, colleague, office_email=address)
-            address, known_to = "", known_to if is_used else ""
-        elif action == "sign-in" and known_to:
+            address = ""
+        elif action == "sign-in" and address:
             trust.lms.edit_account(trust.account(person), lastaccess=int(trust.clock.now().timestamp()))
-            is_used = True
 
 
 def list_differences(trust, expected):
