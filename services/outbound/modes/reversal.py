@@ -24,6 +24,7 @@ from services.outbound.rules.accounts.reversal import (
     decide_job_reversal,
     decide_manager_jobs,
     decide_reversal,
+    decide_without_managers,
     find_earlier_account,
     merge_observed,
 )
@@ -221,7 +222,8 @@ class Reverter(SyncWorker):
         restorations = [change for change in changes if can_restore and change.operation == "restore_jobs"]
         await self._execute(removals)  # first, because a job may have to return to another person
         await self._restore_manager_jobs([put.after for put in puts])
-        await self._execute(restorations + puts)
+        outcomes = await self._execute(restorations + puts)
+        await self._execute(decide_without_managers(outcomes))
         async with self._work.engine.begin() as connection:
             await account_store.apply(connection, self._vpd, Transition.REVERT_JOBS, remaining)
 

@@ -8,7 +8,15 @@ from typing import Any
 from msgspec import structs
 
 from services.outbound.model.accounts import AccountRow, set_values
-from services.outbound.model.changes import AccountChange, Change, EarlierValue, Operation, ReplacedBy, SiteAbilities
+from services.outbound.model.changes import (
+    AccountChange,
+    Change,
+    EarlierValue,
+    Operation,
+    Outcome,
+    ReplacedBy,
+    SiteAbilities,
+)
 from services.outbound.model.drift import Drift
 from services.outbound.model.holds import make_digest
 from services.outbound.model.jobs import JobsRow
@@ -165,6 +173,18 @@ def decide_manager_jobs(
             if value.job and value.key in needed and value.key not in row.jobs:
                 job = replace(value.job, manager="", manager_job="")
                 changes.append(Change(row.person_id, "put_job_assignment", job, NoLimit.REVERSAL, cause="reversal"))
+    return changes
+
+
+def decide_without_managers(outcomes: Sequence[Outcome[Change[Any]]]) -> list[Change[Any]]:
+    """Return the refused writes of jobs again, without their managers. The job they reported to may have gone."""
+    changes: list[Change[Any]] = []
+    for outcome in outcomes:
+        change = outcome.change
+        is_refused = change.operation == "put_job_assignment" and outcome.result.status == "rejected"
+        if is_refused and change.after.manager:
+            job = mark_cleared_job(replace(change.after, manager="", manager_job=""), change.after)
+            changes.append(Change(change.person_id, change.operation, job, NoLimit.REVERSAL, cause="reversal"))
     return changes
 
 

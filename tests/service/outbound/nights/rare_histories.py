@@ -207,6 +207,14 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
+    "a rollback ends a returner's job again although their manager's job has gone": [
+        ("leave", "1", -1),
+        NIGHT,
+        ("correct_details", "3", "assignment", "b"),
+        NIGHT,
+        ("hire", "1"),
+        ("roll_back_a_night",),
+    ],
     "a copy leaves a merged account with its own achievement, and not unplanned with the other record's": [
         ("merge_or_undo", "12"),
         NIGHT,
