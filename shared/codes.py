@@ -332,7 +332,7 @@ class CompletionCode(Code):
     )
     O103 = (
         "O103",
-        "ESR recorded the same training before this completion was sent",
+        "ESR has the same training from another source",
         "No action is needed.",
     )
     O104 = (

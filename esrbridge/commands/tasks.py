@@ -23,6 +23,7 @@ from esrbridge.exit_codes import ATTENTION
 from esrbridge.reports.next_steps import next_step
 from shared.common.counts import format_count
 from shared.contracts.attention.declaration import Owner
+from shared.contracts.attention.issue_kinds import IssueKind, list_kinds
 from shared.contracts.attention.task_wording import describe_totals, list_item_lines
 from shared.contracts.attention.tasks import LIST_TASKS
 from shared.errors import ConfigurationError
@@ -34,6 +35,7 @@ MAX_ITEMS_SHOWN: Final = 3
 def list_tasks(
     target: TargetArgument,
     owner: Annotated[Owner | None, typer.Option(help="Only this team's tasks.")] = None,
+    kind: Annotated[str | None, typer.Option(help="Only tasks of this kind, such as completions.")] = None,
     set_aside: Annotated[bool, typer.Option("--set-aside", help="List the tasks that were set aside.")] = False,
     reveal: Annotated[bool, typer.Option("--reveal", help="Add names and employee numbers. This is audited.")] = False,
     output: Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)] = None,
@@ -51,9 +53,10 @@ def list_tasks(
     with exit_on_error():
         if output is not None and (json_ or output.suffix.lower() != ".csv"):
             raise ConfigurationError("--output needs a file name that ends in .csv, and no --json")
+        chosen = read_kind(kind) if kind else None
         destination = create_target(target, trust, now)
     reading = destination.run_reads(
-        lambda session: session.call(LIST_TASKS, owner=owner, set_aside=set_aside, reveal=reveal)
+        lambda session: session.call(LIST_TASKS, owner=owner, kind=chosen, set_aside=set_aside, reveal=reveal)
     )
     listed = run_async(reading)
     if output is None:
@@ -66,6 +69,13 @@ def list_tasks(
     if listed.unread:
         typer.echo(f"The list may be incomplete, because {', '.join(listed.unread)} did not respond.", err=True)
         raise typer.Exit(ATTENTION)
+
+
+def read_kind(name: str) -> IssueKind:
+    """Return the kind of issue that a user typed. Raises ConfigurationError."""
+    if name not in list_kinds():
+        raise ConfigurationError(f"unknown kind of issue. Choose one of: {', '.join(list_kinds())}")
+    return IssueKind(name)
 
 
 def _describe_list(listed: Mapping[str, Any], target: str, vpd: str) -> Iterator[str]:

@@ -39,7 +39,7 @@ class _MissingCompletions(Incident):
         verdict = Verdict()
         newest = _latest_items(seen)
         number = len(self._learners)
-        verdict.require(not seen.cases, "no completion needs a decision")
+        verdict.require("completions" not in seen.report["tasks"]["kinds"], "no completion needs a decision")
         all_resent = len(newest) == number and all(item["sent"]["change"] == "resend" for item in newest.values())
         verdict.require(all_resent, f"all {number} completions were sent again, marked as resends")
         files = {item["sent"]["sent_file"] for item in newest.values()}
@@ -51,12 +51,12 @@ class _MissingCompletions(Incident):
 
     def solve(self, shell: Shell) -> None:
         """Resolve the incident by following the runbook."""
-        cases = shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
-        shell.esrbridge("completions", "files", "FOLDER", *self.trust)
-        for file in sorted({case["sent_file"] for case in cases}):
+        shell.esrbridge("tasks", "list", "FOLDER", "--kind", "completions", *self.trust)
+        rejected = shell.esrbridge("completions", "list", "FOLDER", "--state", "rejected", *self.trust)
+        for file in sorted({item["sent"]["sent_file"] for item in rejected if item["code"].startswith("F")}):
             why = ("--file", file, "--why", "fixed in ESR, confirmed by its service desk")
             shell.esrbridge("completions", "resend", "FOLDER", *why, *self.trust, *self.now)
-        shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
+        shell.esrbridge("tasks", "list", "FOLDER", "--kind", "completions", *self.trust)
 
     def _earlier_files(self) -> set[str]:
         """Return the names of the completion files written before the drill began."""

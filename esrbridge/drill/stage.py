@@ -18,7 +18,6 @@ from services.confirmations import store as confirmations
 from services.console import store
 from services.console.dead_letters.history import list_actions
 from services.outbound.store import decision_store
-from services.outbound.store.to_esr import case_store
 from shared.audit.schema import AUDIT
 from shared.config.bridge import FORMAT
 from shared.esr.profile import load_profile
@@ -180,7 +179,6 @@ class TrustState:
     letters: Sequence[store.AnyRow]
     audit_events: Sequence[Mapping[str, Any]]
     decisions: Sequence[Mapping[str, Any]]
-    cases: Sequence[Mapping[str, Any]]
     items: Sequence[Mapping[str, Any]]
     accounts: Mapping[str, Mapping[str, Any]]
 
@@ -218,8 +216,7 @@ async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict
         audit_events += [{"action": row.action.removeprefix("files: "), "why": row.why} for row in rows]
     async with bridge.readers["outbound"].trust(vpd) as connection:
         decided = [decision.to_json() for decision in await decision_store.list_decisions(connection, vpd)]
-        cases = [case.to_json() for case in await case_store.list_open_cases(connection, vpd)]
     async with bridge.readers["confirmations"].trust(vpd) as connection:
         items = [item.to_json() for item in await confirmations.list_items(connection, vpd, {})]
     accounts = {item["idnumber"].partition("-")[2]: item for item in SandboxLms(drill_trust.lms, vpd).accounts()}
-    return TrustState(report, letters, audit_events, decided, cases, items, accounts)
+    return TrustState(report, letters, audit_events, decided, items, accounts)

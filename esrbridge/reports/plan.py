@@ -19,7 +19,7 @@ _CHANGE_KINDS: Final = ("value", "job", "hierarchy")
 _REFUSALS: Final = {
     "accounts": ("In the accounts stage, the LMS refused", "accounts waiting"),
     "training": ("In the training stage, the LMS refused", "status"),
-    "completions": ("In the completions stage, ESR refused or the bridge could not send", "completions cases"),
+    "completions": ("In the completions stage, ESR refused or the bridge could not send", "tasks list"),
 }
 """Who refused each stage's records, and the command that shows them."""
 

@@ -1,7 +1,7 @@
 """The read-only API of ``confirmations``: items, the ledger, files, nights, refusals and anomalies."""
 
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import Final
 
 from fastapi import APIRouter, HTTPException
@@ -11,9 +11,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations import stats, store, texts
 from services.confirmations.ledger import completions as ledger
 from shared.config import BridgeConfig
+from shared.contracts.attention import answers
 from shared.contracts.base import Counts, RevealQuery
 from shared.contracts.completions import confirmations as contract
 from shared.db.engine import TrustReader
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.person_fields import get_person
 from shared.platform.service.routing import Vpd, handle
 
@@ -23,15 +25,15 @@ _FILTER_COLUMNS: Final = {
 }  # fmt: skip
 
 
-def make_router(reader: TrustReader, config: BridgeConfig) -> APIRouter:
+def make_router(reader: TrustReader, config: BridgeConfig, client: ServiceClient) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["confirmations"])
-    _add_items(router, reader, config)
-    _add_totals(router, reader)
+    _add_items(router, reader, config, client)
+    _add_totals(router, reader, client)
     return router
 
 
-def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> None:
+def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig, client: ServiceClient) -> None:
     @handle(router, contract.COUNT_ITEMS)
     async def count_items(vpd: Vpd) -> Counts:
         """Count the items that are open, confirmed and rejected."""
@@ -61,9 +63,11 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
         """List completions with their full history, including every item and confirmation."""
         trust = config.last_said_of(vpd)
         async with _open_connection(reader, vpd) as connection:
-            return await ledger.load_ledger(
+            page = await ledger.load_ledger(
                 connection, vpd, _get_filters(query), trust, query.after, query.limit, reveal=query.reveal
             )
+        await _add_statuses(client, vpd, page.completions)
+        return page
 
     @handle(router, contract.GET_TEXT)
     async def get_text(vpd: Vpd, query: contract.TextQuery) -> contract.AnswerText:
@@ -75,7 +79,7 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
         return answer
 
 
-def _add_totals(router: APIRouter, reader: TrustReader) -> None:
+def _add_totals(router: APIRouter, reader: TrustReader, client: ServiceClient) -> None:
     @handle(router, contract.LIST_SENT_FILES)
     async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> contract.SentFilePage:
         """List completion files with their totals and open references, newest first."""
@@ -93,14 +97,32 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     @handle(router, contract.LIST_REFUSALS)
     async def list_refusals(vpd: Vpd, query: RevealQuery) -> list[contract.RefusalGroup]:
         """Count rejections by ESR code, with each code's meaning, recommended action and automatic handling."""
+        async with reader.trust(vpd) as connection:
+            if not await stats.count_refused(connection, vpd):
+                return []
+        try:
+            stopped = await client.call(answers.GET_STOPPED_COMPLETIONS.at(vpd))
+        except ServiceError:
+            raise HTTPException(503, "outbound did not respond, so it is not known which are resolved") from None
         async with _open_connection(reader, vpd) as connection:
-            return await store.summarise_refusals(connection, vpd, reveal=query.reveal)
+            return await store.summarise_refusals(connection, vpd, stopped.rejected, reveal=query.reveal)
 
     @handle(router, contract.LIST_ANOMALIES)
     async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> contract.AnomalyPage:
         """List confirmations that match no item or contradict another confirmation."""
         async with _open_connection(reader, vpd) as connection:
             return await store.list_anomalies(connection, vpd, query.after, query.limit, reveal=query.reveal)
+
+
+async def _add_statuses(client: ServiceClient, vpd: str, completions: Sequence[contract.CompletionHistory]) -> None:
+    """Ask ``outbound`` where each completion is. The history is worth showing even if it does not respond."""
+    person_ids = sorted({completion.person_id for completion in completions})
+    if not person_ids:
+        return
+    with suppress(ServiceError):
+        statuses = await client.call(answers.LIST_COMPLETION_STATUSES.at(vpd), person_ids=person_ids)
+        for completion in completions:
+            completion.now = statuses.get(completion.person_id, {}).get(completion.key, completion.now)
 
 
 def _get_filters(query: contract.CompletionFilter) -> dict[str, Sequence[str]]:

@@ -7,16 +7,14 @@ from typing import Any, Final
 from sqlalchemy import ColumnElement, Row, and_, case, exists, func, literal, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.schema import ANSWERS, FILE_ANSWERS, FINDINGS, ITEMS, SENT_FILES
-from services.confirmations.stats import IS_LATER, LATER, count_where, was_resent
+from services.confirmations.schema import ANSWERS, FILE_ANSWERS, FINDINGS, ITEMS
+from services.confirmations.stats import IS_LATER, LATER, was_resent
 from services.confirmations.texts import ITEM_TEXTS, group_unknown_texts, show_text
 from shared.codes import ConfirmationCode as C
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.completions import confirmations as contract
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
-
-REFUSAL_LOOKBACK_DAYS: Final = 400
-"""Days after which a refusal no longer counts as unresolved."""
+from shared.db.conditions import one_of
 
 
 def describe_item(row: Row[Any], *, reveal: bool) -> contract.Item:
@@ -76,21 +74,19 @@ async def list_items(
 
 
 async def summarise_refusals(
-    connection: AsyncConnection, vpd: str, *, reveal: bool = False
+    connection: AsyncConnection, vpd: str, standing: Mapping[str, Sequence[str]], *, reveal: bool = False
 ) -> list[contract.RefusalGroup]:
     """Return refusals by ESR's code, with the meaning, the remedy, the count and the oldest date.
 
-    ``standing`` counts those with nothing sent since for the same completion, within ``REFUSAL_LOOKBACK_DAYS`` of the
-    newest completion file.
+    ``standing`` has, by code, the references that still wait for someone.
     """
-    newest = select(func.max(SENT_FILES.c.sent_on)).where(SENT_FILES.c.vpd == vpd).scalar_subquery()
     rejected = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "rejected")
-    unresolved = and_(ITEMS.c.sent_on > newest - REFUSAL_LOOKBACK_DAYS, ~_has_later_item())
+    references = [reference for group in standing.values() for reference in group]
+    unresolved = and_(one_of(ITEMS.c.reference, references), ~_has_later_item())
     query = (
         select(
             ITEMS.c.code,
             func.count().label("number"),
-            count_where(unresolved).label("standing"),
             func.min(ITEMS.c.sent_on).label("oldest"),
         )
         .where(rejected)
@@ -102,7 +98,7 @@ async def summarise_refusals(
         contract.RefusalGroup(
             **describe_code(row.code),
             number=row.number,
-            standing=row.standing,
+            standing=len(standing.get(row.code, ())),
             oldest=row.oldest,
             texts=texts.get(row.code, []),
         )

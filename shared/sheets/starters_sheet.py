@@ -22,6 +22,8 @@ ACCOUNTS: Final[Mapping[AccountStatus, str]] = {
     "waiting": "Waiting for the LMS",
     "refused": "Refused by the LMS",
     "needs_decision": "Needs a decision",
+    "cannot_sign_in": "Cannot sign in",
+    "unverified": "Sent, not verified",
     "suspended": "Suspended",
     "other_trust": "At another trust",
     "on_first_day": "Opens on first day",

@@ -51,7 +51,10 @@ def test_refused_completion_goes_as_the_successor_once_the_mapping_moves(trust):
     sent = [record for record in trust.received_by_esr() if record != ("NEW", leavers_day)]
     assert Counter(sent) == {("NEW", day): 2 for day in days.values()}
     assert list_days(trust, returner) == ([], [leavers_day])
-    assert (trust.run("completions cases"), trust.people_needing_attention()) == ([], set())
+    assert (trust.run("tasks list", "--kind", "completions", "--json")["tasks"], trust.people_needing_attention()) == (
+        [],
+        set(),
+    )
 
     for person, day in days.items():
         trust.lms.remove(account(person), "FIRE", day)

@@ -10,7 +10,7 @@ from tests.support.keyboard import press, tab_to, type_in
 
 EMPTY = {
     "confirmations/completions": [], "confirmations/completions/nights": [], "confirmations/completions/refused": [],
-    "confirmations/completions/files": {"files": [], "next": ""}, "outbound/completion-cases": 503,
+    "confirmations/completions/files": {"files": [], "next": ""}, "outbound/answers/stopped-completions": 503,
     "confirmations/completions/unmatched": {"unmatched": [], "next": ""},
 }  # fmt: skip
 
@@ -32,7 +32,6 @@ def busy(console: RunningConsole) -> RunningConsole:
         ("completion-items-code", f"{COMPLETIONS_PAGE}/items?state=rejected&code=B201"),
         ("completion-refused", f"{COMPLETIONS_PAGE}/refused"),
         ("completion-unmatched", f"{COMPLETIONS_PAGE}/unmatched"),
-        ("completion-cases", f"{COMPLETIONS_PAGE}/cases"),
         ("completion-files", f"{COMPLETIONS_PAGE}/files"),
         ("completion-file", f"{COMPLETIONS_PAGE}/files/{FILE}"),
         ("completion-text", f"{COMPLETIONS_PAGE}/text?file=answers.DAT&line=3"),

@@ -12,7 +12,10 @@ from esrbridge.local_client import create_local_client
 from esrbridge.once import log_file
 from shared.common.clock import LONDON
 from shared.contracts.administration.console import GET_ATTENTION
-from shared.contracts.completions.outbound import DECIDE_COMPLETION, LIST_CASES, LIST_WORKLIST
+from shared.contracts.attention.states import CASE_STATES
+from shared.contracts.choices import MAX_COMPLETION_HISTORIES
+from shared.contracts.completions.confirmations import GET_LEDGER
+from shared.contracts.completions.outbound import DECIDE_COMPLETION, LIST_WORKLIST
 from shared.contracts.feeds.ingest import REREAD_FILES
 from shared.contracts.training.mappings import APPLY_DRAFT, SAVE_DRAFT
 from tests.dialects import story
@@ -120,12 +123,15 @@ async def _let_deletions_reach_the_lms(client, trust):
 
 async def _handle_cases(client, trust):
     """Follow the manual's advice, but only where the dialect keeps the bridge from acting by itself."""
-    cases = await client.call(LIST_CASES.at(trust.vpd))
+    completions = (await client.call(GET_LEDGER.at(trust.vpd), limit=MAX_COMPLETION_HISTORIES)).completions
+    cases = [
+        (item.now.code, item.items[-1].sent) for item in completions if item.items and item.now.state in CASE_STATES
+    ]
     if trust.dialect.loading.repeat == "loads":
-        for name in {case.sent_file for case in cases if case.code == _NOT_RESENT}:
+        for name in {sent.sent_file for code, sent in cases if code == _NOT_RESENT}:
             trust.esr.send_answer(name)
     if not trust.dialect.explains_rejections:
-        for reference in [case.reference for case in cases if case.code == _UNCLASSIFIED]:
+        for reference in [sent.reference for code, sent in cases if code == _UNCLASSIFIED]:
             await client.call(DECIDE_COMPLETION.at(trust.vpd), decision="resend", reference=reference, **_REASON)
 
 

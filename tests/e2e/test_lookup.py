@@ -174,7 +174,7 @@ def test_every_field_that_is_named_for_a_person_is_looked_up():
         for name in {"person", "person_id", "staff"}.intersection(operation.fields)
         if name not in list_person_fields(operation)
     }
-    assert unresolved <= {("completion-cases", "person_id")}  # a cursor
+    assert not unresolved
 
 
 async def test_every_route_that_takes_a_person_refuses_nobody_and_offers_a_choice(guarded):

@@ -245,7 +245,7 @@ def list_read_commands(names: dict[str, str]) -> list[str]:
         "mappings preview FOLDER", "requirements check FOLDER --json", "requirements history FOLDER",
         "requirements preview FOLDER", "completions list FOLDER", "completions show FOLDER --person {person}",
         "completions files FOLDER", "completions night FOLDER", "completions refused FOLDER",
-        "completions cases FOLDER", "approvals list FOLDER --json",
+        "approvals list FOLDER --json",
         "approvals show FOLDER repairs --json", "go-live status FOLDER --json", "go-live wards FOLDER --json",
         "reconciliation overwritten FOLDER --json", "reports imports FOLDER --json",
         "reports compliance FOLDER --pack --format json", "reports months list FOLDER --json",

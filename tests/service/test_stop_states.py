@@ -14,7 +14,6 @@ from services.competency.training.renewal.renewal_warnings import NOT_SHOWN_WARN
 from services.competency.training.translation.decision import Verdict
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.model.completions import CompletionState
-from services.outbound.store.to_esr import case_store
 from shared.accounting import GROUPS
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.choices import DeadLetterState, FileStatus
@@ -408,9 +407,6 @@ async def test_state_needs_attention_as_documented_until_acknowledged(store: Sto
     result = STOP_STATES[name]
     for rows in EXAMPLES[name]:
         assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
-        if result == IssueKind.COMPLETIONS:
-            async with store.readers["outbound"].trust(VPD) as connection:
-                assert len(await case_store.list_open_cases(connection, VPD)) == 1
         for issue in await store.list_issues():
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)

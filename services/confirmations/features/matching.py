@@ -42,8 +42,9 @@ async def _count_refused(request: StatusRequest) -> Json:
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.confirmations.api import make_router
+    from shared.platform.service.peers import create_peer_client
 
-    router.routes += make_router(context.reader, context.config).routes
+    router.routes += make_router(context.reader, context.config, context.share(create_peer_client)).routes
 
 
 def _build_erasure(context: Context) -> Erasure:

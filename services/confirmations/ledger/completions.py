@@ -9,18 +9,23 @@ from sqlalchemy import Row, literal, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.deadlines import due_at
-from services.confirmations.ledger.completion_status import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
 from services.confirmations.stats import FILE_ORDER
 from services.confirmations.store import describe_item
 from services.confirmations.texts import ITEM_TEXTS, show_text
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
+from shared.contracts.attention.answers import CompletionStatus
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES
 from shared.contracts.completions import confirmations as contract
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 
 CompletionKey = tuple[str, str]
 """Identifies a completion within a trust by (person ID, key)."""
+
+_UNKNOWN: Final = CompletionStatus(
+    verdict="unknown", state="unknown", code="", text="Its state is not known yet.", next="Try again in a moment."
+)
+"""Stands until ``outbound`` has said where the completion is."""
 
 
 async def load_ledger(
@@ -158,7 +163,7 @@ def _ledger_entry(
         withheld=contract.Withholding(code=row.withheld_code) if row and row.withheld else None,
         items=items,
         differences=differences,
-        now=describe_status(row, items, differences),
+        now=_UNKNOWN,
     )
 
 

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console.all_services_api import make_all_services_router
+    from services.console.explanations.person import make_explanation_router
     from services.console.gateway import make_gateway_router
     from services.console.starters_api import make_starters_router
     from services.console.web.connection_checks import make_all_connections_router
@@ -22,6 +23,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     client = context.share(create_peer_client)
     scheduler = context.share(build_scheduler)
     router.routes += make_starters_router(client, context.clock).routes
+    router.routes += make_explanation_router(client, context.reader).routes
     engine = None if context.embedded else context.work.engine
     router.routes += make_all_connections_router(context.config, client, engine).routes
     router.routes += make_all_services_router(client, scheduler, context.reader, context.clock).routes

@@ -28,7 +28,7 @@ def make_tasks_router(context: Context, client: ServiceClient, read_own_issues: 
     async def list_tasks(vpd: Vpd, query: contract.TaskFilter) -> contract.TaskList:
         """List what someone must decide or correct, by due date. With ``reveal`` it has names, and is audited."""
         report = await collect(vpd)
-        selected = select_tasks(report.tasks, query.owner, set_aside=query.set_aside)
+        selected = select_tasks(report.tasks, query.owner, kind=query.kind, set_aside=query.set_aside)
         return contract.TaskList(
             tasks=await label_tasks(client, context.work, vpd, selected, reveal=query.reveal),
             totals=count_tasks(report.tasks, context.clock.today()),

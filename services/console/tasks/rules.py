@@ -81,10 +81,11 @@ def count_tasks(tasks: Sequence[OperatorTask], today: date) -> TaskTotals:
 
 
 def select_tasks(
-    tasks: Iterable[OperatorTask], owner: Owner | None = None, *, set_aside: bool = False
+    tasks: Iterable[OperatorTask], owner: Owner | None = None, *, kind: str | None = None, set_aside: bool = False
 ) -> list[OperatorTask]:
     """Return one owner's tasks or everyone's, either those that are open or those that were set aside."""
-    return [task for task in tasks if owner in (None, task.owner) and bool(task.set_aside) == set_aside]
+    chosen = [task for task in tasks if owner in (None, task.owner) and kind in (None, task.what)]
+    return [task for task in chosen if bool(task.set_aside) == set_aside]
 
 
 def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:

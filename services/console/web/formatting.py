@@ -5,31 +5,21 @@ from collections.abc import Callable, Mapping
 from datetime import date, datetime
 from typing import Any, Final
 
+from services.console.codes import code_advice, code_meaning
 from services.console.dead_letters.wording import describe_column, describe_kind
 from services.console.web.navigation import MENU
 from shared.accounting import WORDS
-from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
 from shared.contracts.attention.task_wording import write_out_days
 from shared.contracts.base import Attributed
 from shared.contracts.completions.confirmation_codes import descriptions as answer_words
-from shared.esr.faults import FileCode, RecordCode
 from shared.formats.cstf import format_competence_name
 
-_CODE_TYPES: Final[tuple[type[Code], ...]] = (
-    FileCode,
-    RecordCode,
-    LmsCode,
-    MessageCode,
-    ConfirmationCode,
-    CompletionCode,
-)
 _BATCH_NAME: Final = re.compile(r"(api|moodle)-([a-z]+-)*[0-9a-f]{32}\.csv")
 _ACRONYMS: Final = frozenset({"esr", "lms", "url", "vpd"})
 _COMMAND: Final = re.compile(r" \(`esrbridge [^`]+`\)")
 """Matches a command in brackets, which pages omit because they have a button for it."""
-_CODES: Final[dict[str, Code]] = {code.value: code for kind in _CODE_TYPES for code in kind}
 
 
 def format_number(value: int | str) -> str:
@@ -102,24 +92,19 @@ def format_file_name(name: str) -> str:
     return "Completions from the LMS" if is_lms_batch(name) else name
 
 
-def code_meaning(code: str) -> str:
-    """Return a code's meaning, or an empty string for an unknown code."""
-    return _CODES[code].meaning if code in _CODES else ""
-
-
-def code_advice(code: str) -> str:
-    """Return the advice for a code, or an empty string for an unknown code."""
-    return _CODES[code].advice if code in _CODES else ""
-
-
 def explain_completion_code(code: str) -> dict[str, str]:
     """Return a completion code's meaning and advice, which can differ for files that we sent."""
-    return {name: _COMMAND.sub("", text).replace("`", "") for name, text in answer_words.describe_code(code).items()}
+    return {name: remove_commands(text) for name, text in answer_words.describe_code(code).items()}
+
+
+def remove_commands(text: str) -> str:
+    """Return advice without the commands in brackets."""
+    return _COMMAND.sub("", text).replace("`", "")
 
 
 def explain_code_field(service: str, name: str, value: str) -> str:
     """Explain a code in a service's row, or return an empty string if the value is not a known code."""
-    if name.rpartition(".")[2] not in CODE_FIELDS or value not in _CODES:
+    if name.rpartition(".")[2] not in CODE_FIELDS or not code_meaning(value):
         return ""
     completion_help = explain_completion_code(value) if service in ("outbound", "confirmations") else {}
     explanation = completion_help or {"meaning": code_meaning(value), "advice": code_advice(value)}
@@ -155,5 +140,6 @@ FILTERS: Final[dict[str, Callable[..., Any]]] = {
     "column_name": describe_column,
     "meaning": code_meaning,
     "advice": code_advice,
+    "without_commands": remove_commands,
     "of_completion": explain_completion_code,
 }

@@ -10,7 +10,6 @@ from shared.config import BridgeConfig
 from shared.contracts.attention.tasks import GET_STAFF_LABELS, LabelRequest, StaffLabel
 from shared.contracts.base import StrictReason
 from shared.contracts.lms import accounts as contract
-from shared.contracts.reporting import starters, training_record
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle, require_trust
@@ -49,24 +48,6 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
         if account is None:
             raise HTTPException(404, "no account found for this person")
         return account
-
-    @handle(router, starters.LIST_ACCOUNTS)
-    async def list_starter_accounts(vpd: Vpd, query: starters.PeriodQuery) -> dict[str, starters.AccountStatus]:
-        """Show, by person ID, whether the account is ready for each applicant and each person hired in the period."""
-        async with reader.trust(vpd) as connection:
-            return await report_store.load_starter_statuses(connection, vpd, query.first, query.last)
-
-    @handle(router, training_record.GET_DELIVERIES)
-    async def get_deliveries(
-        vpd: Vpd, person_id: str, query: training_record.DeliveryQuery
-    ) -> training_record.Deliveries:
-        """Show a person's account, and the status of their training on its way to the LMS and to ESR."""
-        trust = config.trust(vpd)
-        people = [person_id, *filter(None, query.other_records.split(","))]
-        async with reader.trust(vpd) as connection:
-            return await view_store.load_learner_status(
-                connection, vpd, people, is_planning=bool(trust and trust.is_planning)
-            )
 
     @handle(router, contract.GET_LMS_STATUS)
     async def get_lms_status(vpd: Vpd) -> contract.LmsStatus:

@@ -3,7 +3,7 @@
 from fastapi import APIRouter
 
 from services.outbound.store.reports import copy_store, report_store
-from services.outbound.store.to_esr import case_store, worklist_store
+from services.outbound.store.to_esr import worklist_store
 from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import BridgeConfig
@@ -37,14 +37,6 @@ def make_router(
         if body:
             await CompletionCommands(work, body.who).record_file_request(vpd, body.why, day, written)
         return contract.WrittenFile(completions=written)
-
-    @handle(router, contract.LIST_CASES)
-    async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[contract.CompletionCase]:
-        """List completions awaiting an operator. To get the next page, pass the last person ID and key."""
-        async with reader.trust(vpd) as connection:
-            return await case_store.list_open_cases(
-                connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit
-            )
 
     @handle(router, contract.SET_LAST_FILE, refusal_code=False)
     async def set_last_file(vpd: Vpd, body: contract.LastFile) -> contract.FileNumbering:

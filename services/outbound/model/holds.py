@@ -37,6 +37,11 @@ class HoldKind(StrEnum):
         member.on_rejection = on_rejection
         return member
 
+    @property
+    def page(self) -> str:
+        """The hold's page in the console."""
+        return f"guards/holds/{self}"
+
     SUSPENSIONS = ("suspensions", "The accounts are suspended.", "The accounts and their jobs stay open.")
     UPCOMING_SUSPENSIONS = (
         "upcoming-suspensions",

@@ -12,6 +12,7 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import PersonRecords
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import ON_ITS_WAY, MissDetail, MissReason, Outcome
+from shared.contracts.attention.states import CompletionState, CopyState
 from shared.lms.writer_port import ObservedTraining
 
 RECENT_DAYS: Final = 30
@@ -77,17 +78,11 @@ class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
     person_id: str
     certification: str
     achieved_on: date
-    state: str
+    state: CompletionState
     code: str = ""
-    waits_for: str = ""
     is_in_esr: bool = False
     """Whether ESR has shown or confirmed this training, or newer training of the same competence."""
-    is_on_worklist: bool = False
-    is_case: bool = False
-    """Whether it is in a task of the kind ``completions``."""
     written_on: date | None = None
-    is_outranked: bool = False
-    """Whether ESR has declined it for a record that is dated in the future, and so does not count."""
     was_rejected: bool = False
     """Whether it is on its way again, after ESR rejected or declined the last attempt."""
 
@@ -180,11 +175,12 @@ class Obstacles(msgspec.Struct, frozen=True, gc=False):
     """Whether HR has a task to enter an address, which the bridge would then write."""
     is_pending: bool = False
     refused: str = ""
+    warnings: str = ""
     has_refused_job: bool = False
-    holds: frozenset[str] = frozenset()
-    """The kinds of hold in which they have a change that is held or rejected."""
-    refused_training: frozenset[str] = frozenset()
-    pending_training: frozenset[str] = frozenset()
+    holds: dict[str, str] = {}
+    """``held`` or else ``rejected``, for each kind of hold in which they have such a change."""
+    unwritten: dict[str, CopyState] = {}
+    """The state of the newest training that has yet to reach the LMS, by certification."""
     differences: dict[str, str] = {}
     """The state of an open difference, by its certification, or by ``account`` or ``job``."""
 

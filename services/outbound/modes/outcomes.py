@@ -27,7 +27,8 @@ class OutcomeJudge(SiteObserver):
         """Store the result."""
         uses_import = isinstance(self._site.accounts, SupportsDeferredResults)
         async with autocommit(self._work.engine) as connection:
-            obstacles = await judgements.load_obstacles(connection, self._vpd, tally.list_people_with_misses())
+            people = tally.list_people_with_misses()
+            obstacles = await judgements.load_obstacles(connection, self._vpd, people, self._work.clock.today())
             judgement = tally.conclude(obstacles, uses_import=uses_import)
             await judgements.save(connection, self._vpd, judgement, self._work.clock.now())
 

@@ -166,7 +166,7 @@ class Reconciler(SiteObserver):
     async def _publish_check(self, uow: UnitOfWork, run: Run, result: RunResult) -> None:
         if result.accounts is None or result.training is None:
             return
-        backlog = await agreement_store.count_backlog(uow.connection, self._vpd)
+        backlog = await agreement_store.count_backlog(uow.connection, self._vpd, self._work.clock.today())
         event = LmsChecked(
             vpd=self._vpd,
             cause=NO_CAUSE,

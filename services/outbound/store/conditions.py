@@ -11,6 +11,7 @@ from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import NO_MAIL_DOMAIN
 from services.outbound.model.plans import Stage
+from shared.formats.cstf import PREFIX as CSTF_PREFIX
 
 FILE_BARRIER: Final = (
     "{row}.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = {row}.vpd AND g.stream = 'feed'), 0)"
@@ -166,30 +167,21 @@ IS_ON_ANOTHER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts own
         AND m.completed_on >= c.content->>'achieved_on')"""
 """SQL condition: another of the person's records in ESR has the training of the completion ``c``, or newer."""
 
-REJECTED_FOR_LEAVERS: Final = f"""
-SELECT c.vpd, c.person_id, c.key, c.code, c.content, r.reference, loaded.content AS held, loaded.esr_record_id
-FROM (SELECT vpd, person_id, key, code, max(reference) AS reference FROM outbound.items
-    WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'rejected' AND code IN {NOT_EMPLOYED_CODES}
-    GROUP BY 1, 2, 3, 4) r
-JOIN outbound.completions c USING (vpd, person_id, key, code)
-LEFT JOIN LATERAL (SELECT i.change, i.content, i.esr_record_id FROM outbound.items i
-    WHERE (i.vpd, i.person_id, i.key, i.state) = (c.vpd, c.person_id, c.key, 'confirmed')
-    ORDER BY i.file_number DESC, i.position DESC LIMIT 1) loaded ON loaded.change <> 'withdrawal'
-WHERE c.state = 'rejected' AND NOT (c.withdrawn OR c.barred OR c.asked)
-    AND (COALESCE(CAST(NULLIF(c.content->>'expires_on', '') AS date) >= CAST(:day AS date), true)
-        OR CAST(NULLIF(loaded.content->>'expires_on', '') AS date) >= CAST(:day AS date))
-    AND NOT EXISTS (SELECT FROM outbound.mirrors m WHERE NOT m.ended AND m.completed_on >= c.content->>'achieved_on'
-        AND m.completed_on IS DISTINCT FROM loaded.content->>'achieved_on'
-        AND (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id'))
-    AND (loaded.content IS NOT NULL OR NOT {IS_ON_ANOTHER_RECORD})
-"""
-"""Valid training that ESR rejected with those codes, and that nobody has entered there by hand.
+_VERSION_MARKS: Final = r"\s*\([^)]*\)| - \d+ (year|month|week|day)s?| - level 1(?= - |\||$)|nhs |\|$"
+"""The parts of a national name, in lower case, that ``CoreSkill.kind`` ignores."""
 
-If it was a correction, ``held`` is the wrong record that ESR still has.
-"""
 
-IS_FOR_WORKLIST: Final = f"(c.code IN {NOT_EMPLOYED_CODES} AND NOT (c.withdrawn OR c.barred))"
-"""SQL condition: the rejection of completion ``c`` has one remedy, so it needs no decision."""
+def build_version_condition(other: str) -> str:
+    """Return SQL: row ``other`` has a version of the CSTF competence of completion ``c``.
+
+    The subjects' first letters are compared first, which spares most pairs the regular expression.
+    """
+    own_name = "c.content->>'competence_name'"
+    other_name = f"{other}.content->>'competence_name'"
+    return f"""(starts_with({own_name}, '{CSTF_PREFIX}')
+        AND left(replace({own_name}, 'NHS ', ''), 13) = left(replace({other_name}, 'NHS ', ''), 13)
+        AND regexp_replace(lower({own_name}), '{_VERSION_MARKS}', '', 'g')
+            = regexp_replace(lower({other_name}), '{_VERSION_MARKS}', '', 'g'))"""
 
 
 def build_deletion_condition(certification: str) -> str:

@@ -186,15 +186,11 @@ TRAINING_HISTORY: Final = _define_table(
 )
 """Each person's latest ``TrainingHistoryChanged``."""
 
-COMPLETION_CASES: Final = (
+MAY_BE_CASE: Final = (
     "(waits_for = 'operator' OR state = 'unsendable' "
     "OR state = 'rejected' AND NOT asked AND code NOT IN ('B206', 'B208', 'B209', 'B211', 'B213'))"
 )
-"""SQL condition: ESR does not hold a completion, and will not until something is corrected.
-
-A refusal counts from ESR's confirmation, not from the next cut-off, which sets ``waits_for``. Future dates, leavers and
-records that ESR already holds are excluded.
-"""
+"""SQL condition: the part of ``states.IS_CASE`` that needs no other table, and so can have an index."""
 
 WITHDRAWAL_HELD: Final = "(code = 'O105' AND withdrawn AND NOT barred)"
 """SQL condition: a completion's withdrawal from ESR waits for approval."""
@@ -227,7 +223,7 @@ COMPLETIONS: Final = _define_table(
     Index("completions_held", "vpd", "person_id", postgresql_where=text(WITHDRAWAL_HELD)),
     Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
     Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
-    Index("completions_stopped", "vpd", "person_id", "key", postgresql_where=text(COMPLETION_CASES)),
+    Index("completions_stopped", "vpd", "person_id", "key", postgresql_where=text(MAY_BE_CASE)),
 )
 
 ITEMS: Final = _define_table(

@@ -50,7 +50,7 @@ _PASSES: Final[dict[str, _Meaning]] = {
     FateRule.ONE_WAY: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: the mapping sends it nothing"),
     FateRule.MAPPING_DATES: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: outside the mapping's dates"),
     FateRule.NEWER: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: it is sent another pass of the subject"),
-    FateRule.EXPIRED: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: expired, in a course that is not mapped"),
+    FateRule.EXPIRED: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: expired before it could be sent or entered"),
     FateRule.LEFT: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: a leaver's old pass in a course that is not mapped"),
     FateRule.OTHER_RECORD: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: it belongs to the person's other record"),
     FateRule.KEPT_BACK: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: kept back, because it may not be training"),

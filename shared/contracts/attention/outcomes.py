@@ -56,6 +56,11 @@ class MissReason(StrEnum):
         """The words that follow a person's name in a list."""
         return _PHRASES[self]
 
+    @property
+    def advice(self) -> str:
+        """What to do if no cause is known. Empty if only the kind of task says."""
+        return _ADVICE.get(self, "")
+
 
 class MissDetail(StrEnum):
     """The unusual state of a person who misses."""
@@ -86,6 +91,13 @@ _PHRASES: Final = {
     MissReason.UNANSWERED: "has training that ESR has not confirmed",
 }
 
+_ADVICE: Final = {
+    MissReason.NOTHING_ASSIGNED: "Check their job in the LMS, and that an audience or cohort covers it.",
+    MissReason.SUSPENDED: "Reactivate the account in the LMS, or set this aside if it was suspended on purpose.",
+    MissReason.CANNOT_SIGN_IN: "In the LMS, give the account an address of their own, a login method and a password.",
+    MissReason.NOT_CARRIED_OVER: "ESR has not shown the pass. Record it in the new course by hand, with its own date.",
+    MissReason.STILL_OPEN: "Suspend the account in the LMS, or have the leaving date corrected in ESR.",
+}
 
 _PHRASES_BY_DETAIL: Final[dict[tuple[MissReason, str], str]] = {
     (MissReason.NO_ACCOUNT, MissDetail.UNLINKED): "may be using an account that is not linked to them",

@@ -6,6 +6,7 @@ from typing import Annotated, Final
 from pydantic import Field
 
 from shared.contracts.attention.declaration import Owner
+from shared.contracts.attention.issue_kinds import IssueKind
 from shared.contracts.base import (
     TRUST,
     Counts,
@@ -120,6 +121,7 @@ class TaskFilter(RevealQuery):
     """Which tasks to list."""
 
     owner: Owner | None = None
+    kind: IssueKind | None = None
     set_aside: bool = False
 
 

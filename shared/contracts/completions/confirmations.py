@@ -9,6 +9,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
+from shared.contracts.attention.answers import CompletionStatus
 from shared.contracts.base import (
     TRUST,
     Counts,
@@ -206,14 +207,6 @@ class FullFileDifference(ResponseModel):
     held: str
 
 
-class CompletionStatus(ResponseModel):
-    """A completion's current state, and what happens next."""
-
-    state: str
-    code: str
-    next: str
-
-
 class CompletionHistory(ResponseModel):
     """A completion's history, from the LMS's report to its current status."""
 
@@ -275,7 +268,7 @@ class SentFilePage(ResponseModel):
 
 
 class RefusalGroup(CodeExplanation):
-    """The items that ESR rejected with one code. ``standing`` counts recent rejections with no follow-up."""
+    """The items that ESR rejected with one code. ``standing`` counts those that still wait for someone."""
 
     number: int
     standing: int
@@ -420,20 +413,18 @@ COMMANDS: Final = (
         (*_FILTERS, Option("limit", "Maximum completions per page.")),
         text=(
             Each(
-                "Person {person_id}[, {completed.competence_name!c}][, achieved {completed.achieved_on}]: "
-                "{now.state}[ ({now.code})]",
-                "[  Withdrawn: {withdrawn.reason}]",
-                "[  Not sent: {withheld.code}]",
+                "Person {person_id}[, {completed.competence_name!c}][, achieved {completed.achieved_on}]: {now.text}",
+                "[  {now.next}]",
+                "[  Why it was withdrawn: {withdrawn.reason}]",
                 Each(
                     "  {sent.reference} ({sent.change}), sent {sent.sent_at}: {state}[ {settled_at}]"
                     "[, overdue{overdue!x}]",
-                    "[    {words.code}: {words.meaning}. {words.advice}]",
+                    "[    {words.code}: {words.meaning}.]",
                     "[    ESR's text (--reveal): {text}]",
                     of="items",
                     empty="  Key: {key}",
                 ),
                 Each("  Differs in {file}: {difference}[; ESR has {held}]", of="differences"),
-                "[  What happens next: {now.next}]",
                 of="completions",
                 empty="No completions match.",
             ),
@@ -471,18 +462,18 @@ COMMANDS: Final = (
         LIST_REFUSALS,
         """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age.
 
-        `standing` counts those of the last 400 days whose completion has not been sent again. Where the code gives no
-        reason, `texts` groups them by ESR's text.
+        `standing` counts those that still wait for someone. Where the code gives no reason, `texts` groups them by
+        ESR's text.
         """,
         (_SHOW_TEXTS,),
         text=Each(
             "{code}: {meaning}",
-            "  {number:refusal} since {oldest}, of which {standing:has/have} not been sent again.",
+            "  {number:refusal} since {oldest}, of which {standing:is/are} not resolved.",
             Each(
                 "  {number:refusal} with a text like this (--reveal): {text}", "    Including {references}", of="texts"
             ),
-            "[  {advice}]",
-            "[  What happens next: {next}]",
+            "[  {advice}{standing!x}]",
+            "[  {next}{standing!x}]",
             "  Whose they are: esrbridge completions list {target} --code {code}",
             empty="ESR has not refused any completions.",
         ),

@@ -7,7 +7,7 @@ from pydantic import ConfigDict, Field, NaiveDatetime, model_validator
 
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, Limit, NoParameters, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.command import Argument, Command, Each, Option
+from shared.contracts.command import Argument, Command, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import NO_PERSON, PersonOrEmpty
@@ -68,14 +68,6 @@ class CompletionDecision(CompletionReason):
         return self
 
 
-class CaseQuery(RequestModel):
-    """Query parameters for a page of cases. The cursor is the last person and key on the previous page."""
-
-    person_id: Identifier = ""
-    key: Identifier = ""
-    limit: Limit = 100
-
-
 class WorklistQuery(RequestModel):
     """Query parameters for a page of the worklist. The cursor is the last reference on the previous page."""
 
@@ -123,22 +115,6 @@ class WrittenFile(ResponseModel):
     completions: int
 
 
-class CompletionCase(ResponseModel):
-    """A completion that needs an operator's attention. The latest item's fields are null if it was never sent."""
-
-    person_id: str
-    key: str
-    state: str
-    code: str
-    reference: str | None
-    change: str | None
-    sent_file: str | None
-    position: int | None
-    column: str
-    meaning: str
-    advice: str
-
-
 class FileNumbering(ResponseModel):
     """The sequence number of the next file."""
 
@@ -169,9 +145,6 @@ WRITE_COMPLETION_FILE: Final = Operation(
     201,
     right=Right.RESOLVE,
     is_routine=True,
-)
-LIST_CASES: Final = Operation(
-    "outbound", "GET", f"{TRUST}/completion-cases", CaseQuery, list[CompletionCase], right=Right.PERSON
 )
 SET_LAST_FILE: Final = Operation(
     "outbound",
@@ -267,22 +240,6 @@ COMMANDS: Final = (
         (*_COMPLETION, _choose("settle", "reopen")),
         omit=("file", "code"),
         text=_DECIDED_TEXT,
-    ),
-    Command(
-        "completions cases",
-        LIST_CASES,
-        "List the completions that need an operator's decision.",
-        (
-            Option("person_id", "Continue after this person ID. Use with --key.", name="--person"),
-            Option("key", "Continue after this key. Use with --person."),
-        ),
-        text=Each(
-            "Person {person_id}[, reference {reference}]: {state}[ ({code})][, column {column}]",
-            "[  {meaning}.][ {advice}]",
-            "  Key: {key}",
-            empty="No completions need a decision.",
-            more="--person {person_id} --key '{key}'",
-        ),
     ),
     Command(
         "completions done",

@@ -31,9 +31,10 @@ INDUCTION_DAYS: Final = 90
 PeriodDay = Annotated[date, Field(ge=EARLIEST_DAY, le=LATEST_DAY)]
 
 AccountStatus = Literal[
-    "ready", "waiting", "refused", "needs_decision", "suspended", "other_trust", "on_first_day", "left", "unknown"
+    "ready", "unverified", "waiting", "refused", "needs_decision", "suspended", "cannot_sign_in", "other_trust",
+    "on_first_day", "left", "unknown",
 ]  # fmt: skip
-BLOCKED_ACCOUNTS: Final[tuple[AccountStatus, ...]] = ("refused", "needs_decision", "suspended")
+BLOCKED_ACCOUNTS: Final[tuple[AccountStatus, ...]] = ("refused", "needs_decision", "suspended", "cannot_sign_in")
 """The statuses in which a starter cannot sign in until someone acts."""
 TrainingResult = Literal["accepted", "not_required", "not_accepted", "expired", "undated", "undefined"]
 Gap = Literal["none_brought", "not_accepted", "expired", "other_level", "incomplete"]

@@ -1,4 +1,4 @@
-"""HTTP contract of one person's training record: what ``competency`` counts, and what ``outbound`` has delivered."""
+"""HTTP contract of one person's training record, as ``competency`` counts it."""
 
 from datetime import date
 from typing import Annotated, Final, Literal
@@ -24,17 +24,24 @@ class TrainingRecordQuery(RequestModel):
     possible_duplicates: PersonIds = ""
 
 
-class RecordDecision(ResponseModel):
-    """The decision on one side's record of some training. docs/glossary.md lists the verdicts."""
+DestinationState = Literal[
+    "has", "lacks", "bound", "copy", "evidence", "other_date", "other_record", "not_staff", "not_for_esr",
+    "unconfirmed", "changed_in_esr",
+]  # fmt: skip
+"""What was decided about one system. ``outbound`` knows more in two cases.
 
-    person_id: str
-    source: str
-    key: str
-    verdict: str
-    why: str
-    is_shared: bool
-    """Whether it comes from another of the person's records."""
-    conflict: str
+``bound``: it is to be sent there. ``copy``: the system has shown the bridge's copy, which may since have gone.
+"""
+
+
+class Destination(ResponseModel):
+    """How some training stands with ESR or the LMS."""
+
+    state: DestinationState
+    why: str = ""
+    """Why it is only evidence."""
+    records: list[tuple[str, str]]
+    """The person IDs and keys under which ``outbound`` may know it."""
 
 
 class Training(ResponseModel):
@@ -45,7 +52,8 @@ class Training(ResponseModel):
     expires_on: DayOrEmpty
     state: TrainingState
     origin: Literal["esr", "lms", "transfer", "other_record"]
-    decisions: list[RecordDecision]
+    in_esr: Destination
+    in_lms: Destination
 
 
 class SubjectRow(ResponseModel):
@@ -70,6 +78,7 @@ class SubjectRow(ResponseModel):
     is_met_by_duplicate: bool
     due_on: date | None = None
     """The LMS's due date."""
+    required_by: list[str] = Field(default_factory=list)
 
 
 class TrainingRecord(ResponseModel):
@@ -82,59 +91,6 @@ class TrainingRecord(ResponseModel):
     exempt_until: dict[str, date] = Field(default_factory=dict, description="By the title of the requirement.")
 
 
-class DeliveryQuery(RequestModel):
-    """Query parameters for a person's deliveries."""
-
-    other_records: PersonIds = ""
-
-
-class LearnerAccount(ResponseModel):
-    """The account that a person uses, or is to use. ``other_trust`` manages it on a shared site."""
-
-    person_id: str
-    exists: bool
-    username: str
-    is_suspended: bool
-    is_temporary: bool
-    is_waiting: bool
-    refused: str
-    needs_match: bool
-    may_be_duplicate: bool
-    other_trust: str
-    closes_on: DayOrEmpty
-    warnings: list[str]
-    differences: list[str]
-    """The codes of the open differences that reconciliation found in the account."""
-
-
-class DeliveryStatus(ResponseModel):
-    """How far a decision has come on its way to the LMS or ESR."""
-
-    person_id: str
-    key: str
-    state: str
-    code: str
-    reference: str = ""
-    """For ESR, the reference under which it was last sent."""
-    difference: str = ""
-    """For the LMS, the code of an open difference that reconciliation found."""
-
-
-class Deliveries(ResponseModel):
-    """A person's account, and the training that is bound for each system."""
-
-    account: LearnerAccount | None
-    to_lms: list[DeliveryStatus]
-    to_esr: list[DeliveryStatus]
-    closed_stages: list[str]
-    """The stages of a go-live plan that have not been applied for this person."""
-    lms_error: str
-    """Why calls to the LMS are paused; empty if they are not."""
-
-
-_PERSON: Final = f"{TRUST}/people/{{person_id}}"
-
 GET_TRAINING_RECORD: Final = Operation(
-    "competency", "GET", f"{_PERSON}/training-record", TrainingRecordQuery, TrainingRecord
+    "competency", "GET", f"{TRUST}/people/{{person_id}}/training-record", TrainingRecordQuery, TrainingRecord
 )
-GET_DELIVERIES: Final = Operation("outbound", "GET", f"{_PERSON}/deliveries", DeliveryQuery, Deliveries)

@@ -122,8 +122,9 @@ def _silence(shell: Terminal, incident: Incident) -> None:
             if incident.kind == "mistaken":
                 shell.copy_mail(incident.vpd)
         case "silence" | "refused":
-            for case in shell.esrbridge("completions", "cases", "FOLDER", *incident.trust):
-                shell.esrbridge("completions", "settle", "FOLDER", "--reference", case["reference"], *decision)
+            items = shell.esrbridge("completions", "list", "FOLDER", *incident.trust)
+            for reference in {item["sent"]["reference"] for item in items}:
+                shell.esrbridge("completions", "settle", "FOLDER", "--reference", reference, *decision)
         case "barred":
             incident._set_accepted_token("anything")  # type: ignore[attr-defined]
             (shell.folder / "secrets" / f"lms-{incident.vpd}").write_text("anything")

@@ -21,7 +21,7 @@ _VIEWING_FORMS = {
     f"POST {_BASE}/{path}"
     for path in (
         *("audit", "people", "person", "person/file", "erasure", "erasure/preview", "reconciliation"),
-        *("dead-letters", "dead-letters/{letter}/reveal", "completions", "completions/cases", "completions/text"),
+        *("dead-letters", "dead-letters/{letter}/reveal", "completions", "completions/text"),
         *("duplicates", "duplicates/pair", "duplicates/reveal", "guards/holds/{hold}/more", "plan/download"),
         *("matches", "matches/{person}/reveal", "matches/spreadsheet/download"),
     )

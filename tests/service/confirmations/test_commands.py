@@ -73,7 +73,7 @@ def test_the_ledger_shows_a_completion_from_the_lms_to_now(folder: Path) -> None
     assert (completion["completed"]["certification"], completion["completed"]["stream"]) == ("BLS", "lms")
     (item,) = completion["items"]
     assert (item["sent"]["reference"], item["answers"][0]["code"]) == (REFUSED, "B202")
-    assert (completion["now"]["state"], completion["now"]["code"]) == ("refused", "B202")
+    assert (completion["now"]["state"], completion["now"]["code"]) == ("rejected", "B202")
     assert run("show", folder, "--file", SENT_FILE, "--limit", "1")["next"]
     assert run("show", folder, "--key", completion["key"])["completions"] == [completion]
 

@@ -11,7 +11,6 @@ from services.confirmations.ledger.completions import load_ledger
 from shared import events
 from tests.service.confirmations.rig import (
     OTHER,
-    SECOND,
     SENT,
     VPD,
     ConfirmationsRig,
@@ -104,40 +103,6 @@ async def test_ledger_shows_the_lms_record_confirmation_and_differences(rig: Con
     assert completion["differences"] == [
         {"file": "CSF.DAT", "reference": "R1", "difference": "missing", "held": "nothing"}
     ]
-    assert completion["now"]["state"] == "confirmed"
-    assert "An operator needs to compare them" in completion["now"]["next"]
-
-
-async def test_status_at_each_step_of_a_completions_history(rig: ConfirmationsRig) -> None:
-    async def current_status() -> tuple[str, str]:
-        status = (await only_completion(rig, key="K-R1"))["now"]
-        assert status["next"]
-        return status["state"], status["code"]
-
-    await rig.deliver(withheld())
-    assert await current_status() == ("withheld", "LEFT")
-    await rig.deliver(completed(revision=2))
-    assert await current_status() == ("waiting", "")
-    await rig.deliver(completion_sent("R1"))
-    assert await current_status() == ("open", "")
-    rig.clock.set(datetime.fromisoformat("2026-03-04T10:00"))
-    await rig.run_monitor()
-    assert await current_status() == ("overdue", "")
-    await rig.deliver(file_header(), rejection_line(code="B201"))
-    assert await current_status() == ("refused", "B201")
-    assert "resend" in (await only_completion(rig, key="K-R1"))["now"]["next"]
-    await rig.deliver(
-        completion_sent("R1", file=OTHER, change="resend", sent_at=LATER), file_header(file=OTHER, number=SECOND)
-    )
-    await rig.deliver(confirmation_line(number=SECOND))
-    assert await current_status() == ("confirmed", "")
-    await rig.deliver(withdrawn(3))
-    assert "withdrawal" in (await only_completion(rig, key="K-R1"))["now"]["next"]
-    assert (await only_completion(rig, key="K-R1"))["withdrawn"] == {"reason": "reset"}
-    third = "CS_991_CST_CMP_20260305_00000003.DAT"
-    await rig.deliver(completion_sent("R1", file=third, change="withdrawal", sent_at="2026-03-05T18:00:00+00:00"))
-    await rig.deliver(file_header(file=third, number=3), confirmation_line(number=3, confirmed_record_type="TCD"))
-    assert await current_status() == ("withdrawn", "")
 
 
 async def test_older_revision_never_overwrites_a_newer_one(rig: ConfirmationsRig) -> None:
@@ -147,7 +112,7 @@ async def test_older_revision_never_overwrites_a_newer_one(rig: ConfirmationsRig
     await rig.deliver(withheld("B", 1))
     completion = await only_completion(rig, key="K-R1")
     assert (completion["completed"]["achieved_on"], completion["withdrawn"]) == ("2026-03-03", None)
-    assert (completion["withheld"], completion["now"]["state"]) == ({"code": "A"}, "waiting")
+    assert completion["withheld"] == {"code": "A"}
 
 
 async def test_ledger_is_filtered_by_person_key_reference_and_file_and_paged(rig: ConfirmationsRig) -> None:
@@ -226,10 +191,10 @@ async def test_rejections_are_grouped_by_code_with_meaning_and_next_step(rig: Co
         rejection_line(), rejection_line("R2", 4, position=2), rejection_line("R3", 5, code="Z999", position=3)
     )
     await rig.deliver(completion_sent("R1", file=OTHER, change="resend", sent_at=LATER))
-    first, second = await rig.read(lambda connection: store.summarise_refusals(connection, VPD))
+    first, second = await rig.read(lambda connection: store.summarise_refusals(connection, VPD, {"B201": ["R2"]}))
     assert (first.code, first.number, first.standing, str(first.oldest)) == ("B201", 2, 1, "2026-03-03")
     assert (first.meaning, first.remedy) == ("Person is not known to the receiver", "person")
-    assert "resend" in first.next
+    assert "resent" in first.next
     assert (second.code, second.remedy) == ("Z999", "operator")
     assert "does not recognise the code" in second.meaning
     assert await rig.read(lambda connection: stats.count_refused(connection, VPD)) == {"B201": 2, "Z999": 1}

@@ -13,6 +13,8 @@ from tests.service.confirmations.rig import OTHER, SENT, VPD, answer_file, cmc, 
 
 FAILED = {"load_status": "FAIL", "message_code": "X200"}
 
+STANDING = {"X200": ["R1", "R2", "R3", "R4"]}
+
 
 @pytest.fixture
 async def rig(module_database, passwords):
@@ -39,7 +41,7 @@ async def test_every_view_has_the_text_only_if_it_is_revealed(rig, reveal) -> No
             await store.list_items(connection, VPD, {}, reveal=reveal),
             await store.list_sent_files(connection, VPD, reveal=reveal),
             await store.list_anomalies(connection, VPD, reveal=reveal),
-            await store.summarise_refusals(connection, VPD, reveal=reveal),
+            await store.summarise_refusals(connection, VPD, STANDING, reveal=reveal),
             await load_ledger(connection, VPD, {}, reveal=reveal),
             await load_text(connection, VPD, TextQuery(file=cmc(1), line=8, reveal=reveal)),
             await load_text(connection, VPD, TextQuery(file=cmc(1), line=3, reveal=reveal)),
@@ -50,7 +52,7 @@ async def test_every_view_has_the_text_only_if_it_is_revealed(rig, reveal) -> No
 
 
 async def test_only_unknown_texts_are_grouped(rig) -> None:
-    unknown, known = await rig.read(lambda connection: store.summarise_refusals(connection, VPD, reveal=True))
+    unknown, known = await rig.read(lambda connection: store.summarise_refusals(connection, VPD, STANDING, reveal=True))
     assert [(group.references, group.text) for group in unknown.texts] == [
         (["R1", "R2"], "Ada Sampleton left on 01-MAR-2026 / Record skipped"),
         (["R4"], "Ends at Sampleton"),

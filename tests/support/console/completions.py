@@ -38,11 +38,13 @@ HISTORY: dict[str, Any] = {
                 "words": {"code": "B201", "meaning": "", "advice": "Wait for the person's own record."}}
     ],
     "differences": [{"file": CMC, "reference": REFERENCE, "difference": "missing", "held": ""}],
-    "now": {"state": "refused", "code": "B201", "next": "sent again by itself"},
+    "now": {"verdict": "no", "state": "rejected", "code": "B201", "text": "ESR rejected it.", "next": "Ask HR.",
+            "owner": "hr", "actions": ["resend", "withdraw", "settle"]},
 }  # fmt: skip
 WAITING: dict[str, Any] = HISTORY | {
     "key": "lms-18", "items": [], "differences": [], "withheld": None,
-    "now": {"state": "waiting", "code": "", "next": "it will be sent in the next completion file"},
+    "now": {"verdict": "not-yet", "state": "held", "text": "Sending it to ESR is on hold.",
+            "page": "guards/holds/esr-completions", "actions": ["withdraw"]},
 }  # fmt: skip
 NIGHT = {"day": "2026-03-03", "files": 1, "sent": 5, "confirmed": 1, "refused": 1, "open": 3, "overdue": 2, "named": []}
 REFUSED = {
@@ -59,11 +61,6 @@ ANOMALY = {
     "file": CMC, "line": 5, "reference": "X-1", "sent_file": FILE, "position": 0,
     "found_at": "2026-03-04T06:00:00+00:00",
 }  # fmt: skip
-CASE = {
-    "person_id": PERSON, "key": "lms-17", "state": "rejected", "code": "B999", "reference": REFERENCE, "change": "new",
-    "sent_file": FILE, "position": 1,
-}  # fmt: skip
-UNSENT = CASE | {"key": "lms-18", "state": "unsendable", "reference": None, "sent_file": None, "position": None}
 LEDGER: dict[str, Any] = {
     "confirmations/completions": [ITEM],
     "confirmations/completions/nights": [NIGHT],
@@ -73,7 +70,7 @@ LEDGER: dict[str, Any] = {
     "confirmations/completions/ledger": {"completions": [HISTORY], "next": ""},
     f"confirmations/completions/ledger?person_id={PERSON}": {"completions": [HISTORY, WAITING], "next": ""},
     "confirmations/completions/text": {"file": CMC, "line": 3, "text": "***"},
-    "outbound/completion-cases": [CASE, UNSENT],
+    "outbound/answers/stopped-completions": {"states": {"rejected": 2, "unsendable": 1, "unanswered": 2}},
     "lookup 20001234": [PERSON],
     "POST outbound/completion-decisions": {"decision": "resend", "completions": 1},
     "POST outbound/completion-files": {"completions": 4},

@@ -236,6 +236,11 @@ class Requirements:
         days = (self.lms.due_dates[name].get(key) for name in certifications for key in person.person_ids)
         return min(filter(None, days), default=None)
 
+    def list_assigned(self, person: Individual, target: Target) -> list[str]:
+        """Return the certifications for a target to which the LMS assigns a person."""
+        names = self._assigned_through.get(target, ())
+        return [name for name in names if not self.lms.due_dates[name].keys().isdisjoint(person.person_ids)]
+
     def are_rules_replaced(self, traits: Iterable[str]) -> bool:
         """Whether ESR's requirements replace the trust's rules for a person with these traits."""
         return self.settings.esr_requirements == "only" or bool(self._combine_masks(traits) >> len(self.variants))

@@ -14,6 +14,7 @@ from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.statistics.notes import describe_source
 from services.competency.reporting.training_record.rows import RecordInputs, build_rows
+from services.competency.reporting.training_record.sources import list_sources
 from services.competency.reporting.training_record.trainings import PersonDecision, group_trainings
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import people as store
@@ -75,6 +76,7 @@ async def _load_record(
     rows = build_rows(personal.needs, inputs)
     for row, need in zip(rows, personal.needs, strict=False):  # the required rows come first
         row.due_on = requirements.find_due_date(person, need.target)
+        row.required_by = list_sources(requirements, person, need.target)
     ends = {need.title: requirements.find_exemption_end(person, need.target) or day for need in personal.exempt}
     return contract.TrainingRecord(
         day=day, is_expected=is_expected, rows=rows, requirements=describe_source(requirements), exempt_until=ends

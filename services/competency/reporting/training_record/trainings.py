@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Literal
 
+from services.competency.reporting.training_record.destinations import decide_for_esr, decide_for_lms
 from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.acceptance import determine_origin
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
@@ -13,7 +14,7 @@ from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.holdings import Holding
 from services.competency.training.translation.provenance import Provenance
 from services.competency.training.translation.training_records import Element
-from shared.contracts.reporting.training_record import RecordDecision, Training, TrainingState
+from shared.contracts.reporting.training_record import Training, TrainingState
 from shared.formats.cstf import shorten_competence_name
 
 Family = tuple[str, ...]
@@ -116,6 +117,7 @@ def _build_training(
     title: str, members: Sequence[PersonDecision], holding: Holding | None, catalogue: Catalogue, today: date
 ) -> Training:
     decisions = [item.decision for item in members]
+    owned = [(item.person_id, item.decision) for item in members]
     achieved_on = members[0].day
     if holding is None:
         expires_on = max(decision.valid_until or decision.provenance.lms_expiry for decision in decisions)
@@ -129,21 +131,8 @@ def _build_training(
         expires_on=expires_on,
         state=state,
         origin=_determine_origin(decisions),
-        decisions=[_describe_decision(item) for item in members],
-    )
-
-
-def _describe_decision(item: PersonDecision) -> RecordDecision:
-    decision = item.decision
-    conflict_code, _ = decision.provenance.conflict or ("", "")
-    return RecordDecision(
-        person_id=item.person_id,
-        source=decision.source,
-        key=decision.key,
-        verdict=decision.verdict,
-        why=decision.why,
-        is_shared=bool(decision.provenance.shared_from),
-        conflict=str(conflict_code),
+        in_esr=decide_for_esr(owned, state),
+        in_lms=decide_for_lms(owned, state),
     )
 
 

@@ -11,6 +11,7 @@ from services.outbound.model.keys import is_stand_in_address, make_idnumber
 from services.outbound.model.outcomes import RECENT_DAYS, Miss, PersonFacts, SiteFacts, Verdict
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import MissDetail, MissReason, Outcome
+from shared.contracts.attention.states import AccountState
 from shared.events import Person
 from shared.lms.writer_port import Candidate
 
@@ -101,15 +102,23 @@ def _find_sign_in_miss(facts: PersonFacts, site: SiteFacts, first_day: date) -> 
             return replace(miss, cause=IssueKind.DUPLICATES, is_ordinary=True)
         may_have_one = facts.unlinked is not None and facts.unlinked.is_in_use
         return replace(miss, detail=MissDetail.UNLINKED if may_have_one else "")
-    if account.suspended:
+    barrier = find_barrier(row, account)
+    if barrier is AccountState.SUSPENDED:
         # It was suspended before they came: a rehire whom the trust reopens itself, or a former student.
         was_suspended = row.closed_on is not None or (row.seen is not None and row.seen.suspended)
         return replace(miss, reason=MissReason.SUSPENDED, is_ordinary=was_suspended)
-    if account.auth == "nologin":
-        return replace(miss, reason=MissReason.CANNOT_SIGN_IN)
-    if _lacks_password(row, account):
-        return replace(miss, reason=MissReason.CANNOT_SIGN_IN, is_ordinary=True)
+    if barrier:
+        return replace(miss, reason=MissReason.CANNOT_SIGN_IN, is_ordinary=barrier is AccountState.NO_PASSWORD)
     return None
+
+
+def find_barrier(row: AccountRow, account: Candidate) -> AccountState | None:
+    """Return what keeps someone from signing in to their account, if anything does."""
+    if account.suspended:
+        return AccountState.SUSPENDED
+    if account.auth == "nologin":
+        return AccountState.NO_LOGIN_METHOD
+    return AccountState.NO_PASSWORD if _lacks_password(row, account) else None
 
 
 def _lacks_password(row: AccountRow, account: Candidate) -> bool:

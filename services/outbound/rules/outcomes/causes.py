@@ -9,6 +9,7 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.model.outcomes import Miss, Obstacles
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import MissReason, Outcome
+from shared.contracts.attention.states import CopyState
 
 OWN_FEED_TIME: Final = timedelta(days=2, hours=12)
 """The LMS's own feed may rest for a weekend."""
@@ -26,6 +27,12 @@ class _Cause(NamedTuple):
 
 _ON_ITS_WAY: Final = _Cause(IssueKind.CHANGES_OVERDUE)
 """Pending work has a deadline, and an incident, of its own."""
+
+_UNWRITTEN: Final = {
+    CopyState.REFUSED: _Cause(IssueKind.LEARNING_REFUSED, is_ordinary=False),
+    CopyState.HELD: _Cause(IssueKind.LMS_COMPLETIONS),
+    CopyState.DECLINED: _Cause(IssueKind.REJECTION_UNCORRECTED),
+}
 
 
 def explain(miss: Miss, obstacles: Obstacles, account_miss: Miss | None, now: datetime, *, uses_import: bool) -> Miss:
@@ -49,7 +56,8 @@ def explain(miss: Miss, obstacles: Obstacles, account_miss: Miss | None, now: da
 
 def _explain_account(miss: Miss, obstacles: Obstacles) -> _Cause:
     if miss.reason is MissReason.STILL_OPEN and HoldKind.SUSPENSIONS in obstacles.holds:
-        return _Cause(IssueKind.SUSPENSIONS)
+        is_held = obstacles.holds[HoldKind.SUSPENSIONS] == "held"
+        return _Cause(IssueKind.SUSPENSIONS if is_held else IssueKind.REJECTION_UNCORRECTED)
     if obstacles.has_question:
         return _Cause(IssueKind.MATCHES)
     if obstacles.refused:
@@ -78,13 +86,9 @@ def _explain_training(miss: Miss, obstacles: Obstacles, account_miss: Miss | Non
         return _explain_validity(miss, obstacles)
     if account_miss and account_miss.reason in (MissReason.NO_ACCOUNT, MissReason.SUSPENDED):
         return _Cause(account_miss.cause or IssueKind.OUTCOME_MISSED)  # one cause makes one task or incident
-    if miss.subject in obstacles.refused_training:
-        return _Cause(IssueKind.LEARNING_REFUSED, is_ordinary=False)
-    if miss.subject not in obstacles.pending_training:
+    if miss.subject not in obstacles.unwritten:
         return _explain_difference(obstacles, miss.subject)
-    if HoldKind.LMS_COMPLETIONS in obstacles.holds:
-        return _Cause(IssueKind.LMS_COMPLETIONS)
-    return _ON_ITS_WAY
+    return _UNWRITTEN.get(obstacles.unwritten[miss.subject], _ON_ITS_WAY)
 
 
 def _explain_validity(miss: Miss, obstacles: Obstacles) -> _Cause:

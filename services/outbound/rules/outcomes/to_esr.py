@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from datetime import date
-from typing import Final
+from typing import Final, assert_never
 
 from msgspec.structs import replace
 
@@ -11,6 +11,7 @@ from services.outbound.rules.outcomes.fates import count_passes
 from services.outbound.rules.outcomes.to_lms import find_newest_shown
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import ON_ITS_WAY, MissDetail, MissReason, Outcome
+from shared.contracts.attention.states import CompletionState as State
 from shared.events import NON_STAFF_PREFIX, ConflictCode, Person
 from shared.events.fates import TrainingGap
 
@@ -18,9 +19,6 @@ TRANSIT_DAYS: Final = 2
 """A completion has been read from the LMS, and a file delivered to ESR, within this time."""
 
 _OUTCOME: Final = Outcome.LMS_TRAINING_REACHES_ESR
-_NOTHING_TO_REPLACE: Final = "B213"
-_NOT_EMPLOYED_CODES: Final = ("B203", "B211")
-"""A whole rotation's training may be from before their first day, or arrive after their last."""
 
 
 def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
@@ -61,25 +59,42 @@ def _describe_gap(gap: TrainingGap, facts: PersonFacts, site: SiteFacts) -> Miss
     return replace(miss, cause=IssueKind.CATALOGUE_CHANGED, is_ordinary=True)
 
 
-def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:
+def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:  # noqa: C901, PLR0911 - one case for each state
     miss = _build_unsent(facts, site, completion.certification, completion.achieved_on)
-    miss = replace(miss, cause=_name_cause(completion))
-    if completion.is_outranked:
-        return _describe_outranked(miss, facts)
-    if completion.state == "rejected" or completion.code.startswith("B"):
-        return replace(miss, reason=MissReason.REJECTED, is_ordinary=completion.code in _NOT_EMPLOYED_CODES)
-    if completion.state == "overdue":
-        return replace(miss, reason=MissReason.UNANSWERED, is_ordinary=True)
-    if completion.state in ("withheld", "worklist") or completion.waits_for in ("approval", "person"):
-        return replace(miss, is_ordinary=True)
-    if completion.state == "unsendable":
-        return miss
-    return _find_delay(completion, miss, facts, site)
+    rejection = replace(miss, reason=MissReason.REJECTED)
+    silence = replace(miss, reason=MissReason.UNANSWERED, is_ordinary=True)
+    match completion.state:
+        case State.REJECTED:
+            return replace(rejection, cause=IssueKind.COMPLETIONS)
+        case State.UNSENDABLE:
+            return replace(miss, cause=IssueKind.COMPLETIONS)
+        case State.UNANSWERED:
+            return replace(silence, cause=IssueKind.COMPLETIONS)
+        case State.OVERDUE:
+            return replace(silence, cause=IssueKind.ANSWERS_OVERDUE)
+        case State.OUTRANKED:
+            return _describe_outranked(miss, facts)
+        case State.WORKLIST:
+            return replace(
+                rejection if completion.was_rejected else miss, cause=IssueKind.ESR_WORKLIST, is_ordinary=True
+            )
+        case State.HELD:
+            return replace(miss, cause=IssueKind.ESR_COMPLETIONS, is_ordinary=True)
+        case State.WITHHELD:
+            return replace(miss, is_ordinary=True)
+        case State.WAITING | State.PLANNED | State.WRITTEN | State.SENT | State.RESENDING:
+            return _find_delay(completion, miss, facts, site)
+        case State.CONFIRMED | State.HELD_BY_ESR | State.DECLINED | State.ABANDONED | State.EXPIRED:
+            return None
+        case State.WITHDRAWAL_HELD | State.WITHDRAWING | State.WITHDRAWN:
+            return None
+        case _:
+            assert_never(completion.state)
 
 
 def _find_delay(completion: CompletionProgress, miss: Miss, facts: PersonFacts, site: SiteFacts) -> Miss | None:
     days_in_file = (site.day - (completion.written_on or site.day)).days
-    if completion.state == "written" and days_in_file >= TRANSIT_DAYS:
+    if completion.state == State.WRITTEN and days_in_file >= TRANSIT_DAYS:
         return replace(miss, cause=IssueKind.WORK_STOPPED, is_ordinary=True)  # the file's wait is an incident already
     for earlier in facts.earlier_misses:
         # Sending it, for the first time or again, puts nothing right until ESR has answered.
@@ -104,20 +119,6 @@ def _describe_outranked(miss: Miss, facts: PersonFacts) -> Miss:
     has_task = any(conflict.certification == miss.subject for conflict in conflicts)
     cause = IssueKind.DIFFERENCES if has_task else ""
     return replace(miss, reason=MissReason.REJECTED, cause=cause, is_ordinary=True, detail=MissDetail.FUTURE_RECORD)
-
-
-def _name_cause(completion: CompletionProgress) -> str:
-    is_not_employed = completion.state == "rejected" and completion.code in _NOT_EMPLOYED_CODES
-    if completion.is_on_worklist or is_not_employed:
-        return IssueKind.ESR_WORKLIST
-    if completion.waits_for == "approval":
-        return IssueKind.ESR_COMPLETIONS
-    if completion.is_case:
-        return IssueKind.COMPLETIONS
-    if completion.state == "overdue":
-        return IssueKind.ANSWERS_OVERDUE
-    is_sent_again = completion.code.startswith("B") and completion.code != _NOTHING_TO_REPLACE
-    return ON_ITS_WAY if is_sent_again else ""
 
 
 def _find_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:

@@ -51,6 +51,8 @@ def decide_next_step(
     before anything else is sent.
     """
     items = accept_repeats(items)
+    if _was_entered_by_hand(desired, items):
+        return NextStep("held_by_esr", code="O103")
     if esr.tracks_references:
         return _decide(desired, items, person, policy, day, esr, None)
     items = _accept_echoes(desired, items, known.feed)
@@ -65,6 +67,12 @@ def decide_next_step(
 def decide_case(case: CompletionCase, policy: CompletionPolicy, day: date, esr: EsrInterface) -> NextStep:
     """Decide the next step of a stored completion."""
     return decide_next_step(case.desired, case.items, case.person_summary, policy, day, esr, case.known)
+
+
+def _was_entered_by_hand(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether ESR has the training although it rejected every attempt to send it."""
+    is_rejected = [item.state == "rejected" and item.code not in (SAME_HELD, NEWER_HELD) for item in items]
+    return desired.is_active and desired.held_by_esr and bool(items) and all(is_rejected)
 
 
 def _accept_echoes(desired: DesiredCompletion, items: Sequence[CompletionItem], feed: EsrFeed) -> list[CompletionItem]:

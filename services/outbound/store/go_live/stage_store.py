@@ -21,7 +21,8 @@ from services.outbound.store.conditions import (
     LACKS_HISTORY,
     build_stage_condition,
 )
-from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, STAGES
+from services.outbound.store.schema import REFUSED_LEARNING, STAGES
+from services.outbound.store.states import IS_CASE
 from services.outbound.store.to_esr.completion_store import MAY_BE_SENT
 from shared.config import TrustConfig
 from shared.contracts.staff.post_gaps import describe_missing
@@ -187,7 +188,7 @@ FROM outbound.deliveries d WHERE d.vpd = :vpd AND d.person_id IN (
         AND {build_stage_condition("training", "o")})
 """),
     "completions": text(f"""
-SELECT count(*) FILTER (WHERE c.look_on <= :day AND c.state = 'waiting'), count(*) FILTER (WHERE {COMPLETION_CASES})
+SELECT count(*) FILTER (WHERE c.look_on <= :day AND c.state = 'waiting'), count(*) FILTER (WHERE {IS_CASE})
 FROM outbound.completions c WHERE c.vpd = :vpd AND {MAY_BE_SENT}
 """),
 }

@@ -10,9 +10,17 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.outcomes import RECENT_DAYS, Obstacles, StoredInputs
 from services.outbound.rules.outcomes.tally import Judgement
-from services.outbound.store.conditions import HAS_WAY_IN, IS_ON_ANOTHER_RECORD
+from services.outbound.store.conditions import HAS_WAY_IN
 from services.outbound.store.outcomes.news import IS_DUE
-from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
+from services.outbound.store.schema import CANNOT_SIGN_IN, IS_QUESTION
+from services.outbound.store.states import (
+    COMPLETION_STATE,
+    COPY_STATE,
+    ESR_HAS_TRAINING,
+    WAS_REJECTED,
+    select_last_item,
+)
+from shared.contracts.attention.states import CompletionState
 from shared.db.bulk import to_json
 from shared.events.fates import FateRule
 
@@ -28,16 +36,18 @@ async def take_news(connection: AsyncConnection, vpd: str) -> bool:
 async def begin(connection: AsyncConnection, vpd: str, day: date) -> StoredInputs:
     """Return the inputs. Whatever changes from now on is news."""
     too_old = day - timedelta(days=RECENT_DAYS)
-    params = {"vpd": vpd, "day": day, "today": day.isoformat(), "too_old": too_old.isoformat()}
+    params = {"vpd": vpd, "day": day, "too_old": too_old.isoformat()}
     inputs = await connection.scalar(_BEGIN, params)
     return msgspec.json.decode(inputs, type=StoredInputs)
 
 
-async def load_obstacles(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Obstacles]:
+async def load_obstacles(
+    connection: AsyncConnection, vpd: str, people: Sequence[str], day: date
+) -> dict[str, Obstacles]:
     """Return what is known to be in these people's way."""
     if not people:
         return {}
-    rows = await connection.execute(_OBSTACLES, {"vpd": vpd, "people": people})
+    rows = await connection.execute(_OBSTACLES, {"vpd": vpd, "people": people, "day": day})
     return {row.person_id: msgspec.convert(row._asdict(), Obstacles) for row in rows}
 
 
@@ -51,13 +61,14 @@ _TAKE_NEWS: Final = text(
     f"UPDATE outbound.outcome_checks SET has_news = false WHERE vpd = :vpd AND {IS_DUE} RETURNING true"
 )
 
-_IS_CONFIRMED: Final = "(state IN ('confirmed', 'held_by_esr') OR state = 'rejected' AND code IN ('B208', 'B209'))"
+_HAS_ARRIVED: Final = "c.state IN ('confirmed', 'held_by_esr') AND c.code <> 'B209' AND NOT c.barred"
+"""SQL condition: a completion is in ESR for certain, so that an old one needs no closer look."""
 
-_IS_MEANT_FOR_ESR: Final = (
-    "NOT withdrawn AND NOT barred AND state NOT IN ('settled', 'withdrawn') "
-    "AND code NOT IN ('O101', 'O106', 'O110', 'O111')"
-)
-"""SQL condition: it is not of non-staff, outdated history, rejected by an operator or kept back as no training."""
+_KEEPS_BACK: Final = f"""CASE WHEN code = 'O106' THEN '{FateRule.NEWER}' WHEN code = 'O111' THEN '{FateRule.KEPT_BACK}'
+    WHEN state = '{CompletionState.EXPIRED}' THEN '{FateRule.EXPIRED}'
+    WHEN barred OR code = 'O101' OR state IN ('{CompletionState.ABANDONED}', '{CompletionState.DECLINED}')
+        THEN '{FateRule.DECLINED}' END"""
+"""SQL: the rule by which a completion is not meant for ESR, if any."""
 
 _IS_FROM_EARLIER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts a
     WHERE (a.vpd, a.person_id) = (:vpd, progress.person_id) AND progress.achieved_on < CASE
@@ -65,55 +76,24 @@ _IS_FROM_EARLIER_RECORD: Final = """EXISTS (SELECT FROM outbound.accounts a
         WHEN a.own_person IS NOT NULL THEN COALESCE(NULLIF(a.own_person->>'projected_hire_date', ''), '9999') END)"""
 """SQL condition: it predates one of a person's several records, so ESR had it before, or it is judged on the other."""
 
-_IS_SUPERSEDED_IN_ESR: Final = """(EXISTS (SELECT FROM outbound.mirrors m
-    WHERE (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id')
-        AND m.completed_on >= c.content->>'achieved_on' AND NOT m.ended
-) OR EXISTS (SELECT FROM outbound.completions n
-    WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id) AND n.state = 'confirmed' AND NOT n.withdrawn
-        AND n.code <> 'B209' AND n.content->>'competence_id' = c.content->>'competence_id'
-        AND n.content->>'achieved_on' >= c.content->>'achieved_on'))"""
-"""SQL condition: ESR has shown or confirmed the same or newer training than the completion ``c``."""
+_WRITTEN_ON: Final = select_last_item("date(i.written_at AT TIME ZONE 'Europe/London')")
 
-_ESR_RECORDS: Final = """SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (c.vpd, c.person_id)
-    AND d.content->>'competence_name' = c.content->>'competence_name' AND d.ended IN ('', 'superseded')"""
-
-_HAS_NEWER_FROM_ESR: Final = f"""EXISTS ({_ESR_RECORDS}
-    AND d.content->>'achieved_on' > c.content->>'achieved_on' AND d.content->>'achieved_on' <= :today)"""
-
-_IS_OUTRANKED: Final = f"""(code = 'B209' AND EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' > :today)
-    AND NOT EXISTS ({_ESR_RECORDS} AND d.content->>'achieved_on' BETWEEN c.content->>'achieved_on' AND :today))"""
-"""SQL condition: the only newer record for which ESR declined the completion ``c`` is dated in the future."""
-
-_WAS_REJECTED: Final = """CASE WHEN state IN ('written', 'sent') THEN (
-    SELECT (i.state = 'rejected' AND i.code <> 'B213' OR i.code = 'B209')
-        AND i.content->>'achieved_on' = c.content->>'achieved_on'
-    FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
-    ORDER BY i.file_number DESC, i.position DESC OFFSET 1 LIMIT 1) END IS TRUE"""
-"""B213 only says that a correction found nothing to replace. B209 declined it for a record that has since gone."""
-
-_COMPLETIONS: Final = f"""
-SELECT * FROM (
-    SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
-        waits_for, {HAS_TASKS} AS is_on_worklist, {_IS_OUTRANKED} AS is_outranked,
-        {COMPLETION_CASES} AS is_case, {_WAS_REJECTED} AS was_rejected,
-        {_IS_CONFIRMED} AND NOT {_IS_OUTRANKED} OR {_IS_SUPERSEDED_IN_ESR} OR {_HAS_NEWER_FROM_ESR}
-            OR (state = 'rejected' AND {IS_ON_ANOTHER_RECORD}) AS is_in_esr,
-        CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
-            FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
-    FROM outbound.completions c WHERE vpd = :vpd AND {_IS_MEANT_FOR_ESR} AND content->>'certification' IS NOT NULL
-        AND (NOT {_IS_CONFIRMED} OR content->>'achieved_on' > :too_old OR {_IS_OUTRANKED}) OFFSET 0
-) progress WHERE CASE WHEN is_in_esr THEN achieved_on > :too_old ELSE NOT {_IS_FROM_EARLIER_RECORD} END
-ORDER BY achieved_on, state, code"""
-
-_KEPT_BACK: Final = f"""
-SELECT person_id, certification, achieved_on AS day, rule FROM (
-    SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, CASE
-        WHEN code = 'O106' THEN '{FateRule.NEWER}' WHEN code = 'O111' THEN '{FateRule.KEPT_BACK}'
-        WHEN {_IS_MEANT_FOR_ESR} THEN '{FateRule.OTHER_RECORD}' ELSE '{FateRule.DECLINED}' END AS rule
+_PROGRESS: Final = f"""
+WITH located AS MATERIALIZED (
+    SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, code, barred,
+        {COMPLETION_STATE} AS state, {WAS_REJECTED} AS was_rejected,
+        CASE WHEN {_HAS_ARRIVED} OR c.barred THEN false ELSE {ESR_HAS_TRAINING} END AS is_shown,
+        CASE WHEN c.state = 'written' THEN {_WRITTEN_ON} END AS written_on
     FROM outbound.completions c WHERE vpd = :vpd AND NOT withdrawn AND content->>'certification' IS NOT NULL
-        AND (NOT {_IS_CONFIRMED} OR barred) AND NOT (code = 'O106' AND {_IS_SUPERSEDED_IN_ESR})
-) progress WHERE rule <> '{FateRule.OTHER_RECORD}' OR {_IS_FROM_EARLIER_RECORD}"""
-"""The completions that ESR lacks, and that ``_COMPLETIONS`` leaves out."""
+        AND (NOT ({_HAS_ARRIVED}) OR content->>'achieved_on' > :too_old)
+), progress AS (
+    SELECT *, is_shown OR state IN ('{CompletionState.CONFIRMED}', '{CompletionState.HELD_BY_ESR}') AS is_in_esr
+    FROM located
+)
+SELECT *, achieved_on AS day, CASE WHEN is_in_esr AND code NOT IN ('O101', 'O111') THEN NULL
+    ELSE COALESCE({_KEEPS_BACK}, CASE WHEN {_IS_FROM_EARLIER_RECORD} THEN '{FateRule.OTHER_RECORD}' END) END AS rule
+FROM progress WHERE NOT is_in_esr OR achieved_on > :too_old AND code <> 'O106'"""
+"""The completions that ESR lacks or has lately received. One with a ``rule`` is kept back."""
 
 _REPAIRED: Final = """
 SELECT person_id, code, COALESCE(change->>'reference', '') AS reference FROM outbound.differences
@@ -121,6 +101,7 @@ WHERE vpd = :vpd AND state IN ('queued', 'repaired')
     AND run = (SELECT max(number) FROM outbound.reconciliations WHERE vpd = :vpd AND NOT is_dry_run)"""
 
 _BEGIN: Final = text(f"""
+WITH completions AS MATERIALIZED ({_PROGRESS})
 INSERT INTO outbound.outcome_checks (vpd, begun_on) VALUES (:vpd, :day)
 ON CONFLICT (vpd) DO UPDATE SET begun_on = :day, has_news = false
 RETURNING CAST(json_build_object(
@@ -128,27 +109,27 @@ RETURNING CAST(json_build_object(
     'has_questions', EXISTS (SELECT FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'),
     'assigned_on', date(assigned_at AT TIME ZONE 'Europe/London'),
     'misses', ARRAY(SELECT to_json(m) FROM outbound.outcome_misses m WHERE m.vpd = :vpd),
-    'completions', ARRAY(SELECT to_json(c) FROM ({_COMPLETIONS}) c),
+    'completions', ARRAY(SELECT to_json(c) FROM completions c WHERE rule IS NULL ORDER BY achieved_on, state, code),
     'repairs', ARRAY(SELECT to_json(r) FROM ({_REPAIRED}) r),
-    'kept_back', ARRAY(SELECT to_json(k) FROM ({_KEPT_BACK}) k),
+    'kept_back', ARRAY(SELECT to_json(c) FROM completions c WHERE rule IS NOT NULL),
     'for_esr', ARRAY(SELECT DISTINCT COALESCE(content->>'certification', '') FROM outbound.completions WHERE vpd = :vpd)
 ) AS text)
 """)
 
 _OF_PERSON: Final = "(vpd, person_id) = (a.vpd, a.person_id)"
-_CERTIFICATIONS: Final = f"SELECT COALESCE(content->>'certification', '') FROM outbound.deliveries WHERE {_OF_PERSON}"
 
 _OBSTACLES: Final = text(f"""
 WITH held AS (
-    SELECT person_id, array_agg(DISTINCT kind) AS kinds FROM outbound.held_changes
-    WHERE vpd = :vpd AND state IN ('held', 'rejected') GROUP BY person_id
+    SELECT person_id, jsonb_object_agg(kind, state ORDER BY state DESC) AS kinds FROM outbound.held_changes
+    WHERE vpd = :vpd AND state IN ('held', 'rejected') AND person_id = ANY(CAST(:people AS text[])) GROUP BY person_id
 )
-SELECT a.person_id, a.dirty OR a.kept_open_since IS NOT NULL AS is_pending, a.refused,
+SELECT a.person_id, a.dirty OR a.kept_open_since IS NOT NULL AS is_pending, a.refused, a.warnings,
     a.jobs_refused <> '' AS has_refused_job, COALESCE(held.kinds, '{{}}') AS holds,
     EXISTS (SELECT FROM outbound.matches WHERE {_OF_PERSON} AND {IS_QUESTION} OFFSET 0) AS has_question,
     ({CANNOT_SIGN_IN} AND NOT {HAS_WAY_IN}) IS TRUE AS awaits_address,
-    ARRAY({_CERTIFICATIONS} AND {REFUSED_LEARNING}) AS refused_training,
-    ARRAY({_CERTIFICATIONS} AND state = 'wanted') AS pending_training,
+    COALESCE((SELECT jsonb_object_agg(
+            COALESCE(content->>'certification', ''), {COPY_STATE} ORDER BY content->>'achieved_on')
+        FROM outbound.deliveries d WHERE {_OF_PERSON} AND state IN ('wanted', 'refused')), '{{}}') AS unwritten,
     COALESCE((SELECT jsonb_object_agg(
             CASE change->>'kind' WHEN 'certification' THEN change->>'reference' ELSE change->>'kind' END, state)
         FROM outbound.differences WHERE {_OF_PERSON} AND state IN ('held', 'conflict', 'returned', 'refused')

@@ -1,11 +1,13 @@
 """Counts what a reconciliation cannot see: it compares the LMS only with what was written to it."""
 
+from datetime import date
 from typing import Final, NamedTuple
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.schema import COMPLETION_CASES, HAS_TASKS, IS_QUESTION
+from services.outbound.store.schema import HAS_TASKS, IS_QUESTION
+from services.outbound.store.states import IS_CASE
 
 
 class Backlog(NamedTuple):
@@ -15,9 +17,9 @@ class Backlog(NamedTuple):
     unconfirmed: int
 
 
-async def count_backlog(connection: AsyncConnection, vpd: str) -> Backlog:
+async def count_backlog(connection: AsyncConnection, vpd: str, today: date) -> Backlog:
     """Count the changes that have not reached the LMS or ESR."""
-    return Backlog(*(await connection.execute(_BACKLOG, {"vpd": vpd})).one())
+    return Backlog(*(await connection.execute(_BACKLOG, {"vpd": vpd, "day": today})).one())
 
 
 # The training of a leaver or of a merged record stays wanted, and is not meant to be written.
@@ -31,6 +33,6 @@ SELECT (SELECT count(*) FROM outbound.accounts a WHERE a.vpd = :vpd AND (a.dirty
         AND a.person->>'state' IN ('employee', 'non_staff') AND COALESCE(a.person->>'same_as', '') = '')
     + count(*) FILTER (WHERE is_stopped),
     count(*) FILTER (WHERE NOT is_stopped AND state IN ('waiting', 'written', 'sent'))
-FROM (SELECT state, ({COMPLETION_CASES} OR {HAS_TASKS} OR state = 'overdue' OR waits_for = 'approval') AS is_stopped
-    FROM outbound.completions WHERE vpd = :vpd) completions
+FROM (SELECT state, ({IS_CASE} OR {HAS_TASKS} OR state = 'overdue' OR waits_for = 'approval') AS is_stopped
+    FROM outbound.completions c WHERE vpd = :vpd) completions
 """)

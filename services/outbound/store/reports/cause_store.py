@@ -6,12 +6,12 @@ from services.outbound.model.drift import DifferenceCode
 from services.outbound.store.conditions import (
     HAS_WAY_IN,
     IS_FOR_DELETED,
-    IS_FOR_WORKLIST,
 )
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
 from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES
 from services.outbound.store.reports.report_store import REFUSED_LINKS
-from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, IS_QUESTION, REFUSED_LEARNING
+from services.outbound.store.schema import CANNOT_SIGN_IN, IS_QUESTION, REFUSED_LEARNING
+from services.outbound.store.states import IS_CASE
 from shared.codes import AccountCode
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
@@ -106,7 +106,8 @@ WHERE vpd = :vpd AND {REFUSED_LEARNING} AND NOT {IS_FOR_DELETED} GROUP BY code, 
 
 _COMPLETION_ITEMS: Final = select_items(
     subject="COALESCE(NULLIF(content->>'certification', ''), content->>'competence_name')",
-    detail=_DATES,
+    detail=f"""concat_ws(', ', {_DATES}, 'reference ' || sent.reference,
+        CASE WHEN state = 'unsendable' THEN 'invalid in the column ' || NULLIF(fault_column, '') END)""",
     page="'completions/references/' || sent.reference",
 )
 
@@ -119,7 +120,7 @@ SELECT {ALL_PEOPLE}, {_COMPLETION_ITEMS}, code, CASE WHEN code LIKE 'F%' OR code
 FROM outbound.completions c LEFT JOIN LATERAL (SELECT i.reference FROM outbound.items i
     WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
     ORDER BY i.file_number DESC, i.position DESC LIMIT 1) sent ON true
-WHERE vpd = :vpd AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST} GROUP BY code, subject""",
+WHERE vpd = :vpd AND {IS_CASE} GROUP BY code, subject""",
     _explain_completion,
 )
 """A rejection is caused by the file, the competence or the person."""

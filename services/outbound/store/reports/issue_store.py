@@ -9,9 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.store.conditions import (
     HAS_WAY_IN,
     IS_FOR_DELETED,
-    IS_FOR_WORKLIST,
     IS_UNDECIDED,
-    REJECTED_FOR_LEAVERS,
 )
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES
@@ -19,13 +17,13 @@ from services.outbound.store.reports.entry_store import COUNT_QUERY
 from services.outbound.store.reports.report_store import MAX_COUNTED, REFUSED_LINKS
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
-    COMPLETION_CASES,
     HAS_TASKS,
     IS_QUESTION,
     OPEN_RUN,
     REFUSED_LEARNING,
     WITHDRAWAL_HELD,
 )
+from services.outbound.store.states import IS_CASE, REJECTED_FOR_LEAVERS
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
@@ -76,7 +74,7 @@ UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.r
 
 COMPLETIONS: Final = f"""
 SELECT c.vpd, c.code, count(*) AS number
-FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES} AND NOT {IS_FOR_WORKLIST}
+FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {IS_CASE}
 GROUP BY c.vpd, c.code
 """
 

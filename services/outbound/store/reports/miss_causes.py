@@ -17,14 +17,6 @@ from shared.contracts.attention.tasks import TaskCause
 _WEEK: Final = timedelta(days=7)
 _RECENT: Final = timedelta(days=30)
 
-_ADVICE: Final = {
-    MissReason.NOTHING_ASSIGNED: "Check their job in the LMS, and that an audience or cohort covers it.",
-    MissReason.SUSPENDED: "Reactivate the account in the LMS, or set this aside if it was suspended on purpose.",
-    MissReason.CANNOT_SIGN_IN: "In the LMS, give the account an address of their own, a login method and a password.",
-    MissReason.NOT_CARRIED_OVER: "ESR has not shown the pass. Record it in the new course by hand, with its own date.",
-    MissReason.STILL_OPEN: "Suspend the account in the LMS, or have the leaving date corrected in ESR.",
-}
-
 _BY_DETAIL: Final[dict[str, dict[str, str]]] = {
     MissDetail.NOT_HIRED: {
         "owner": Owner.HR,
@@ -88,7 +80,7 @@ def _describe(row: Row[*tuple[Any, ...]], today: date) -> TaskCause:
         subject=f"{row.person_id} {reason}",
         person_ids=[row.person_id],
         meaning="the bridge knows of no cause",
-        advice=_ADVICE.get(reason, ""),
+        advice=reason.advice,
         consequence=phrase + subject,
         explained_by=row.cause,
     )

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from datetime import date
 from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import IS_TRAINING_HELD, IS_UNDECIDED, build_stage_condition
+from services.outbound.store.conditions import IS_TRAINING_HELD, IS_UNDECIDED
 from services.outbound.store.schema import (
     HAS_TASKS,
     IS_QUESTION,
@@ -20,7 +19,6 @@ from shared.platform.erasure.findings import Findings
 
 if TYPE_CHECKING:  # a quiet night does not load this contract
     from shared.contracts.base import PersonLabel
-    from shared.contracts.reporting.starters import AccountStatus
     from shared.platform.subject_access import DataSubject
 
 
@@ -40,14 +38,6 @@ async def count_account_warnings(connection: AsyncConnection, vpd: str) -> dict[
 async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
     """Count the ``matches`` and ``suspensions`` awaiting an operator's decision."""
     return dict((await connection.execute(_DECISIONS, {"vpd": vpd})).mappings().one())
-
-
-async def load_starter_statuses(
-    connection: AsyncConnection, vpd: str, first: date, last: date
-) -> dict[str, AccountStatus]:
-    """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
-    params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
-    return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}
 
 
 async def load_staff_labels(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, Json]:
@@ -126,23 +116,6 @@ SELECT (SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION}
 """)
 
 # `same_as` without an operator's decision in `own_person` is a likely duplicate, which gets no account yet.
-_STATUSES: Final = text("""
-WITH starters AS MATERIALIZED (
-    SELECT person_id, person->>'same_as' AS same_as FROM outbound.accounts
-    WHERE vpd = :vpd AND (person->>'state' = 'applicant' OR person->>'hire_date' BETWEEN :first AND :last)
-)
-SELECT person_id, CASE
-    WHEN holder <> '' AND split_part(holder, '-', 1) <> vpd THEN 'other_trust'
-    WHEN NOT CAST(seen->>'suspended' AS boolean) THEN 'ready'
-    WHEN refused <> '' THEN 'refused'
-    WHEN matched = 'asked' OR seen IS NULL AND own_person IS NOT NULL
-        AND COALESCE(person->>'same_as', '') <> COALESCE(own_person->>'same_as', '') THEN 'needs_decision'
-    WHEN seen IS NOT NULL AND NOT dirty THEN 'suspended'
-    ELSE 'waiting' END AS status
-FROM outbound.accounts
-WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM starters UNION SELECT same_as FROM starters))
-""")
-
 
 OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 
@@ -216,11 +189,3 @@ WAITING_ACCOUNTS: Final = text(
     f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
     "ORDER BY person_id LIMIT :limit"
 )
-
-LEARNER_ACCOUNTS: Final = text(f"""
-SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnings, a.holder,
-    COALESCE(a.person->>'same_as', '') AS same_as, COALESCE(a.own_person, a.person)->>'same_as' AS own_same_as,
-    {build_stage_condition("accounts", "a")} AS accounts, {build_stage_condition("training", "a")} AS training,
-    {build_stage_condition("completions", "a")} AS completions
-FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id
-""")

@@ -8,16 +8,19 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store import copy_status_store, decision_store
 from services.outbound.store.decision_store import AuditedDecision
-from services.outbound.store.schema import COMPLETION_CASES
+from services.outbound.store.states import COMPLETION_STATE, is_among, select_last_item
 from shared.common.json_types import Json
-from shared.contracts.choices import MAX_ROWS
-from shared.contracts.completions.confirmation_codes.descriptions import describe_code
-from shared.contracts.completions.outbound import CompletionCase, CompletionDecision, CompletionResult
+from shared.contracts.attention.states import RESENDABLE_STATES
+from shared.contracts.completions.outbound import CompletionDecision, CompletionResult
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 
 CompletionVerdict = Literal["withdraw", "restore", "settle", "reopen"]
 """Withdraw a completion from ESR or restore it; abandon its case (``settle``) or reopen it."""
+
+_NOTHING_TO_RESEND: Final = (
+    "there is nothing to resend. ESR has it, it has been abandoned or withdrawn, or no sent completions match"
+)
 
 
 class CompletionCommands:
@@ -39,7 +42,7 @@ class CompletionCommands:
     async def resend(
         self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = ""
     ) -> CompletionResult:
-        """Resend the completions with a reference, in a file or refused with a code, unless ESR loaded them.
+        """Resend the completions with a reference, in a file or refused with a code, unless they need no resend.
 
         Only a completion's newest item is considered. Raises DecisionError if there is nothing to resend, or unless
         exactly one selector is given.
@@ -49,11 +52,11 @@ class CompletionCommands:
             raise DecisionError("specify exactly one of reference, file or code")
         (kind, subject), *_ = selectors.items()
         async with self._work.unit() as uow:
-            params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
+            params = {"vpd": vpd, "reference": reference, "file": file, "code": code, "day": self._work.clock.today()}
             person_ids = (await uow.connection.scalars(_RESEND, params)).all()
             count = len(person_ids)
             if not count:
-                raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
+                raise DecisionError(_NOTHING_TO_RESEND)
             await self._audit(
                 uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count}, person_ids
             )
@@ -109,27 +112,17 @@ class CompletionCommands:
         await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
 
 
-async def list_open_cases(
-    connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = MAX_ROWS
-) -> list[CompletionCase]:
-    """Return the completions that need attention, ordered by person and key, after the one given."""
-    params = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, MAX_ROWS)}
-    cases = (await connection.execute(_OPEN_CASES, params)).mappings()
-    described = ((case, describe_code(case["code"])) for case in cases)
-    return [CompletionCase(**case, meaning=code["meaning"], advice=code["advice"]) for case, code in described]
-
-
-_RESEND: Final = text("""
-UPDATE outbound.completions c SET asked = true, given_up = NULL, look_on = '0001-01-01'
+_RESEND: Final = text(f"""
+UPDATE outbound.completions c SET asked = true, look_on = '0001-01-01'
 FROM (SELECT DISTINCT vpd, person_id, key FROM outbound.items WHERE vpd = :vpd
     AND (reference = :reference OR sent_file = :file OR (:code <> '' AND state = 'rejected' AND code = :code))) chosen,
-    LATERAL (SELECT i.reference, i.sent_file, i.state, i.code FROM outbound.items i
+    LATERAL (SELECT i.reference, i.sent_file, i.state AS item_state, i.code AS item_code FROM outbound.items i
         WHERE (i.vpd, i.person_id, i.key) = (chosen.vpd, chosen.person_id, chosen.key)
         ORDER BY i.file_number DESC, i.position DESC LIMIT 1) newest
 WHERE (c.vpd, c.person_id, c.key) = (chosen.vpd, chosen.person_id, chosen.key)
-    AND newest.state IN ('sent', 'rejected')
+    AND newest.item_state IN ('sent', 'rejected') AND {is_among(COMPLETION_STATE, RESENDABLE_STATES)}
     AND (newest.reference = :reference OR newest.sent_file = :file
-        OR (:code <> '' AND newest.state = 'rejected' AND newest.code = :code))
+        OR (:code <> '' AND newest.item_state = 'rejected' AND newest.item_code = :code))
 RETURNING c.person_id
 """)
 
@@ -152,10 +145,9 @@ UPDATE outbound.completions SET given_up = revision, state = 'settled', code = '
 WHERE (vpd, person_id, key) = (:vpd, :person_id, :key)
     AND state NOT IN ('confirmed', 'withdrawn', 'held_by_esr', 'written', 'settled') RETURNING state
 """),
-    "reopen": text("""
-UPDATE outbound.completions c SET given_up = NULL, code = '', look_on = '0001-01-01',
-    state = COALESCE((SELECT i.state FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) =
-        (c.vpd, c.person_id, c.key) ORDER BY i.file_number DESC, i.position DESC LIMIT 1), 'waiting')
+    "reopen": text(f"""
+UPDATE outbound.completions c SET given_up = NULL, look_on = '0001-01-01',
+    state = COALESCE({select_last_item("i.state")}, 'waiting'), code = COALESCE({select_last_item("i.code")}, '')
 WHERE (c.vpd, c.person_id, c.key) = (:vpd, :person_id, :key) AND c.given_up IS NOT NULL RETURNING c.state
 """),
 }
@@ -166,13 +158,3 @@ _NOT_APPLICABLE_MESSAGES: Final[dict[CompletionVerdict, str]] = {
     "settle": "the completion was not found, or has nothing left to abandon",
     "reopen": "no matching completion has been abandoned by an operator",
 }
-
-_OPEN_CASES: Final = text(f"""
-SELECT c.person_id, c.key, c.state, c.code, i.reference, i.change, i.sent_file, i.position,
-    CASE WHEN c.state = 'unsendable' THEN c.fault_column ELSE '' END AS "column"
-FROM outbound.completions c LEFT JOIN LATERAL (SELECT n.reference, n.change, n.sent_file, n.position
-    FROM outbound.items n WHERE (n.vpd, n.person_id, n.key) = (c.vpd, c.person_id, c.key)
-    ORDER BY n.file_number DESC, n.position DESC LIMIT 1) i ON true
-WHERE c.vpd = :vpd AND {COMPLETION_CASES} AND (c.person_id, c.key) > (:person_id, :key)
-ORDER BY c.person_id, c.key LIMIT :limit
-""")

@@ -25,43 +25,25 @@ from services.outbound.model.completions import (
 from services.outbound.model.esr_holdings import Amendments, SentCompletion
 from services.outbound.model.esr_records import CompletionContent, ItemContext, parse_content
 from services.outbound.model.esr_state import CompletionItem
-from services.outbound.store.conditions import build_stage_condition
+from services.outbound.store.conditions import build_stage_condition, build_version_condition
 from services.outbound.store.schema import COMPLETIONS, HAS_TASKS
 from services.outbound.store.to_esr import esr_record_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_json
 from shared.events import LmsCompletion, Person
-from shared.formats.cstf import PREFIX as CSTF_PREFIX
 
 WITHHELD_CODE: Final = "O106"
-
-_VERSION_MARKS: Final = r"\s*\([^)]*\)| - \d+ (year|month|week|day)s?| - level 1(?= - |\||$)|nhs |\|$"
-"""The parts of a national name, in lower case, that ``CoreSkill.kind`` ignores."""
-
-
-def _build_version_condition(other: str) -> str:
-    """Return SQL: row ``other`` has a version of the CSTF competence of completion ``c``.
-
-    The subjects' first letters are compared first, which spares most pairs the regular expression.
-    """
-    own_name = "c.content->>'competence_name'"
-    other_name = f"{other}.content->>'competence_name'"
-    return f"""(starts_with({own_name}, '{CSTF_PREFIX}')
-        AND left(replace({own_name}, 'NHS ', ''), 13) = left(replace({other_name}, 'NHS ', ''), 13)
-        AND regexp_replace(lower({own_name}), '{_VERSION_MARKS}', '', 'g')
-            = regexp_replace(lower({other_name}), '{_VERSION_MARKS}', '', 'g'))"""
-
 
 IS_OUTDATED_HISTORY: Final = f"""(c.content->>'achieved_on' < :history_before AND (
     EXISTS (SELECT FROM outbound.completions n WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id)
         AND NOT (n.withdrawn OR n.barred) AND n.given_up IS DISTINCT FROM n.revision
         AND (n.code NOT IN ('O110', 'O111') OR n.content->>'achieved_on' = c.content->>'achieved_on')
-        AND (n.content->>'competence_id' = c.content->>'competence_id' OR {_build_version_condition("n")})
+        AND (n.content->>'competence_id' = c.content->>'competence_id' OR {build_version_condition("n")})
         AND n.content->>'achieved_on' <= :today
         AND (n.content->>'achieved_on', n.key) > (c.content->>'achieved_on', c.key) OFFSET 0)
     OR EXISTS (SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (c.vpd, c.person_id) AND d.ended = ''
-        AND (d.content->>'competence_name' = c.content->>'competence_name' OR {_build_version_condition("d")})
+        AND (d.content->>'competence_name' = c.content->>'competence_name' OR {build_version_condition("d")})
         AND d.content->>'achieved_on' > c.content->>'achieved_on' AND d.content->>'achieved_on' <= :today OFFSET 0)))"""
 """SQL condition: completion ``c`` is from before go-live, and the LMS or ESR has a newer one of its competence.
 

@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.completions import EsrTask
 from services.outbound.model.esr_records import parse_content
 from services.outbound.store import decision_store
-from services.outbound.store.conditions import REJECTED_FOR_LEAVERS
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import HAS_TASKS
+from services.outbound.store.states import REJECTED_FOR_LEAVERS
 from services.outbound.store.to_esr.completion_store import EMPLOYEE_NUMBER
 from shared.config import TrustConfig
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code

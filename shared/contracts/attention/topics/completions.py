@@ -8,9 +8,9 @@ COMPLETIONS: Final = Declaration(
     "completions",
     meaning="ESR has not accepted a completion or its withdrawal, and the bridge will not resend it unchanged",
     advice="Fix the problem shown by the error code. Then resend the completion or abandon it.",
-    page="completions/cases",
+    page="completions",
     section="sent",
-    command=NextCommand("completions cases"),
+    command=NextCommand("completions show", "--reference REFERENCE"),
     needs_decision=True,
     category=Category.TASK,
     owner=Owner.ESR,
@@ -22,7 +22,7 @@ COMPLETIONS: Final = Declaration(
     A completion will not reach ESR until something is corrected. The list gives advice for each case:
 
     ```sh
-    esrbridge completions cases TARGET
+    esrbridge tasks list TARGET --kind completions
     esrbridge completions resend TARGET --file NAME --why REASON
     ```
 

@@ -11,12 +11,12 @@ from shared.contracts.completions.confirmation_codes.remedies import Remedy, get
 from shared.esr.faults import FileCode, RecordCode
 
 NEXT_STEPS: Final[dict[Remedy, str]] = {
-    "person": "resent automatically, marked as a resend, when ESR sends an update for the person",
-    "content": "resent automatically when the completion or its mapping changes",
-    "day": "resent automatically on the date of the achievement",
-    "file": "sent in a new file when an operator requests it",
-    "settled": "nothing more will be sent",
-    "operator": "an operator needs to decide what to do",
+    "person": "It is resent automatically when ESR sends an update for the person.",
+    "content": "It is resent automatically when the completion or its mapping changes.",
+    "day": "It is resent automatically on the date of the achievement.",
+    "file": "It is sent again only when an operator asks.",
+    "settled": "Nothing more is sent.",
+    "operator": "An operator needs to decide what to do.",
 }
 """The bridge's next step after a rejection, by remedy."""
 

@@ -66,7 +66,7 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "confirmations/completions/unmatched": {"unmatched": [], "next": ""},
     "confirmations/completions/files": {"files": [], "next": ""},
     "confirmations/completions/ledger": {"completions": [], "next": ""},
-    "outbound/completion-cases": [],
+    "outbound/answers/stopped-completions": {},
     "outbound/completion-worklist": [],
     "competency/recalls": [],
     "outbound/decisions": [],

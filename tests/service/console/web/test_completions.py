@@ -12,7 +12,6 @@ from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.console.completions import (
     ANOMALY,
     ANSWER,
-    CASE,
     CMC,
     COMPLETIONS_PAGE,
     FILE,
@@ -25,8 +24,6 @@ from tests.support.console.completions import (
     REFERENCE,
     REFUSED,
     SENT_FILE,
-    UNSENT,
-    WAITING,
     get_page,
     use_real_services,
 )
@@ -64,10 +61,10 @@ async def test_each_day_shows_whether_sent_is_confirmed_refused_and_open_togethe
 
 async def test_issues_are_counted_and_an_unavailable_service_shows_unknown(site: ConsoleRig) -> None:
     body = await get_page(site, COMPLETIONS_PAGE)
-    for name, number in (("Rejected by ESR", "2"), ("Cases", "2"), ("Unmatched confirmations", "1")):
+    for name, number in (("Rejected by ESR", "2"), ("Invalid or unanswered", "3"), ("Unmatched confirmations", "1")):
         assert f">{number}</strong>" in text_around(body, f"{name}</a>")
-    site.responses["outbound/completion-cases"] = 503
-    assert "Unknown" in text_around(await get_page(site, COMPLETIONS_PAGE), "Cases</a>")
+    site.responses["outbound/answers/stopped-completions"] = 503
+    assert "Unknown" in text_around(await get_page(site, COMPLETIONS_PAGE), "Rejected by ESR</a>")
     site.responses["confirmations/completions/nights"] = 503
     assert "The confirmations service did not respond." in await get_page(site, COMPLETIONS_PAGE, 503)
 
@@ -77,33 +74,25 @@ async def test_changes_for_esr_that_wait_for_approval_need_attention(site):
         return text_around(await get_page(site, COMPLETIONS_PAGE), 'guards">On hold</a>').partition("</dd>")[0]
 
     assert ">None<" in await read_row()
-    site.responses["outbound/approvals"] = {
-        "holds": [
-            {"kind": "esr-completions", "count": 40, "rejected": 10},
-            {"kind": "esr-withdrawals", "count": 4, "rejected": 0},
-            {"kind": "lms-completions", "count": 100, "rejected": 0},
-        ]
-    }
+    stopped = {"states": {"held": 30, "declined": 10, "withdrawal_held": 4}}
+    site.responses["outbound/answers/stopped-completions"] = stopped
     assert ">34<" in await read_row()
-    site.responses["outbound/approvals"] = 503
-    assert ">Unknown<" in await read_row()
 
 
 async def test_pages_have_an_empty_state(site: ConsoleRig) -> None:
     site.responses |= {
         "confirmations/completions": [], "confirmations/completions/nights": [],
         "confirmations/completions/refused": [], "confirmations/completions/files": {"files": [], "next": ""},
-        "confirmations/completions/unmatched": {"unmatched": [], "next": ""}, "outbound/completion-cases": [],
+        "confirmations/completions/unmatched": {"unmatched": [], "next": ""},
     }  # fmt: skip
     assert "No completions were sent." in await get_page(site, COMPLETIONS_PAGE)
     empty_messages = {
         "items": "No records found.",
         "refused": "ESR has not rejected any completions.",
         "unmatched": "There are no unmatched confirmations.",
-        "cases": "There are no cases.",
         "files": "No completion files have been sent.",
     }
-    for page in ("items", "refused", "unmatched", "cases", "files"):
+    for page in ("items", "refused", "unmatched", "files"):
         assert empty_messages[page] in await get_page(site, f"{COMPLETIONS_PAGE}/{page}")
     assert "No completion file with this name" in await get_page(site, f"{COMPLETIONS_PAGE}/files/none.DAT", 404)
 
@@ -121,13 +110,13 @@ async def test_completion_history_is_shown_in_order(site: ConsoleRig) -> None:
          "details": {}},
     ]  # fmt: skip
     body = await get_page(site, HISTORY_PAGE)
-    steps = ("completions-1.csv", "Withheld. <strong>O101:", "Sent 3 March 2026, 6:00pm as new",
+    steps = ("completions-1.csv", "Withheld, because the person is not", "Sent 3 March 2026, 6:00pm as new",
              "ESR reported fail, B201", "Warning: <strong>C104:", "shows a difference: missing",
              "sam: resend. lost")  # fmt: skip
     positions = [body.index(step) for step in steps]
     assert positions == sorted(positions)
     assert "1 March 2026" in body
-    assert "Next step: resent in the next file" in body
+    assert "Next step: Ask HR." in body
     assert '<a href="/trusts/991/people/' in body
     site.responses["confirmations/completions/ledger"] = {"completions": [], "next": ""}
     assert "Nothing has been sent with this reference." in await get_page(
@@ -148,17 +137,10 @@ async def test_completion_history_is_shown_in_order(site: ConsoleRig) -> None:
 async def test_every_code_is_shown_with_its_meaning_and_advice(
     site: ConsoleRig, code: str, meaning: str, advice: str
 ) -> None:
-    now = HISTORY["now"] | {"code": code}
     answered = SENT_FILE | {"answers": [SENT_FILE["answers"][0] | {"code": code}]}
     pages: tuple[tuple[str, str, Any], ...] = (
-        ("/items", "confirmations/completions", [ITEM | {"code": code}]),
         (f"/items?state=rejected&code={code}", "confirmations/completions", []),
-        ("/cases", "outbound/completion-cases", [CASE | {"code": code}]),
         (f"/files/{FILE}", "confirmations/completions/files", {"files": [answered], "next": ""}),
-        (f"/references/{REFERENCE}", "confirmations/completions/ledger",
-         {"completions": [HISTORY | {"now": now, "withheld": None}], "next": ""}),
-        (f"/references/{REFERENCE}", "confirmations/completions/ledger",
-         {"completions": [WAITING | {"withheld": {"code": code}}], "next": ""}),
     )  # fmt: skip
     for path, service, stubbed in pages:
         site.responses |= LEDGER | {service: stubbed}
@@ -197,24 +179,9 @@ async def test_overdue_items_use_the_overdue_filter(site: ConsoleRig) -> None:
     assert REFERENCE not in await get_page(site, f"{COMPLETIONS_PAGE}/items?state=open")
 
 
-async def test_unsendable_completion_names_its_column_on_both_pages(site: ConsoleRig) -> None:
-    site.responses["outbound/completion-cases"] = [UNSENT | {"code": "R106", "column": "last_name"}]
-    withheld = WAITING | {"withheld": {"code": "R106"}}
-    site.responses[f"confirmations/completions/ledger?person_id={PERSON}"] = {"completions": [withheld], "next": ""}
-    for body in (
-        await get_page(site, f"{COMPLETIONS_PAGE}/cases"),
-        (await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff="20001234")).text,
-    ):
-        assert ("<code>last_name</code>" in body, "Correct the value in the LMS" in body) == (True, True)
-        assert "replay" not in body
-
-
-async def test_unsent_case_links_to_the_person_instead_of_a_history(site: ConsoleRig) -> None:
-    site.responses["outbound/completion-cases"] = [UNSENT] * 51
-    body = await get_page(site, f"{COMPLETIONS_PAGE}/cases")
-    assert (body.count('name="staff"'), f"/references/{REFERENCE}" in body) == (50, False)
-    more = await site.form(f"{COMPLETIONS_PAGE}/cases", f"{COMPLETIONS_PAGE}/cases", person_id=PERSON, key="lms-18")
-    assert (more.status_code, PERSON in str(more.url)) == (200, False)
+async def test_completion_on_hold_links_to_its_hold(site: ConsoleRig) -> None:
+    body = await get_page(site, f"{COMPLETIONS_PAGE}/people/20001234")
+    assert 'href="/trusts/991/guards/holds/esr-completions"' in text_around(body, "Sending it to ESR is on hold.")
 
 
 # --- actions ---
@@ -298,19 +265,12 @@ async def test_a_file_is_written_now_or_for_a_day_that_missed_it(site: ConsoleRi
     assert "There was nothing to send, so no file was created." in await get_page(site, nothing.headers["location"])
 
 
-async def test_offered_decisions_depend_on_status_and_earlier_decisions(site: ConsoleRig) -> None:
+async def test_offered_decisions_are_those_of_the_status(site: ConsoleRig) -> None:
     def offered(body: str) -> list[str]:
         return [part.partition('"')[0] for part in body.split('type="radio" value="')[1:]]
 
     assert offered(await get_page(site, HISTORY_PAGE)) == ["resend", "withdraw", "settle"]
-    decision_entry = {"subject": REFERENCE, "who": "sam", "why": "w", "at": "2026-03-04T07:00:00+00:00", "details": {}}
-    site.responses["outbound/decisions"] = [
-        decision_entry | {"decision": "withdraw"},
-        decision_entry | {"decision": "settle"},
-    ]
-    assert offered(await get_page(site, HISTORY_PAGE)) == ["resend", "restore", "reopen"]
-    site.responses["outbound/decisions"] = []
-    confirmed = HISTORY | {"now": {"state": "confirmed", "code": "", "next": "nothing"}}
+    confirmed = HISTORY | {"now": {"verdict": "yes", "state": "confirmed", "actions": ["withdraw"]}}
     site.responses["confirmations/completions/ledger"] = {"completions": [confirmed], "next": ""}
     assert offered(await get_page(site, HISTORY_PAGE)) == ["withdraw"]
     site.responses["outbound/decisions"] = 503
@@ -326,7 +286,7 @@ async def test_offered_decisions_depend_on_status_and_earlier_decisions(site: Co
 async def test_pages_work_against_the_real_services(serve: Serve, site: ConsoleRig) -> None:
     async with serve("confirmations") as confirmations, serve("outbound") as outbound, serve("people") as people:
         use_real_services(site, confirmations=confirmations.relayed, outbound=outbound.relayed, people=people.relayed)
-        for page in ("", "/items", "/items?state=overdue", "/refused", "/unmatched", "/cases", "/files"):
+        for page in ("", "/items", "/items?state=overdue", "/refused", "/unmatched", "/files"):
             await get_page(site, f"{COMPLETIONS_PAGE}{page}")
         for page in (f"/files/{FILE}", f"/references/{REFERENCE}", "/items?after=x", "/files?after=x"):
             await get_page(site, f"{COMPLETIONS_PAGE}{page}", 404)

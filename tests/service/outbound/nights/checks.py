@@ -2,8 +2,13 @@
 
 from datetime import timedelta
 
+import pytest
+
+from shared.contracts.completions import confirmations
 from shared.contracts.completions import outbound as completions
 from shared.contracts.lms import reconciliation
+from shared.network.service_client import RefusedError
+from tests.service.outbound.nights.agreement import check_agreement
 from tests.service.outbound.nights.screens import list_held_topics
 from tests.service.outbound.nights.world import OWN, Topic, to_id
 
@@ -44,6 +49,19 @@ class NightChecks:
                     assert not counted[training], f"training counts although it is held or rejected: {topic}"
                     written = {fact.topic for fact in self._oracle.facts.keys() - before.keys()}
                     assert Topic(person, training) not in written, f"held or rejected training was written: {topic}"
+
+    def check_agreement(self, holds):
+        """Then abandon what ESR has rejected, which every surface must show and no resend may undo, and reopen it."""
+        call, people = self._services.call, self._esr.people.keys() - self._oracle.once_merged
+        check_agreement(call, self._oracle.facts, people, holds)
+        for case in self._console.list_refused_with_file()[:1]:
+            call(completions.DECIDE_COMPLETION, decision="settle", reference=case.reference)
+            with pytest.raises(RefusedError, match="nothing to resend"):
+                call(completions.DECIDE_COMPLETION, decision="resend", reference=case.reference)
+            (abandoned,) = call(confirmations.GET_LEDGER, reference=case.reference).completions
+            assert abandoned.now.text == "It was abandoned by a.nother."
+            check_agreement(call, self._oracle.facts, people, holds)
+            call(completions.DECIDE_COMPLETION, decision="reopen", reference=case.reference)
 
     def check_nothing_was_skipped(self):
         self._lms.writes.clear()

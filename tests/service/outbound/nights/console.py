@@ -5,7 +5,6 @@ from collections import Counter, defaultdict
 from shared.common.person_numbers import refer_to
 from shared.contracts.administration.common import LIST_ISSUES
 from shared.contracts.completions import confirmations
-from shared.contracts.completions import outbound as completions
 from shared.contracts.lms import accounts, approvals, reconciliation
 from shared.contracts.reporting.training_record import GET_TRAINING_RECORD
 from tests.service.outbound.nights import world
@@ -59,7 +58,9 @@ class Console:
         return self._services.call(reconciliation.LIST_OVERWRITTEN, reveal=True)
 
     def list_refused_with_file(self):
-        return [case for case in self._services.call(completions.LIST_CASES) if case.code.startswith("F")]
+        completions = self._services.call(confirmations.GET_LEDGER).completions
+        refused = [item for item in completions if item.now.state == "rejected" and item.now.code.startswith("F")]
+        return [completion.items[-1].sent for completion in refused]
 
     def has_refused_repair(self):
         entries = self._services.call(reconciliation.LIST_DIFFERENCES, view="attention")

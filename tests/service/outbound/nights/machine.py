@@ -201,6 +201,7 @@ class Nights(EsrSteps, LmsSteps, ConsoleSteps):
         screens = self._console.read_screens(may_keep_copies=self.counts["lms-withdrawals: reject"] > 0)
         self.oracle.check_morning(before, screens)
         self._checks.check_what_counts(before, screens.holds, self.oracle.once_merged | self._unread_learners)
+        self._checks.check_agreement(screens.holds)
         self._checks.check_transport_recovers()
 
     def _run(self):

@@ -78,7 +78,7 @@ class Services:
         self._runner.run(self._bridge.recover())
 
     def call(self, operation, *path, **fields):
-        if operation.method != "GET":
+        if "who" in operation.fields:
             fields |= {"who": "a.nother", "why": "agreed"}
         return self._runner.run(self._client.call(operation.at(VPD, *path), **fields))
 

@@ -11,6 +11,8 @@ from sqlalchemy import text
 from sqlalchemy.engine import make_url
 
 from services.outbound.handlers import OutboundHandlers
+from services.outbound.rules.answers.training import answer_completion
+from services.outbound.store.outcomes.people import locate_completions
 from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events
@@ -171,6 +173,13 @@ class CompletionBench:
             "SELECT state, code FROM outbound.completions WHERE (person_id, key) = (:p, :k)", p=person_id, k=key
         )
         return rows[0]["state"], rows[0]["code"]
+
+    async def locate(self, key="k", person_id=FERN):
+        """Return the answer to where a completion is."""
+        today = self.clock.today()
+        async with self.work.reading() as connection:
+            located = await locate_completions(connection, self.trust, [person_id], today)
+        return next(answer_completion(completion, today) for completion in located if completion.key == key)
 
     async def query(self, query: str, **params: Any) -> Sequence[Mapping[str, Any]]:
         async with self.work.engine.connect() as connection:

@@ -186,7 +186,6 @@ async def test_api_rejects_impossible_decisions_and_invalid_requests(serve: Serv
         ):
             response = await running.relayed.post(f"{trust_url}/completion-decisions", json=who | invalid)
             assert (invalid, response.status_code) == (invalid, 422)
-        assert (await running.client.get(f"{trust_url}/completion-cases?limit=5")).json() == []
         early = await running.relayed.post(f"{trust_url}/completion-files", json=who | {"day": "2999-01-01"})
         assert early.status_code == 409
         late = await running.relayed.post(f"{trust_url}/completion-files", json=who | {"day": "2026-03-03"})
@@ -205,7 +204,6 @@ def test_cli_commands_work_on_a_folder(tmp_path: Path) -> None:
 
     why = ("--why", "checked")
     assert run("write", *why, "--day", "2026-03-03", "--now", "2026-03-04T09:00") == {"completions": 0}
-    assert run("cases") == []
     assert "cut-off" in run("write", *why, "--day", "2026-03-05", "--now", "2026-03-04T09:00", code=2)
     assert "the completion was not found" in run("withdraw", *why, "--reference", FIRST, code=2)
     assert "there is nothing to resend" in run("resend", *why, "--code", "B201", code=2)

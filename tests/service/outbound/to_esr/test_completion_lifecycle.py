@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from services.outbound.store.to_esr import case_store, worklist_store
+from services.outbound.store.to_esr import worklist_store
 from shared import events
 from shared.config import CompletionPolicy
 from shared.errors import DecisionError
@@ -184,9 +184,8 @@ async def test_overdue_completion_is_resent_twice_then_opens_a_case(bench: Compl
     assert await bench.run_night(9) == []
     assert await bench.status() == ("overdue", "O201")
     assert bench.lines() == [("NEW", "01"), ("RESEND", "01"), ("RESEND", "01")]
-    async with bench.work.engine.connect() as connection:
-        (case,) = await case_store.list_open_cases(connection, VPD)
-    assert (case.person_id, case.reference, case.code) == (FERN, "L999-0000000001", "O201")
+    case = await bench.locate()
+    assert (case.state, case.page, case.code) == ("unanswered", "completions/references/L999-0000000001", "O201")
 
 
 async def test_late_confirmation_resolves_an_overdue_completion(bench: CompletionBench) -> None:
@@ -308,8 +307,7 @@ async def test_unsendable_record_is_skipped_and_the_others_are_sent(bench: Compl
     state, code = await bench.status(person_id=ROWAN)
     assert (state, code[0]) == ("unsendable", "R")
     assert [one.code for one in bench.events_of(events.DeliveryFailed)] == [code]
-    async with bench.work.engine.connect() as connection:
-        assert [case.column for case in await case_store.list_open_cases(connection, VPD)] == ["last_name"]
+    assert "its column last_name" in (await bench.locate(person_id=ROWAN)).text
     await bench.send_person(ROWAN, last_name="Mark")
     assert len(await bench.run_night()) == 1
 

@@ -114,14 +114,14 @@ def test_training_that_is_valid_on_one_side_only_misses():
     ("state", "values", "reason"),
     [
         ("sent", {}, ""),
-        ("waiting", {"waits_for": "day"}, ""),
-        ("waiting", {"waits_for": "approval"}, "not-sent"),
+        ("waiting", {}, ""),
+        ("held", {}, "not-sent"),
         ("withheld", {"code": "O102"}, "not-sent"),
         ("unsendable", {}, "not-sent"),
         ("written", {"written_on": TODAY - DAY}, ""),
         ("written", {"written_on": TODAY - 2 * DAY}, "not-sent"),
         ("overdue", {}, "unanswered"),
-        ("rejected", {"code": "B211"}, "rejected"),
+        ("worklist", {"was_rejected": True}, "rejected"),
         ("rejected", {"is_in_esr": True}, ""),
     ],
 )

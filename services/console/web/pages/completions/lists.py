@@ -8,10 +8,8 @@ from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import (
     fetch,
     fetch_optional,
-    fetch_people,
-    form_field,
 )
-from shared.contracts.completions import confirmations, outbound
+from shared.contracts.completions import confirmations
 from shared.contracts.operation import Operation
 from shared.network.service_client import RefusedError
 
@@ -76,30 +74,6 @@ async def list_unmatched(context: PageRequest) -> Response:
         anomalies=result.unmatched,
         after=result.next,
         paged=bool(after),
-    )
-
-
-async def list_cases(context: PageRequest) -> Response:
-    """Show the completions awaiting an operator's decision."""
-    return await _render_cases(context, "", "")
-
-
-async def more_cases(context: PageRequest) -> Response:
-    """Show the next page of cases. The cursor contains a person ID, so it is posted."""
-    return await _render_cases(context, form_field(context, "person_id"), form_field(context, "key"))
-
-
-async def _render_cases(context: PageRequest, person_id: str, key: str) -> Response:
-    result = await fetch(
-        context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key=key, limit=PAGE_SIZE + 1
-    )
-    return context.page(
-        "completions/cases.html",
-        trust=context.trust,
-        cases=result[:PAGE_SIZE],
-        people=await fetch_people(context, [case.person_id for case in result[:PAGE_SIZE]]),
-        last=result[PAGE_SIZE - 1] if len(result) > PAGE_SIZE else None,
-        paged=bool(person_id),
     )
 
 

@@ -19,19 +19,28 @@ from services.console.web.page_helpers import (
     load_person_hasher,
 )
 from services.console.web.pages.completions import lists, texts
-from services.console.web.pages.completions.decisions import available_decisions, describe_next_step, fetch_decisions
-from services.console.web.person_choice import choose_person
-from shared.audit.scope import declare_view, note_outcome
+from services.console.web.person_choice import choose_person, find_linked_person
+from shared.audit.scope import declare_view, note_outcome, note_people
 from shared.common.person_numbers import refer_to
+from shared.contracts.attention import answers
 from shared.contracts.completions import confirmations, outbound
-from shared.contracts.lms import approvals
+from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
+from shared.contracts.staff.lookup import OnePerson
 from shared.network.service_client import RefusedError
 
 HISTORY_PERIOD: Final = timedelta(days=30)
 MAX_COMPLETIONS: Final = 50
 MAX_COUNTED: Final = 1000
-ESR_HOLD_KINDS: Final = ("esr-completions", "esr-withdrawals")
+MAX_REFERENCES: Final = 5
+
+ACTION_LABELS: Final = {
+    "resend": "Resend it: it will be marked as a resend",
+    "withdraw": "Withdraw it: ESR will be asked to remove it, or it will not be sent",
+    "restore": "Undo the withdrawal: it will count again",
+    "settle": "Abandon it: nothing more will be sent for it",
+    "reopen": "Reopen it",
+}
 
 Problem = tuple[str, str]
 
@@ -55,35 +64,22 @@ async def overview(context: PageRequest) -> Response:
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     since = context.site.clock.today() - HISTORY_PERIOD
     nights = await fetch(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since)
-    refused, unmatched, late, cases, holds = await asyncio.gather(
-        fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
+    stopped, unmatched = await asyncio.gather(
+        fetch_optional(context, answers.GET_STOPPED_COMPLETIONS.at(context.vpd)),
         fetch_optional(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
-        fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), overdue=True, limit=MAX_COUNTED),
-        fetch_optional(context, outbound.LIST_CASES.at(context.vpd), limit=MAX_COUNTED),
-        fetch_optional(context, approvals.LIST_HOLDS.at(context.vpd)),
     )
-    needs = {
-        "refused": None if refused is None else sum(rejection.standing for rejection in refused),
-        "unmatched": None if unmatched is None else len(unmatched.unmatched),
-        "overdue": None if late is None else len(late),
-        "cases": None if cases is None else len(cases),
-        "held": None if holds is None else _count_held_for_esr(holds),
-    }
     variables = {"problem": None, "done": ""} | extra
     return context.page(
         "completions/nights.html",
         status,
         trust=context.trust,
         nights=nights,
-        needs=needs,
+        count_stopped=lambda *states: stopped and sum(stopped.states.get(state, 0) for state in states),
+        unmatched=None if unmatched is None else len(unmatched.unmatched),
         most=MAX_COUNTED,
         form=context.form,
         **variables,
     )
-
-
-def _count_held_for_esr(listed: approvals.Holds) -> int:
-    return sum(hold.count - hold.rejected for hold in listed.holds if hold.kind in ESR_HOLD_KINDS)
 
 
 async def find_person(context: PageRequest) -> Response:
@@ -100,6 +96,19 @@ async def _render_person(context: PageRequest, field: str, status: int = 200, **
     )
     if isinstance(person, Response):
         return person
+    return await _render_ledger(context, person, status, **extra)
+
+
+async def show_person(context: PageRequest) -> Response:
+    """Show the completions of the person in the URL."""
+    person = await find_linked_person(context)
+    if person is None:
+        raise PageError(404, "This person was not found.")
+    note_people(person.person_ids)
+    return await _render_ledger(context, person, 200)
+
+
+async def _render_ledger(context: PageRequest, person: OnePerson, status: int, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     operation = confirmations.GET_LEDGER.at(context.vpd)
     page = await fetch(context, operation, person_id=refer_to(person.person_id), limit=MAX_COMPLETIONS)
     declare_view("looked up completions")
@@ -125,8 +134,7 @@ async def _render_history(context: PageRequest, status: int = 200, **extra: Any)
 async def _render_completions(
     context: PageRequest, completions: list[confirmations.CompletionHistory], status: int, **extra: object
 ) -> Response:
-    decisions = await asyncio.gather(*(fetch_decisions(context, completion) for completion in completions))
-    columns = await _find_fault_columns(context, completions)
+    decisions = await asyncio.gather(*(_fetch_decisions(context, completion) for completion in completions))
     variables = {
         "problem": None,
         "done": "",
@@ -141,31 +149,28 @@ async def _render_completions(
         trust=context.trust,
         hash_person=await load_person_hasher(context),
         people=await fetch_people(context, [completion.person_id for completion in completions]),
-        histories=[
-            {
-                "completion": completion,
-                "decisions": past_decisions,
-                "next_step": describe_next_step(completion, past_decisions),
-                "offers": available_decisions(completion, past_decisions),
-                "fault_column": columns.get((completion.person_id, completion.key)),
-            }
-            for completion, past_decisions in zip(completions, decisions, strict=True)
-        ],
+        histories=list(zip(completions, decisions, strict=True)),
+        action_labels=ACTION_LABELS,
         **(variables | extra),
     )
 
 
-async def _find_fault_columns(
-    context: PageRequest, completions: list[confirmations.CompletionHistory]
-) -> dict[tuple[str, str], str]:
-    """Fetch from ``outbound`` the invalid column of each withheld completion, keyed by person and key."""
-    columns: dict[tuple[str, str], str] = {}
-    for person_id in {completion.person_id for completion in completions if completion.withheld}:
-        cases = await fetch_optional(
-            context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key="", limit=MAX_COMPLETIONS
-        )
-        columns |= {(case.person_id, case.key): case.column for case in cases or ()}
-    return columns
+async def _fetch_decisions(
+    context: PageRequest, completion: confirmations.CompletionHistory
+) -> list[accounts.StoredDecision] | None:
+    """Return the operator decisions about a completion, newest first; None if unavailable.
+
+    A decision is stored under the reference or, if the completion was identified by key, under the person.
+    """
+    references = list(dict.fromkeys(item.sent.reference for item in completion.items))[-MAX_REFERENCES:]
+    decisions: list[accounts.StoredDecision] = []
+    for subject in (*references, refer_to(completion.person_id)):
+        fetched = await fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject=subject)
+        if fetched is None:
+            return None
+        relevant = [decision for decision in fetched if decision.decision in ACTION_LABELS]
+        decisions += [item for item in relevant if subject in references or item.details.get("key") == completion.key]
+    return sorted(decisions, key=lambda decision: decision.at, reverse=True)
 
 
 async def decide(context: PageRequest) -> Response:
@@ -176,7 +181,7 @@ async def decide(context: PageRequest) -> Response:
     if not target:
         raise PageError(422, "The form does not identify any completions.")
     form_id = form_field(context, "place", 20) or "decide"
-    if decision not in ("resend", "withdraw", "restore", "settle", "reopen"):
+    if decision not in ACTION_LABELS:
         return await _render_error(context, target, 422, (f"{form_id}-decision", "Select what to do"))
     if not why:
         return await _render_error(context, target, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
@@ -236,8 +241,7 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/items"): Page(lists.list_items, Right.PERSON),
     ("GET", f"{_BASE_PATH}/refused"): Page(lists.list_rejections, Right.SEE),
     ("GET", f"{_BASE_PATH}/unmatched"): Page(lists.list_unmatched, Right.SEE),
-    ("GET", f"{_BASE_PATH}/cases"): Page(lists.list_cases, Right.PERSON),
-    ("POST", f"{_BASE_PATH}/cases"): Page(lists.more_cases, Right.PERSON),
+    ("GET", f"{_BASE_PATH}/people/{{person}}"): Page(show_person, Right.PERSON),
     ("GET", f"{_BASE_PATH}/files"): Page(lists.list_files, Right.SEE),
     ("GET", f"{_BASE_PATH}/files/{{name}}"): Page(lists.file_detail, Right.SEE),
     ("GET", f"{_BASE_PATH}/references/{{reference}}"): Page(show_history, Right.PERSON),

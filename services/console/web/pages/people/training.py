@@ -1,29 +1,25 @@
 """The person page and the printable training record."""
 
-import asyncio
 from http import HTTPStatus
 from typing import Final
 
 from starlette.responses import Response
 
+from services.console.explanations.person import explain_person
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import fetch, fetch_optional, load_person_hasher
+from services.console.web.page_helpers import fetch, load_person_hasher
 from services.console.web.pages.people import search
-from services.console.web.pages.people.failed_records import load_failed_records
-from services.console.web.pages.people.login import Login, explain_login
-from services.console.web.pages.people.notes import Note
-from services.console.web.pages.people.reasons import Evidence, build_lines
 from services.console.web.person_choice import find_linked_person
 from shared.audit.scope import note_people
 from shared.common.person_numbers import refer_to
-from shared.contracts.reporting import training_record
+from shared.contracts.attention.explanations import describe_sign_in
 from shared.contracts.rights import Right
 from shared.contracts.staff import people
 from shared.contracts.staff.lookup import OnePerson
 from shared.contracts.staff.people import PersonProfile
+from shared.network.service_client import ServiceError
 
 _NOT_FOUND: Final = "This person was not found, or is not in one of your organisations."
-_LOGIN_UNKNOWN: Final = Login(None, Note("unavailable", "The outbound service did not respond. Try again in a moment."))
 
 
 async def show(context: PageRequest) -> Response:
@@ -39,39 +35,20 @@ async def show_printable(context: PageRequest) -> Response:
 async def _render(context: PageRequest, template: str) -> Response:
     found = await _require_person(context)
     person = await _fetch_found(context, found)
-    vpd, person_id = context.vpd, person.person_id
-    record, deliveries = await asyncio.gather(
-        fetch(
-            context,
-            training_record.GET_TRAINING_RECORD.at(vpd, refer_to(person_id)),
-            possible_duplicates=",".join(person.possible_duplicates),
-        ),
-        fetch_optional(
-            context,
-            training_record.GET_DELIVERIES.at(vpd, refer_to(person_id)),
-            other_records=",".join(person.person_ids[1:]),
-        ),
-    )
-    async with context.site.reader.trust(vpd) as connection:
-        failed = await load_failed_records(connection, vpd, found)
+    try:
+        explanation = await explain_person(context.site.client, context.site.reader, context.vpd, person, found)
+    except ServiceError as error:
+        raise PageError(503, f"The {error.service} service did not respond. Try again in a moment.") from None
     hash_person = await load_person_hasher(context)
-    account = deliveries.account if deliveries else None
-    holder = account.person_id if account else person_id
-    login = explain_login(person, deliveries, hash_person(holder)) if deliveries else _LOGIN_UNKNOWN
-    evidence = Evidence(record, deliveries, login, failed)
+    key = hash_person(person.person_id)
     return context.page(
         template,
         trust=context.trust,
         person=person,
-        key=hash_person(person_id),
-        account=account,
-        login=login,
-        record=record,
-        lines=build_lines(evidence),
-        failures=[
-            item.describe("A training record for them" if item.is_training else "A record about them")
-            for item in evidence.unplaced_failures
-        ],
+        key=key,
+        record=explanation,
+        sign_in=describe_sign_in(explanation.sign_in.verdict),
+        own_pages={"matches": f"matches/{hash_person(explanation.holder)}", "completions": f"completions/people/{key}"},
     )
 
 

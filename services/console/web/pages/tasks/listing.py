@@ -32,7 +32,7 @@ async def show_tasks(context: PageRequest) -> Response:
     is_aside = context.query_param("view") == "aside"
     start = parse_number(context.query_param("start"))
     report = await read_tasks(context)
-    selected = select_tasks(report.tasks, owner, set_aside=is_aside)
+    selected = select_tasks(report.tasks, owner, kind=context.query_param("kind") or None, set_aside=is_aside)
     end = start + PAGE_SIZE
     return context.page(
         "tasks/listing.html",

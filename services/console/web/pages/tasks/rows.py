@@ -17,7 +17,7 @@ from shared.platform.task_causes import MAX_ITEMS
 
 ITEMS_IN_ROW: Final = 3
 
-_GENERAL_PAGES: Final = ("", "lms", "outcomes")
+_GENERAL_PAGES: Final = ("", "completions", "lms", "outcomes")
 """These say nothing about a particular task."""
 
 
@@ -88,6 +88,8 @@ def _find_case_url(context: PageRequest, task: OperatorTask, handle: str, detail
         return context.path("people", handle)
     if task.what == IssueKind.DIFFERENCES and handle:
         return context.path("reconciliation", task=task.key)
+    if task.page == IssueKind.COMPLETIONS.page == task.what and handle:  # one that was never sent has no reference
+        return context.path("completions", "people", handle)
     has_several_cases = task.item_count > 1 and any(item.page for item in task.items)
     if has_several_cases or (task.page in _GENERAL_PAGES and (task.items or handle)):
         return details_url

@@ -56,7 +56,7 @@ def test_write_routes_need_more_than_view_rights() -> None:
     searches = (
         "dead-letters",
         "completions",
-        "completions/cases",
+        "completions/people/{person}",
         "matches",
         "reconciliation",
         "guards/holds/{hold}/more",

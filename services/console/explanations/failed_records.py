@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console import store
 from services.console.dead_letters.owners import find_letters
 from services.console.dead_letters.views import decode_fields
-from services.console.web.pages.people.reasons import FailedRecord
+from services.console.explanations.subjects import FailedRecord
 from shared.contracts.staff.lookup import PersonNumbers
 
 MAX_FAILED_RECORDS: Final = 100
