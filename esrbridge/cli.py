@@ -42,7 +42,7 @@ MENU: Final = {
     },
     "Report and administer": {
         "reports": "Report on compliance, new starters and the audit trail.",
-        "admin": "Run and migrate services, acknowledge issues, rerun steps, test alerts, move or delete a trust.",
+        "admin": "Run and migrate services, acknowledge incidents, rerun steps, test alerts, move or delete a trust.",
     },
 }
 """What ``--help`` lists, by task. It is plain data so that ``--help`` imports no command."""

@@ -422,8 +422,8 @@ class ConfirmationCode(Code):
         "C101",
         "the confirmation refers to a completion file that was never sent",
         (
-            "Ask ESR who sent the file. If a database was restored, see docs/hosting/recovery.md. Then acknowledge the "
-            "issue."
+            "Ask ESR who sent the file. If a database was restored, see docs/hosting/recovery.md. Then set the task "
+            "aside."
         ),
     )
     C102 = (

@@ -1,4 +1,4 @@
-"""``esrbridge admin acknowledge``: acknowledge an issue on the needs-attention list."""
+"""``esrbridge admin acknowledge``: acknowledge an incident."""
 
 from typing import Annotated, Final
 
@@ -16,10 +16,9 @@ from esrbridge.commands.options import (
     returns,
     run_async,
 )
+from esrbridge.commands.tasks import read_kind
 from shared.contracts.administration import console as contract
-from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.command import Each
-from shared.errors import DecisionError
 
 _TEXT: Final = (
     Each("Acknowledged until it gets worse: {meaning} ({what}[, {code}]).", of="acknowledged"),
@@ -31,7 +30,7 @@ _TEXT: Final = (
 def acknowledge(
     target: TargetArgument,
     kind: Annotated[
-        str, typer.Argument(help="The kind of issue, as shown by `esrbridge status`, for example answers-odd.")
+        str, typer.Argument(help="The kind of issue, as shown by `esrbridge status`, for example lms-waits.")
     ],
     why: Why,
     code: Annotated[
@@ -45,15 +44,12 @@ def acknowledge(
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
-    """Acknowledge an issue, so that it does not need attention unless it gets worse.
+    """Acknowledge an incident, so that it does not need attention unless it gets worse.
 
-    The exit code is 2 if no such issue needs attention.
+    The exit code is 2 if no such incident needs attention. For a task, use `tasks set-aside`.
     """
-    from shared.contracts.attention.issues import IssueKind
-
     with exit_on_error():
-        if kind not in list_kinds():
-            raise DecisionError(f"unknown kind of issue. Choose one of: {', '.join(list_kinds())}")
+        what = read_kind(kind)
     destination, operation = (
         create_target(target, trust, now),
         contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,
@@ -61,9 +57,7 @@ def acknowledge(
     shown = {} if undo or number is None else {"number": number}
     result = run_async(
         destination.run_actions(
-            lambda session: session.fetch_json(
-                operation, who=destination.who, why=why, what=IssueKind(kind), code=code, **shown
-            )
+            lambda session: session.fetch_json(operation, who=destination.who, why=why, what=what, code=code, **shown)
         )
     )
     print_result(result, _TEXT, as_json=json_)

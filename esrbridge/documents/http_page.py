@@ -60,8 +60,6 @@ def _describe_callers(service: str, method: str, path: str) -> str:
     callers = [format_codes(roles)] if roles else []
     if not operation.is_decision and (service != "console" or operation.right in rights.SHARED_TOKEN_RIGHTS):
         callers.insert(0, "shared token")
-    if operation.is_relayed_decision:
-        callers.append("the console")
     revealing = _list_roles(operation.reveal_right)
     return ", ".join(callers) + (f"; with `reveal`, {format_codes(revealing)}" if revealing not in ([], roles) else "")
 

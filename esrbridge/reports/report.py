@@ -89,18 +89,18 @@ class _StatusReader:
         vpds = {trust.vpd for trust in self._trusts}
         return [issue for issue in issues if issue.number and issue.vpd in vpds]
 
-    async def count_tasks(
+    async def read_tasks(
         self,
         trust: TrustConfig,
         issues: Sequence[Issue],
         acknowledged: Sequence[acknowledgements.Acknowledgement],
         *,
         is_run: bool,
-    ) -> dict[str, Any]:
-        """Return the totals of a trust's tasks. A run also records them, which gives new ones their age."""
+    ) -> tuple[Sequence[Issue], dict[str, Any]]:
+        """Return the issues as the list of tasks has them, and its totals. A run also records the tasks' ages."""
         has_tasks = acknowledged or any(issue.category is Category.TASK for issue in issues)
         if trust not in self._trusts or not (has_tasks or self.holds[_HAS_TASK_MARKS]):
-            return {"open": 0, "due_today": 0, "overdue": 0, "set_aside": 0, "owners": {}, "kinds": {}}
+            return issues, {"open": 0, "due_today": 0, "overdue": 0, "set_aside": 0, "owners": {}, "kinds": {}}
         from services.console.tasks import rules, store  # noqa: PLC0415 - imports the API's models
 
         readers = [reader for service in self._services for reader in service.task_causes]
@@ -109,7 +109,7 @@ class _StatusReader:
         tasks = await store.load_tasks(self._connection, trust.vpd, sources, self._now)
         if is_run:
             await store.record_tasks(self._connection, trust.vpd, tasks, self._now)
-        return rules.count_tasks(tasks, self._source.clock.today()).to_json()
+        return rules.select_listed(issues, tasks), rules.count_tasks(tasks, self._source.clock.today()).to_json()
 
     async def read_parts(self, trust: TrustConfig, issues: Sequence[Issue]) -> dict[str, Any]:
         """Return the keys that the features add to a trust's report."""
@@ -153,14 +153,15 @@ async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssue
         for trust in selected:
             own_issues = [issue for issue in issues if issue.vpd == trust.vpd]
             unacknowledged, acknowledged = acknowledgements.split_acknowledged(own_issues, stored)
+            listed, totals = await reader.read_tasks(trust, unacknowledged, acknowledged, is_run=on_issues is not None)
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
                 "complete_up_to": _describe_marks(work, trust.vpd),
                 "late_steps": late.get(trust.vpd, []),
-                "needs_somebody": _describe_issues(unacknowledged),
+                "needs_somebody": _describe_issues(listed),
                 "acknowledged": [item.as_json() for item in acknowledged],
-                "tasks": await reader.count_tasks(trust, unacknowledged, acknowledged, is_run=on_issues is not None),
+                "tasks": totals,
                 "events": dict(bridge.events.get(trust.vpd, {})),
                 **await reader.read_parts(trust, own_issues),
             }

@@ -162,15 +162,11 @@ def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: st
 
 
 def _list_shown_issues(trust: dict[str, Any]) -> list[dict[str, Any]]:
-    """Return the incidents, and then the tasks. Notes and tasks set aside are left out."""
+    """Return the incidents, and then the tasks. Notes are left out."""
     issues: list[dict[str, Any]] = trust["needs_somebody"]
     incidents = [issue for issue in issues if issue["category"] == Category.INCIDENT]
     tasks = [issue for issue in issues if issue["category"] == Category.TASK]
-    totals = trust.get("tasks")
-    if not totals or not totals["set_aside"]:
-        return incidents + tasks
-    open_kinds = {issue["what"]: issue for issue in tasks if issue["what"] in totals["kinds"]}
-    return incidents + [issue | {"number": totals["kinds"][what], "code": ""} for what, issue in open_kinds.items()]
+    return incidents + tasks
 
 
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:

@@ -52,7 +52,7 @@ class RequirementCode(Code):
     QW13 = (
         "QW13",
         "the active requirements have changed without approval",
-        "Correct the cause, or acknowledge the issue to accept the change.",
+        "Correct the cause, or accept the change.",
     )
 
 

@@ -64,8 +64,6 @@ class Operation(Generic[Fields, Result_co]):
     """What they need as well if the request sets ``reveal``."""
     is_routine: bool = False
     """Whether a POST only reads, or starts work that is safe to repeat. Any other POST is a decision."""
-    is_relayed_decision: bool = False
-    """Whether an internal POST carries out a decision that someone has made in the console."""
     path_values: tuple[str, ...] = ()
 
     @property
@@ -76,8 +74,7 @@ class Operation(Generic[Fields, Result_co]):
     @property
     def is_decision(self) -> bool:
         """Whether someone has to answer for it, so that it is refused to the shared token."""
-        is_offered = self.right is not Right.INTERNAL
-        return self.method == "POST" and (is_offered or self.is_relayed_decision) and not self.is_routine
+        return self.method == "POST" and self.right is not Right.INTERNAL and not self.is_routine
 
     @property
     def is_view(self) -> bool:

@@ -101,8 +101,8 @@ def decide(trust, verdict, hold_id, *options):
     return hold["changes"]
 
 
-def acknowledge(case, *options):
-    case.trust.run("admin acknowledge", case.kind, *options, *WHY, "--json")
+def set_aside(case):
+    case.trust.run("tasks set-aside", case.kind, *WHY, "--json")
 
 
 def skip_days(trust, days):

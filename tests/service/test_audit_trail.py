@@ -34,7 +34,8 @@ from tests.support.trust_settings import build_bridge_config, format_settings
 CONFIG = build_bridge_config({"trusts": [{"vpd": "991"}]})
 REASON = {"who": "anna", "why": "ticket 7"}
 UNAUDITED_POSTS = {
-    "requirements.ACCEPT_CHANGES",  # the console audits the acknowledgement
+    "answers.GET_ANSWERS",
+    "answers.LIST_COMPLETION_STATUSES",
     "ingest.SEND_COMPLETIONS",
     "ingest.SEND_NON_STAFF",
     "approvals.ADMIT_ERASURES",

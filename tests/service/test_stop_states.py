@@ -9,13 +9,12 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
-from services.competency.reporting.requirement_changes.store import accept_findings
 from services.competency.training.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.training.translation.decision import Verdict
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.model.completions import CompletionState
 from shared.accounting import GROUPS
-from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.choices import DeadLetterState, FileStatus
 from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
@@ -409,9 +408,7 @@ async def test_state_needs_attention_as_documented_until_acknowledged(store: Sto
         assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
         for issue in await store.list_issues():
             async with store.admin.begin() as connection:
-                await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)
-                if issue.what in ACCEPTABLE_KINDS:
-                    await accept_findings(connection, VPD, issue.what, issue.latest)
+                await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW, has_tasks=False)
             assert await store.list_issues() == []
 
 

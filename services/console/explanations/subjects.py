@@ -1,7 +1,7 @@
 """Explains each subject of a training record, with the reason for anything missing. No I/O."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import Final
@@ -112,7 +112,7 @@ def list_other_notes(evidence: Evidence, subjects: Sequence[SubjectExplanation])
 
 
 def _list_stopped(answers: PersonAnswers | None) -> list[Answer]:
-    by_record = [*answers.to_esr.values(), *answers.to_lms.values()] if answers else []
+    by_record: list[Mapping[str, Answer]] = [*answers.to_esr.values(), *answers.to_lms.values()] if answers else []
     return [answer for by_key in by_record for answer in by_key.values() if answer.state in _STOPPED]
 
 

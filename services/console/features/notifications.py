@@ -36,11 +36,10 @@ def _build_parts(context: Context) -> Parts:
 
 
 def _build_service_parts(notifier: Notifier) -> Parts:
-    from services.console.issues import acknowledgements
     from services.console.notifications.notifier import JOB
 
     task = BackgroundTask(JOB, notifier.start_due, when=notifier.get_condition)
-    return Parts(jobs=(task,), releases=(notifier.close,), metrics=(acknowledgements.read_metrics,))
+    return Parts(jobs=(task,), releases=(notifier.close,), metrics=(notifier.read_metrics,))
 
 
 async def _find_failing_channels(
@@ -53,7 +52,7 @@ async def _find_failing_channels(
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console import attention
-    from services.console.issues.api import make_attention_router
+    from services.console.attention_api import make_attention_router
     from services.console.notifications.api import make_notifications_router
     from services.console.tasks.api import make_tasks_router
     from shared.platform.service.peers import create_peer_client

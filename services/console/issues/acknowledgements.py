@@ -1,4 +1,4 @@
-"""Lets operators acknowledge an issue, which hides it from the needs-attention list until it gets worse.
+"""Lets operators acknowledge an incident, which silences it until it gets worse. A task is set aside instead.
 
 An acknowledgement covers only the items that existed when it was made. Its count falls as the issue shrinks, and it is
 removed when the issue is resolved or new items appear.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from sqlalchemy import ColumnElement, delete, select, update
 from sqlalchemy.dialects import postgresql
@@ -18,15 +18,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.schema import ACKNOWLEDGEMENTS
 from shared.audit.entry import Entry
 from shared.audit.trail import record
-from shared.config import TrustConfig
+from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issue_kinds import list_kinds
-from shared.contracts.attention.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
+from shared.contracts.attention.issues import Issue, IssueCause, IssueKind, merge_issues
 from shared.db.conditions import has_rows
 from shared.errors import DecisionError
-
-if TYPE_CHECKING:
-    from shared.common.metrics.snapshot import GaugeReading
-    from shared.network.service_client import ServiceClient
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,13 +105,19 @@ async def acknowledge(
     why: str,
     now: datetime,
     shown_number: int | None = None,
+    *,
+    has_tasks: bool = True,
 ) -> list[Acknowledgement]:
     """Acknowledge a trust's issues of the given kind.
 
-    If ``code`` is None, match any code. Raises DecisionError if no issue matches, one has grown beyond
-    ``shown_number``, or no reason is given.
+    If ``code`` is None, match any code. A trust that is not served has no list of tasks. Raises DecisionError if no
+    issue matches, one has grown beyond ``shown_number``, or no reason is given.
     """
     matching = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
+    tasks = [issue for issue in matching if has_tasks and issue.category is Category.TASK]
+    matching = [issue for issue in matching if issue not in tasks]
+    if tasks and not matching:
+        raise DecisionError(f"this is a task, and no incident. Run 'esrbridge tasks set-aside' with {what} as its key")
     if not matching:
         listed = ", ".join(dict.fromkeys(f"{issue.what} {issue.code}".strip() for issue in issues))
         raise DecisionError(f"no matching issue needs attention in this trust. Current issues: {listed or 'none'}")
@@ -124,28 +126,10 @@ async def acknowledge(
     created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in matching]
     for acknowledgement in created:
         await _audit(connection, acknowledgement, "acknowledge", who, why)
-        if what in ACCEPTABLE_KINDS:  # see accept_changes
-            continue
         row = asdict(acknowledgement)
         upsert = postgresql.insert(ACKNOWLEDGEMENTS).values(row)
         await connection.execute(upsert.on_conflict_do_update(ACKNOWLEDGEMENTS.primary_key, set_=row))
     return created
-
-
-async def accept_changes(client: ServiceClient, created: Iterable[Acknowledgement]) -> None:
-    """End the issues for which acknowledging is a decision. Raises DecisionError.
-
-    Call it in the transaction of ``acknowledge``, so that a failure leaves no audit entry of an acknowledgement.
-    """
-    from shared.contracts.reporting.requirements import ACCEPT_CHANGES  # noqa: PLC0415 - a quiet night needs no API models
-    from shared.network.service_client import ServiceError  # noqa: PLC0415
-
-    for item in created:
-        if item.what in ACCEPTABLE_KINDS:
-            try:
-                await client.call(ACCEPT_CHANGES.at(item.vpd), what=item.what, latest=item.latest or item.at)
-            except ServiceError:
-                raise DecisionError("the competency service did not respond. Try again in a few minutes") from None
 
 
 async def withdraw(
@@ -155,8 +139,6 @@ async def withdraw(
 
     Raises DecisionError if none match.
     """
-    if what in ACCEPTABLE_KINDS:
-        raise DecisionError("accepting a change to the requirements cannot be undone. Correct the requirements instead")
     stored = (await load_all(connection)).values()
     matching = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
     if not matching:
@@ -165,14 +147,6 @@ async def withdraw(
         await _audit(connection, acknowledgement, "undo acknowledgement", who, why)
         await connection.execute(delete(ACKNOWLEDGEMENTS).where(_is_cause((vpd, what, acknowledgement.code))))
     return matching
-
-
-async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> GaugeReading:
-    """Return the gauge that alert rules use to exclude acknowledged issues."""
-    from shared.common.metrics.snapshot import ACKNOWLEDGED  # noqa: PLC0415
-
-    stored = (await load_all(connection)).values()
-    return {ACKNOWLEDGED: {(item.vpd, item.what.value, item.code): item.number for item in stored}}
 
 
 def _is_cause(cause: IssueCause) -> ColumnElement[bool]:

@@ -16,6 +16,7 @@ from services.console.notifications.recipients import Channel, list_channels
 from services.console.notifications.rules import DueNotifications, Notification
 from services.console.schema import NOTIFIED, TASK_MARKS
 from services.console.tasks.collection import TaskReport, collect_tasks
+from services.console.tasks.gauges import TaskGauges
 from services.console.tasks.rules import select_tasks
 from services.console.tasks.store import record_tasks
 from shared.common.clock import LONDON
@@ -46,6 +47,7 @@ class TaskWatcher:
         self._client = client
         self._channels = list_channels(config)
         self._checked: dict[str, object] = {}
+        self.gauges = TaskGauges()
 
     async def check(self, report: AttentionReport, *, one_shot: bool) -> None:
         """Check the trusts whose issues have changed, or that have not been checked lately."""
@@ -59,6 +61,7 @@ class TaskWatcher:
                 if not await store.try_lock(connection):
                     return  # another replica is polling
                 await self._check_trust(connection, trust, found, one_shot=one_shot)
+            self.gauges.note(trust.vpd, found.tasks)
             self._checked[trust.vpd] = states[trust.vpd]
 
     def _summarise(self, report: AttentionReport, vpd: str) -> list[object]:

@@ -55,6 +55,7 @@ class Notifier:
         self._channels = list_channels(config)
         self._dispatcher = Dispatcher(work, config)
         self._task_watcher = TaskWatcher(work, config, client)
+        self.read_metrics = self._task_watcher.gauges.read
         self._trusts = {trust.vpd: trust for trust in config.trusts}
         self._next_poll = 0.0
 

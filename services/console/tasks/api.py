@@ -36,8 +36,8 @@ def make_tasks_router(context: Context, client: ServiceClient, read_own_issues: 
         )
 
     @handle(router, contract.SET_TASK_ASIDE)
-    async def set_task_aside(vpd: Vpd, decision: contract.SetAsideRequest) -> contract.OperatorTask:
-        """Take one task off the list and out of the digests, or bring it back."""
+    async def set_task_aside(vpd: Vpd, decision: contract.SetAsideRequest) -> contract.SetAsideResult:
+        """Take a task, or all of a kind, off the list and out of the digests, or bring it back."""
         report = await collect(vpd)
         async with context.work.engine.begin() as connection:
             return await store.set_task_aside(connection, vpd, report.tasks, decision, context.clock.now())

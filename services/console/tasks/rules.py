@@ -3,7 +3,7 @@
 import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from typing import Final
 
@@ -88,6 +88,19 @@ def select_tasks(
     return [task for task in chosen if bool(task.set_aside) == set_aside]
 
 
+def select_listed(issues: Iterable[Issue], tasks: Sequence[OperatorTask]) -> list[Issue]:
+    """Return the incidents and notes, and the other issues as far as they have open tasks. A status shows these."""
+    listed = []
+    for issue in issues:
+        own = [task for task in tasks if task.what == issue.what and issue.code in ("", task.code)]
+        open_tasks = select_tasks(own)
+        if issue.category is not Category.TASK or (own and len(open_tasks) == len(own)):
+            listed.append(issue)
+        elif open_tasks:
+            listed.append(replace(issue, number=sum(task.number for task in open_tasks)))
+    return listed
+
+
 def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
     """Return an entry for each issue that its service does not divide into causes."""
     divided = {(cause.what, code) for cause in sources.causes for code in ("", cause.code)}
@@ -163,7 +176,7 @@ def _list_people(entry: _Entry) -> list[TaskItem]:
 def _find_set_aside(cause: TaskCause, mark: TaskMark, acknowledged: Iterable[Acknowledgement]) -> SetAside | None:
     for item in acknowledged:
         if item.what == cause.what and item.code in ("", cause.code):
-            return SetAside(who=item.who, why=item.why, at=item.at, is_acknowledgement=True)
+            return SetAside(who=item.who, why=item.why, at=item.at)
     return mark.set_aside if cause.number <= mark.number else None
 
 

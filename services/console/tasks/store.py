@@ -7,14 +7,14 @@ from typing import Final
 from sqlalchemy import delete, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import TASK_MARKS
+from services.console.schema import ACKNOWLEDGEMENTS, TASK_MARKS
 from services.console.tasks.rules import TaskMark, TaskSources, build_tasks
 from shared.audit.entry import Entry
 from shared.audit.hashes import get_or_create_staff_key
 from shared.audit.people import find_people
 from shared.audit.trail import record
 from shared.contracts.attention.issues import GRACE_PERIOD
-from shared.contracts.attention.tasks import OperatorTask, SetAside, SetAsideRequest
+from shared.contracts.attention.tasks import OperatorTask, SetAside, SetAsideRequest, SetAsideResult
 from shared.db.conditions import one_of
 from shared.errors import DecisionError
 
@@ -24,7 +24,7 @@ async def load_tasks(connection: AsyncConnection, vpd: str, sources: TaskSources
     is_current = TASK_MARKS.c.ended_at.is_(None) | (TASK_MARKS.c.ended_at > now - GRACE_PERIOD)
     marks = {}
     for row in await connection.execute(select(TASK_MARKS).where(TASK_MARKS.c.vpd == vpd, is_current)):
-        set_aside = SetAside(who=row.who, why=row.why, at=row.at, is_acknowledgement=False) if row.at else None
+        set_aside = SetAside(who=row.who, why=row.why, at=row.at) if row.at else None
         marks[row.key] = TaskMark(row.found_at, set_aside, row.number)
     return build_tasks(sources, marks, await get_or_create_staff_key(connection, vpd), now)
 
@@ -38,33 +38,40 @@ async def record_tasks(connection: AsyncConnection, vpd: str, tasks: Sequence[Op
 
 async def set_task_aside(
     connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], request: SetAsideRequest, now: datetime
-) -> OperatorTask:
-    """Set one of these tasks aside or bring it back, and audit that. Raises DecisionError."""
-    task = next((task for task in tasks if task.key == request.key), None)
-    if task is None:
-        raise DecisionError("no task has this key. It may have closed, so look at the list again")
-    _check_request(task, request)
-    await _save_marks(connection, vpd, [task], now)
-    values = {"who": request.who, "why": request.why, "at": None if request.undo else now, "number": task.number}
-    is_task = (TASK_MARKS.c.vpd == vpd) & (TASK_MARKS.c.key == task.key)
-    await connection.execute(update(TASK_MARKS).where(is_task).values(values))
-    action = "tasks: bring back" if request.undo else "tasks: set aside"
-    person_ids = find_people(task, vpd)
-    await record(
-        connection,
-        Entry(vpd=vpd, who=request.who, action=action, subject=_describe(task), why=request.why, person_ids=person_ids),
+) -> SetAsideResult:
+    """Set some of these tasks aside or bring them back, and audit that. Raises DecisionError."""
+    chosen = _choose_tasks(tasks, request)
+    await _save_marks(connection, vpd, chosen, now)
+    is_chosen = (TASK_MARKS.c.vpd == vpd) & one_of(TASK_MARKS.c.key, [task.key for task in chosen])
+    values = {"who": request.who, "why": request.why, "at": None if request.undo else now}
+    await connection.execute(update(TASK_MARKS).where(is_chosen).values(values))
+    first = chosen[0]
+    if request.undo:  # an issue that was acknowledged has all its tasks set aside
+        covers_task = (ACKNOWLEDGEMENTS.c.what == first.what) & ACKNOWLEDGEMENTS.c.code.in_(("", first.code))
+        await connection.execute(delete(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.vpd == vpd, covers_task))
+    entry = Entry(
+        vpd=vpd,
+        who=request.who,
+        action="tasks: bring back" if request.undo else "tasks: set aside",
+        subject=f"{first.what}: {first.text if len(chosen) == 1 else f'{len(chosen):,} tasks'}",  # no personal values
+        why=request.why,
+        person_ids=find_people(chosen, vpd),
     )
-    set_aside = SetAside(who=request.who, why=request.why, at=now, is_acknowledgement=False)
-    return task.model_copy(update={"set_aside": None if request.undo else set_aside})
+    await record(connection, entry)
+    set_aside = None if request.undo else SetAside(who=request.who, why=request.why, at=now)
+    return SetAsideResult.model_validate(dict(first) | {"set_aside": set_aside, "tasks": len(chosen)})
 
 
-def _check_request(task: OperatorTask, request: SetAsideRequest) -> None:
+def _choose_tasks(tasks: Sequence[OperatorTask], request: SetAsideRequest) -> list[OperatorTask]:
     if not request.why.strip():
         raise DecisionError("a reason is required")
-    if request.undo and not task.set_aside:
+    named = [task for task in tasks if request.key in (task.key, task.what)]
+    if not named:
+        raise DecisionError("no task has this key or kind. It may have closed, so look at the list again")
+    chosen = [task for task in named if task.set_aside or not request.undo]
+    if not chosen:
         raise DecisionError("this task has not been set aside")
-    if request.undo and task.set_aside and task.set_aside.is_acknowledgement:
-        raise DecisionError(f"the whole issue {task.what} was acknowledged. Undo that acknowledgement instead")
+    return chosen
 
 
 async def _save_marks(connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], now: datetime) -> list[str]:
@@ -90,8 +97,3 @@ ON CONFLICT (vpd, key) DO UPDATE SET ended_at = NULL, number = excluded.number,
 WHERE held.ended_at IS NOT NULL OR held.number <> excluded.number
 """)
 """A task that has grown is no longer set aside."""
-
-
-def _describe(task: OperatorTask) -> str:
-    """Say what a task is, in words that outlast it. Its text has no personal values."""
-    return f"{task.what}: {task.text}"

@@ -43,7 +43,12 @@ CATEGORIES: Final = SnapshotGauge(
     ("vpd", "what", "code", "category"),
 )
 ACKNOWLEDGED: Final = SnapshotGauge(
-    "esrbridge_attention_acknowledged", "Issues that an operator has acknowledged.", ("vpd", "what", "code")
+    "esrbridge_attention_acknowledged",
+    "Incidents that an operator has acknowledged, and issues whose tasks are all set aside.",
+    ("vpd", "what", "code"),
+)
+TASKS: Final = SnapshotGauge(
+    "esrbridge_tasks", "Open tasks, as the list had them at most 15 minutes ago.", ("vpd", "what", "owner")
 )
 COMPLETE_UP_TO: Final = SnapshotGauge(
     "esrbridge_complete_up_to_timestamp_seconds",
@@ -82,6 +87,7 @@ class SnapshotCollector(Collector):
                 ATTENTION_SECONDS,
                 CATEGORIES,
                 ACKNOWLEDGED,
+                TASKS,
                 COMPLETE_UP_TO,
                 TRUSTS,
                 FILES,

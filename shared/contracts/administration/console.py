@@ -9,6 +9,7 @@ from pydantic import Field
 from shared.contracts.administration.common import Night, NightQuery, PendingResync, PersonalData, StepResult
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import OutcomeFigures
+from shared.contracts.attention.tasks import TaskTotals
 from shared.contracts.base import (
     TRUST,
     Attributed,
@@ -125,6 +126,7 @@ class TrustAttention(ResponseModel):
 
     name: str
     needs_somebody: list[ExplainedIssue]
+    tasks: TaskTotals
     acknowledged: list[AcknowledgedIssue]
     unread: list[str]
     is_served: bool = Field(description="False for the installation and for a removed, paused or refused trust.")

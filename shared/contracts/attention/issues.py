@@ -27,7 +27,7 @@ __all__ = [
 ACCEPTABLE_KINDS: Final = frozenset(
     {IssueKind.REQUIREMENTS_JUMP, IssueKind.RULE_UNMATCHED, IssueKind.RULE_NAME_REUSED, IssueKind.REQUIREMENTS_EMPTY}
 )
-"""Changes to the requirements that a month waits for. Acknowledging one accepts the change, which ends the issue."""
+"""Changes to the requirements that a month waits for, until they are corrected or accepted."""
 
 OPERATOR_DECISION_CODES: Final = frozenset(
     {FileCode.F017.value, FileCode.F018.value, FileCode.F023.value, FileCode.F024.value}

@@ -66,12 +66,11 @@ class TaskCause(ResponseModel):
 
 
 class SetAside(ResponseModel):
-    """Who set a task aside, or acknowledged its whole issue."""
+    """Who set a task aside."""
 
     who: str
     why: str
     at: Timestamp
-    is_acknowledgement: bool
 
 
 class OperatorTask(StaffLabel):
@@ -126,10 +125,16 @@ class TaskFilter(RevealQuery):
 
 
 class SetAsideRequest(Reason):
-    """A request to set one task aside, or to bring it back."""
+    """A request to set a task aside, or to bring it back. The name of a kind stands for all its present tasks."""
 
     key: Annotated[Identifier, Field(min_length=1)]
     undo: bool = False
+
+
+class SetAsideResult(OperatorTask):
+    """The first of the tasks that were set aside or brought back."""
+
+    tasks: int
 
 
 class LabelRequest(RevealQuery):
@@ -157,7 +162,7 @@ SET_TASK_ASIDE: Final = Operation(
     "POST",
     f"{TRUST}/tasks/set-aside",
     SetAsideRequest,
-    OperatorTask,
+    SetAsideResult,
     Audit("tasks: set aside", "{key}"),
     right=Right.MATCH,
 )
@@ -166,11 +171,14 @@ COMMANDS: Final = (
     Command(
         "tasks set-aside",
         SET_TASK_ASIDE,
-        """Take one task off the list and out of the digests. This decides nothing.
+        """Take a task off the list, the status, the digests and the alerts. This decides nothing.
 
         It comes back if it grows, or if its cause ends and occurs again.
         """,
-        (Argument("key", "The task's key, from `tasks list`."), Option("undo", "Bring the task back.")),
-        text=("[Set aside{set_aside!x}: {text}]", "[Back on the list{request.undo!x}: {text}]"),
+        (
+            Argument("key", "The task's key from `tasks list`, or a kind for all its tasks."),
+            Option("undo", "Bring the task back."),
+        ),
+        text=("[Set aside {tasks:task}{set_aside!x}: {text}]", "[Brought back {tasks:task}{request.undo!x}: {text}]"),
     ),
 )

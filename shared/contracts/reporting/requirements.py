@@ -7,7 +7,7 @@ from pydantic import AwareDatetime, Field
 
 from shared.common.counts import format_count
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, RequestModel, ResponseModel
+from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, Reason, RequestModel, ResponseModel
 from shared.contracts.command import Command, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.reporting.requirement_source import SourceStatus
@@ -48,11 +48,11 @@ class CheckQuery(RequestModel):
     )
 
 
-class AcceptChangesRequest(RequestModel):
-    """The kind of issue that was acknowledged, and the time of its newest item."""
+class AcceptChangesRequest(Reason):
+    """A decision that changes to the requirements are right."""
 
-    what: IssueKind
-    latest: AwareDatetime
+    kind: IssueKind | None = None
+    latest: AwareDatetime | None = Field(default=None, description="Leaves out the changes that were found later.")
 
 
 class AcceptedChanges(ResponseModel):
@@ -201,7 +201,13 @@ PREVIEW_DRAFT: Final = Operation(
     "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
 )
 ACCEPT_CHANGES: Final = Operation(
-    "competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges, is_relayed_decision=True
+    "competency",
+    "POST",
+    f"{_PATH}/accept",
+    AcceptChangesRequest,
+    AcceptedChanges,
+    Audit("requirements: accept", "{kind}"),
+    right=Right.RESOLVE,
 )
 SAVE_DRAFT: Final = Operation(
     "competency",
@@ -311,6 +317,14 @@ COMMANDS: Final = (
         "Make the draft active, today or on a later day.",
         (Option("day", "Day on which it becomes active.", name="--from"),),
         text=APPLIED_TEXT,
+    ),
+    Command(
+        "requirements accept",
+        ACCEPT_CHANGES,
+        "Accept the changes that `requirements check` warns of, so that a month can close. This cannot be undone.",
+        (Option("kind", "Only the changes of this kind of task, such as requirements-jump.", kind=str),),
+        omit=("latest",),
+        text="Accepted {accepted:change}.",
     ),
     Command(
         "requirements undo",

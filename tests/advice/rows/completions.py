@@ -86,9 +86,9 @@ def confirmation_has_wrong_totals(case, trust):
     (path,) = get_folder(trust, "from-esr").glob("*_CMC_*")
     put_file(path, path.read_bytes().replace(b"~SUCCESS~1~1~", b"~SUCCESS~2~2~"))
     trust.run_nights(esr_runs=False)
-    case.expect("Follow the advice for its code, and then acknowledge the issue.")
+    case.expect("Follow the advice for its code, and then set the task aside.")
 
     assert "C107" in trust.run_for_text("completions unmatched")
-    trust.run("admin acknowledge", "answers-odd", *WHY, "--json")
+    trust.run("tasks set-aside", "answers-odd", *WHY, "--json")
     trust.run_nights()
     case.assert_trained(person, FIRE, trust.ago(5))

@@ -7,7 +7,7 @@ from tests.acceptance.established import add_old_account, establish, read_number
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import FIRE, RESUSCITATION, add_years
 from tests.advice.case import WHY
-from tests.advice.steps import HOLD_EVERY_COMPLETION, acknowledge, assign_everyone, decide, is_suspended, skip_days
+from tests.advice.steps import HOLD_EVERY_COMPLETION, assign_everyone, decide, is_suspended, set_aside, skip_days
 from tests.advice.table import row
 from tests.support.serving import UNTHROTTLED
 
@@ -227,9 +227,9 @@ def mistyped_account(case, trust):
     (person,) = case.go_live()
     trust.run("accounts link", person, 9999, *WHY, "--json")
     trust.run_nights()
-    case.expect("or acknowledge that their present account is right.")
+    case.expect("or set this aside if their present account is right.")
 
-    acknowledge(case)
+    set_aside(case)
     trust.run_nights()
     assert not is_suspended(trust, person)
 
@@ -335,10 +335,10 @@ def values_that_the_import_keeps(case, trust):
     trust.esr.edit_person(person, middle_names="")
     run_night()
     run_night()
-    case.expect("Clear the value in the LMS, then acknowledge this issue.")
+    case.expect("Clear the value in the LMS, then set this aside.")
 
     trust.lms.edit_account(trust.account(person), middle_names="")
-    acknowledge(case)
+    set_aside(case)
     run_night()
     assert trust.lms.account(trust.account(person)).middle_names == ""
 

@@ -8,7 +8,7 @@ from sandbox.totara.certifications.upload_file import UploadSettings
 from shared.contracts.attention.issues import IssueKind
 from tests.acceptance.trust import FIRE, RESUSCITATION, add_years
 from tests.advice.case import WHY
-from tests.advice.steps import HOLD_EVERY_COMPLETION, acknowledge, assign_everyone, decide, skip_days
+from tests.advice.steps import HOLD_EVERY_COMPLETION, assign_everyone, decide, skip_days
 from tests.advice.table import row
 from tests.support.serving import UNTHROTTLED
 
@@ -280,9 +280,9 @@ def rule_that_was_added(case, trust):
     case.go_live(20)
     require(trust, FIRE_RULE, {"competence_id": RESUSCITATION})
     trust.run_nights()
-    case.expect("If the change is right, acknowledge this issue.")
+    case.expect("If the change is right, accept it.")
 
-    acknowledge(case)
+    assert trust.run("requirements accept", *WHY, "--json")["accepted"]
     trust.run_nights()
     assert count_required(trust) == 42
 

@@ -35,5 +35,14 @@ def test_nothing_is_lost_and_the_empty_file_needs_attention_until_it_is_accepted
         check = run_cli("requirements", "check", tmp_path, *NOW).stdout
         assert "renamed to 'Elm Frailty Unit'" in check
         assert "00000002.DAT has no requirements" in check
-        run_cli("admin", "acknowledge", tmp_path, "requirements-empty", "--why", "ESR will send them next time", *NOW)
+        run_cli(
+            "requirements",
+            "accept",
+            tmp_path,
+            "--kind",
+            "requirements-empty",
+            "--why",
+            "ESR will send them next time",
+            *NOW,
+        )
         assert "requirements-empty" not in run_cli("once", tmp_path, "--json", "--now", "2026-03-04T01:00").stdout

@@ -1,15 +1,16 @@
 """An acknowledged issue needs no attention until it gets worse: on pages, in notifications and in a folder."""
 
 import json
+import re
 from datetime import timedelta
 
 import pytest
 
 from services.console import attention
-from services.console.issues import acknowledgements
 from services.console.notifications import store
 from services.console.notifications.notifier import Notifier
-from shared.common.metrics.snapshot import ACKNOWLEDGED
+from services.console.tasks.gauges import TaskGauges
+from shared.common.metrics.snapshot import ACKNOWLEDGED, TASKS
 from tests.e2e import story
 from tests.e2e.trusts import (
     FILES_LMS,
@@ -56,9 +57,7 @@ async def test_the_page_acknowledges_with_a_reason_and_can_undo_it(console) -> N
     assert "person-1: &lt;b&gt;from before the restore" in tonight
     assert await poll(console) == []
     async with console.site.work.reading() as connection:
-        assert await acknowledgements.read_metrics(connection, (), NOON) == {
-            ACKNOWLEDGED: {("991", "answers-overdue", ""): 3}
-        }
+        assert (await TaskGauges().read(connection, (), NOON))[ACKNOWLEDGED] == {("991", "answers-overdue", ""): 3}
 
     assert (await console.form(PAGE, PAGE, number="3", undo="yes", why="ESR asks")).status_code == 303
     assert await poll(console) == [("answers-overdue", 3)]
@@ -102,23 +101,35 @@ async def test_acknowledgement_covers_only_existing_occurrences(console, history
     ] == expected
 
 
-def test_a_folder_shows_a_task_only_until_it_is_acknowledged(tmp_path) -> None:
+async def test_metrics_count_the_open_tasks_and_silence_a_kind_that_is_set_aside(console) -> None:
+    async def read_gauges():
+        site = console.site
+        notifier = Notifier(site.work, site.config, site.client, attention.create_issue_check(dict))
+        await notifier.poll()
+        async with site.work.reading() as connection:
+            gauges = await notifier.read_metrics(connection, (), NOON)
+        return gauges[TASKS], set(gauges[ACKNOWLEDGED])
+
+    console.responses["confirmations/attention"] = [overdue_issue(3)[0] | {"what": "answers-odd"}]
+    assert await read_gauges() == ({("991", "answers-odd", "esr"): 1}, set())
+    (key,) = re.findall(r'id="task-(\w+)"', (await console.browser.get("/trusts/991/tasks")).text)
+    await console.form(f"/trusts/991/tasks/{key}", f"/trusts/991/tasks/{key}", why="known")
+    assert await read_gauges() == ({}, {("991", "answers-odd", "")})
+
+
+def test_a_task_is_not_acknowledged_but_set_aside_and_then_leaves_the_status(tmp_path) -> None:
     write_settings(tmp_path, {"999": FILES_LMS})
     story.put(tmp_path, "999", story.FULL, story.sample("999", story.FULL))
     story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
     arguments = (str(tmp_path), "--now", "2026-03-02T06:00")
     assert "[answers-odd]" in run_cli("once", *arguments, code=0).stdout
     assert "answers-odd" in run_cli("admin", "acknowledge", *arguments, "duplicates", "--why", "test", code=2).stderr
-    assert (
-        "got worse"
-        in run_cli("admin", "acknowledge", *arguments, "answers-odd", "--number", "0", "--why", "x", code=2).stderr
-    )
+    assert "tasks set-aside" in run_cli("admin", "acknowledge", *arguments, "answers-odd", "--why", "x", code=2).stderr
 
-    run_cli("admin", "acknowledge", *arguments, "answers-odd", "--why", "sent before the restore", code=0)
+    run_cli("tasks", "set-aside", *arguments, "answers-odd", "--why", "sent before the restore", code=0)
 
     trust = json.loads(run_cli("once", *arguments, "--json", code=0).stdout)["trusts"]["999"]
-    assert [(issue["what"], issue["why"]) for issue in trust["acknowledged"]] == [
-        ("answers-odd", "sent before the restore")
-    ]
-    run_cli("admin", "acknowledge", *arguments, "answers-odd", "--undo", "--why", "ESR asks", code=0)
-    assert "Acknowledged by" not in run_cli("status", *arguments, code=0).stdout
+    assert "answers-odd" not in [issue["what"] for issue in trust["needs_somebody"]]
+    assert trust["tasks"]["set_aside"] == 1
+    run_cli("tasks", "set-aside", *arguments, "answers-odd", "--undo", "--why", "ESR asks", code=0)
+    assert "[answers-odd]" in run_cli("status", *arguments, code=0).stdout

@@ -16,7 +16,6 @@ from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import plan
 from shared.contracts.reporting import compliance
-from shared.contracts.reporting.requirements import ACCEPT_CHANGES
 from shared.contracts.rights import Right
 from shared.platform.service import routing
 from tests.service.console.guarded_bridge import (
@@ -133,10 +132,6 @@ async def test_the_shared_token_decides_nothing_even_if_it_claims_to_be_the_cons
     assert await site.list_audit_entries() == []
     assert (await send(site.connect(SHARED), ingest.REQUEST_FULL_FILE, "anna")).is_success
     assert (await send(site.connect(SHARED, "outbound"), plan.GET_PLAN_STATUS, "anna")).is_success
-
-
-async def test_the_shared_token_cannot_accept_changed_requirements_behind_the_consoles_back(site):
-    assert (await send(site.connect(SHARED, "competency"), ACCEPT_CHANGES, "anna")).status_code == 403
 
 
 FIGURES = "Month,Overall\nMarch 2025,85\n"

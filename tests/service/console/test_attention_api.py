@@ -7,7 +7,7 @@ import httpx2
 from fastapi import FastAPI
 
 from services.console import attention
-from services.console.issues.api import make_attention_router
+from services.console.attention_api import make_attention_router
 from tests.service.console.web.rig import open_console_rig
 
 LATE = {"vpd": "991", "what": "file-late", "code": "", "number": 1, "since": None}

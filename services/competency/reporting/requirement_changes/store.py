@@ -103,11 +103,13 @@ async def replace_findings(connection: AsyncConnection, vpd: str, findings: Sequ
         await connection.execute(insert(REQUIREMENT_FINDINGS), [asdict(item) | {"vpd": vpd} for item in findings])
 
 
-async def accept_findings(connection: AsyncConnection, vpd: str, kind: IssueKind, latest: datetime) -> int:
-    """Close the findings of one kind that had arisen by ``latest``, and return their number."""
+async def accept_findings(connection: AsyncConnection, vpd: str, kinds: Sequence[IssueKind], latest: datetime) -> int:
+    """Close the findings of some kinds that had arisen by ``latest``, and return their number."""
     await connection.execute(select(REQUIREMENT_WATCH.c.vpd).where(REQUIREMENT_WATCH.c.vpd == vpd).with_for_update())
     columns = REQUIREMENT_FINDINGS.c
-    statement = delete(REQUIREMENT_FINDINGS).where(columns.vpd == vpd, columns.kind == kind, columns.found_at <= latest)
+    statement = delete(REQUIREMENT_FINDINGS).where(
+        columns.vpd == vpd, columns.kind.in_(kinds), columns.found_at <= latest
+    )
     return (await connection.execute(statement)).rowcount
 
 

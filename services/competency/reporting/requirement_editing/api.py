@@ -56,8 +56,8 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
 
     @handle(router, contract.ACCEPT_CHANGES)
     async def accept_requirement_changes(vpd: Vpd, body: contract.AcceptChangesRequest) -> contract.AcceptedChanges:
-        """Accept changes that need attention. The console calls this when their issue is acknowledged."""
-        return contract.AcceptedChanges(accepted=await commands.accept(vpd, body.what, body.latest))
+        """Accept changes to the requirements, so that a month can close with them. Returns 409 if there are none."""
+        return contract.AcceptedChanges(accepted=await commands.accept(vpd, body.kind, body.latest))
 
     _add_draft_routes(router, commands)
 

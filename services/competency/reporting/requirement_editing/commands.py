@@ -90,10 +90,14 @@ class RequirementCommands(VersionCommands[RequirementSet]):
                 report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW13, message)))
         return report
 
-    async def accept(self, vpd: str, kind: IssueKind, latest: datetime) -> int:
-        """Accept the changes of one kind that were found by ``latest``, and return their number."""
+    async def accept(self, vpd: str, kind: IssueKind | None, latest: datetime | None) -> int:
+        """Accept the changes of one kind or of all, and return their number. Raises DecisionError."""
+        kinds = [other for other in ACCEPTABLE_KINDS if kind in (None, other)]
         async with self._work.engine.begin() as connection:
-            return await watch.accept_findings(connection, vpd, kind, latest)
+            accepted = await watch.accept_findings(connection, vpd, kinds, latest or self._work.clock.now())
+        if not accepted:
+            raise DecisionError("no such change to the requirements waits to be accepted")
+        return accepted
 
     async def list_choices(self, vpd: str) -> contract.RequirementChoices:
         """Return the pick lists, with the subjects of the draft or else of the active version."""

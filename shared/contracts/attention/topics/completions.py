@@ -94,7 +94,7 @@ ANSWERS_OVERDUE: Final = Declaration(
 ANSWERS_ODD: Final = Declaration(
     "answers-odd",
     meaning="a confirmation from ESR is unmatched or conflicts with another",
-    advice="Follow the advice for its code, and then acknowledge the issue.",
+    advice="Follow the advice for its code, and then set the task aside.",
     page="completions/unmatched",
     section="sent",
     command=NextCommand("completions unmatched"),
@@ -113,6 +113,6 @@ ANSWERS_ODD: Final = Declaration(
     runbook="""
     A confirmation fits nothing that was sent, or contradicts another. List them with
     `esrbridge completions unmatched TARGET`, follow
-    [each code's advice](reference/codes.md#esr-confirmations-of-completion-files), and then acknowledge the issue.
+    [each code's advice](reference/codes.md#esr-confirmations-of-completion-files), and then set the task aside.
     """,
 )

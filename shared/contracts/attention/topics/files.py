@@ -140,7 +140,7 @@ FILE_QUARANTINED: Final = Declaration(
         "F001": "Ask its sender for it under its original name, and discard this one. A staff list belongs in "
         "from-posts.",
         "F014": "Another file of this name has been applied. If this is the right one, request a full file. Otherwise "
-        "acknowledge the issue.",
+        "acknowledge the incident.",
         "F015": "It came after newer files, so it cannot be applied. Request a full file.",
         "F022": "Set `posts.source` in bridge.yaml, run `esrbridge check`, and choose the columns with "
         "`esrbridge people staff-list columns`. If ESR's feed already has the posts, discard the list instead.",

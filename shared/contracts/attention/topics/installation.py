@@ -15,7 +15,7 @@ TRUST_REMOVED: Final = Declaration(
     topic=Topic.INSTALLATION,
     runbook="""
     A trust has disappeared from the settings and is not being served. Put it back. If it
-    [has left](reference/plans.md#when-a-trust-leaves), acknowledge the issue or delete its data.
+    [has left](reference/plans.md#when-a-trust-leaves), acknowledge the incident or delete its data.
     """,
 )
 
@@ -25,7 +25,7 @@ WORK_STOPPED: Final = Declaration(
     advice="Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.",
     advice_by_code={
         "to-esr ingest lms-silent": "No training has come from the LMS for a week. Restart its export, and send the "
-        "days that were missed. If there really was none, acknowledge the issue.",
+        "days that were missed. If there really was none, acknowledge the incident.",
         "console services-differ": "The services hold different data, and a resync has not repaired it. Follow the "
         "runbook's steps for lost data.",
     },

@@ -120,7 +120,7 @@ MATCHES: Final = Declaration(
 LINKS_REFUSED: Final = Declaration(
     "links-refused",
     meaning="an operator linked a person to an account, but the link could not be made",
-    advice="Link the person again, or acknowledge that their present account is right.",
+    advice="Link the person again, or set this aside if their present account is right.",
     page="lms",
     command=NextCommand("accounts waiting"),
     needs_decision=True,
@@ -131,7 +131,7 @@ LINKS_REFUSED: Final = Declaration(
     The account that an operator chose was missing, was someone else's, contradicted the person's details or was
     refused by the LMS. The person kept their account or was matched afresh, so their earlier training may be in
     another one. `esrbridge accounts waiting TARGET` lists them with the reason.
-    [Link them again](reference/matching.md), or acknowledge the issue.
+    [Link them again](reference/matching.md), or set the task aside.
     """,
 )
 
@@ -267,7 +267,7 @@ JOB_UPDATES: Final = Declaration(
 VALUES_NOT_CLEARED: Final = Declaration(
     "values-not-cleared",
     meaning="ESR has cleared a value, but the import cannot clear it in the LMS",
-    advice="Clear the value in the LMS, then acknowledge this issue.",
+    advice="Clear the value in the LMS, then set this aside.",
     command=NextCommand("accounts waiting"),
     needs_decision=False,
     category=Category.TASK,
@@ -275,7 +275,7 @@ VALUES_NOT_CLEARED: Final = Declaration(
     topic=Topic.LMS,
     runbook="""
     ESR cleared a value that HR Import cannot clear. `esrbridge accounts waiting TARGET` lists these under
-    `uncleared`. Clear them in Totara and acknowledge the issue, or
+    `uncleared`. Clear them in Totara and set the task aside, or
     [let HR Import erase values](reference/lms-totara.md#accounts-through-hr-import).
     """,
 )
@@ -395,6 +395,6 @@ CANNOT_SIGN_IN: Final = Declaration(
     An account has no working e-mail address, so the LMS can send no password.
     `esrbridge accounts waiting TARGET --warnings` lists these: the address is missing (A105), invalid (A104) or
     shared (A107). Correct it in ESR, and the password follows. Or set a password in the LMS, give it to the person,
-    and acknowledge the issue.
+    and set the task aside.
     """,
 )

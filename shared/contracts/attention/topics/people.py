@@ -76,7 +76,7 @@ POSTS_UNMATCHED: Final = Declaration(
     number that nobody has in ESR's feed; it is joined if that person arrives. A manager who has left counts too. With
     `manager-circle`, people manage each other, so their jobs get no new manager. With `no-row`, an employee is not in
     the [list](connecting/staff-list.md), and loses any earlier posts. With `unreadable-row`, a row was left out for the
-    reason given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
+    reason given. Correct the report's filters or the record in ESR, or set the task aside if you expect it.
     """,
 )
 
@@ -171,7 +171,7 @@ ERASURE_RECORD: Final = Declaration(
     * `restored`: someone erased since the backup is stored again, and is still employed, merged with another
       record, or waiting for their account's suspension. Let the files since the backup load, or request a full
       file. Then they are erased by themselves; `esrbridge people erase` shows any obstacle. If they have really
-      come back, acknowledge the issue.
+      come back, set the task aside.
     * `rejected`: a record is damaged or from another installation. It is now `erasures-rejected-*.txt`, in the
       trust's folder or the archive. If the database was restored, check the erasures since the backup against your
       own log of requests, and repeat any that are missing. Then delete the file.

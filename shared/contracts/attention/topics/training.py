@@ -232,7 +232,7 @@ REQUIREMENTS_DRAFT: Final = Declaration(
 REQUIREMENTS_JUMP: Final = Declaration(
     "requirements-jump",
     meaning="the number of training requirements has jumped",
-    advice="Correct the cause in ESR, the LMS or the rules. If the change is right, acknowledge this issue.",
+    advice="Correct the cause in ESR, the LMS or the rules. If the change is right, accept it.",
     page="requirements",
     section="requirements",
     command=NextCommand("requirements check"),
@@ -250,7 +250,7 @@ REQUIREMENTS_JUMP: Final = Declaration(
 RULE_UNMATCHED: Final = Declaration(
     "rule-unmatched",
     meaning="a requirement rule, or one of its values, matches nobody",
-    advice="Correct the rule. If nobody should match it for now, acknowledge this issue.",
+    advice="Correct the rule. If nobody should match it for now, accept the change.",
     page="requirements",
     section="requirements",
     command=NextCommand("requirements check"),
@@ -268,7 +268,7 @@ RULE_UNMATCHED: Final = Declaration(
 RULE_NAME_REUSED: Final = Declaration(
     "rule-name-reused",
     meaning="ESR has given a name that a requirement rule uses to something else",
-    advice="Put the ID of the right one in the rule. If the rule is right, acknowledge this issue.",
+    advice="Put the ID of the right one in the rule. If the rule is right, accept the change.",
     page="requirements",
     section="requirements",
     command=NextCommand("requirements check"),
@@ -286,7 +286,7 @@ RULE_NAME_REUSED: Final = Declaration(
 REQUIREMENTS_EMPTY: Final = Declaration(
     "requirements-empty",
     meaning="ESR's latest full file has no training requirements",
-    advice="Ask the ESR team for a complete file. To keep the earlier requirements, acknowledge this issue.",
+    advice="Ask the ESR team for a complete file. To keep the earlier requirements, accept the change.",
     page="requirements",
     section="requirements",
     command=NextCommand("requirements check"),
@@ -305,7 +305,7 @@ REQUIREMENTS_EMPTY: Final = Declaration(
 REQUIREMENT_UNUSABLE: Final = Declaration(
     "requirement-unusable",
     meaning="a training requirement from ESR cannot be applied",
-    advice="Have it corrected in ESR, or add a rule in its place and acknowledge this issue.",
+    advice="Have it corrected in ESR, or add a rule in its place and set this aside.",
     page="requirements",
     section="requirements",
     command=NextCommand("requirements check"),
@@ -316,7 +316,7 @@ REQUIREMENT_UNUSABLE: Final = Declaration(
     topic=Topic.TRAINING,
     runbook="""
     `esrbridge requirements check TARGET` lists these as QW07 and QW08, each with what to do. If you add a rule in
-    its place and it stays in ESR, acknowledge the issue.
+    its place and it stays in ESR, set the task aside.
     """,
 )
 
@@ -391,7 +391,7 @@ COMPLETIONS_PARKED: Final = Declaration(
     A completion has waited a week for ESR to send its person. The learner's ID number in the LMS is probably wrong:
     it needs ESR's person ID, not the employee number. `esrbridge status TARGET --json` lists the lines under
     `parked`. Correct the ID number, and send the completion again with the same reference and time. If the person
-    will never be in ESR, or the reference has changed, acknowledge the issue.
+    will never be in ESR, or the reference has changed, set the task aside.
     """,
 )
 

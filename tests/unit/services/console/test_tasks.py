@@ -181,7 +181,7 @@ def test_a_task_for_many_names_the_first_few():
 
 def test_a_task_keeps_its_age_and_stays_aside_until_it_grows():
     (first,) = build(cause("completions", "1"))
-    aside = SetAside(who="sam", why="known", at=NOW, is_acknowledgement=False)
+    aside = SetAside(who="sam", why="known", at=NOW)
     marks, later = {first.key: TaskMark(NOW, aside, 1)}, NOW + timedelta(days=3)
     (same,) = build(cause("completions", "1", since=later), marks=marks, now=later)
     (grown,) = build(cause("completions", "1", "2"), marks=marks, now=later)

@@ -9,7 +9,7 @@ from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_reason, parse_number
 from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
 from shared.contracts.attention.issue_kinds import list_kinds
-from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
 
@@ -28,7 +28,6 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         trust=context.trust,
         issue=issue or acknowledgement,
         given=acknowledgement,
-        is_acceptance=issue is not None and issue.what in ACCEPTABLE_KINDS,
         problem=problem,
     )
 
@@ -50,10 +49,9 @@ async def decide(context: PageRequest) -> Response:
             if context.form.get("undo"):
                 await acknowledgements.withdraw(connection, context.vpd, what, code, who, why)
             else:
-                created = await acknowledgements.acknowledge(
+                await acknowledgements.acknowledge(
                     connection, issues, what, code, who, why, context.site.clock.now(), displayed_count
                 )
-                await acknowledgements.accept_changes(context.site.client, created)
     except DecisionError as error:
         return await show(context, 409, ("why", error.sentence[:1].upper() + error.sentence[1:]))
     return RedirectResponse(context.path("tonight"), 303)

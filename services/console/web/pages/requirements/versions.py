@@ -31,6 +31,7 @@ SUCCESS_MESSAGES: Final = {
     "draft": "The draft has been saved. It has no effect until it is applied.",
     "discard": "The draft has been discarded.",
     "apply": "The draft has been applied.",
+    "accept": "The changes have been accepted.",
     "undo": "The previous version is active again, or the scheduled version has been cancelled.",
 }
 SOURCES: Final = {
@@ -131,43 +132,36 @@ async def save_options(context: PageRequest) -> Response:
 
 async def apply(context: PageRequest) -> Response:
     """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    editable = await fetch_editable(context)
     day_text = form_field(context, "day", 30)
     day = parse_form_date(day_text)
     if day_text and day is None:
         raise FormError("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
     if day and day < context.site.clock.today():
         raise FormError("apply-day", "The start date must be today or later")
-    return await _run_action(context, "apply", contract.APPLY_DRAFT, editable.version, {"day": day})
+    return await _run_action(context, "apply", contract.APPLY_DRAFT, checksum=form_field(context, "seen"), day=day)
 
 
 async def discard(context: PageRequest) -> Response:
     """Discard the draft, only if it is unchanged since the user saw it."""
-    editable = await fetch_editable(context)
-    return await _run_action(context, "discard", contract.DISCARD_DRAFT, editable.version, {})
+    return await _run_action(context, "discard", contract.DISCARD_DRAFT, checksum=form_field(context, "seen"))
 
 
 async def undo(context: PageRequest) -> Response:
     """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
-    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
-    return await _run_action(context, "undo", contract.UNDO_VERSION, (state.later or state).version, {})
+    return await _run_action(context, "undo", contract.UNDO_VERSION, checksum=form_field(context, "seen"))
 
 
-async def _run_action(
-    context: PageRequest, action: str, operation: AnyOperation, version: int, fields: Json
-) -> Response:
+async def accept(context: PageRequest) -> Response:
+    """Accept the changes that had been found when the page was shown."""
+    return await _run_action(context, "accept", contract.ACCEPT_CHANGES, latest=form_field(context, "latest"))
+
+
+async def _run_action(context: PageRequest, action: str, operation: AnyOperation, **fields: object) -> Response:
     why = form_reason(context)
     if not why:
         raise FormError(f"{action}-why", REASON_REQUIRED_MESSAGE)
     try:
-        await call_action(
-            context,
-            operation.at(context.vpd),
-            who=context.caller.who,
-            why=why,
-            checksum=form_field(context, "seen"),
-            **fields,
-        )
+        await call_action(context, operation.at(context.vpd), who=context.caller.who, why=why, **fields)
     except RefusedError as error:
         raise FormError(f"{action}-why", error.sentence[:1].upper() + error.sentence[1:], 409) from None
     return RedirectResponse(context.path("requirements", done=action), 303)
@@ -239,5 +233,6 @@ PAGES: Final = {
     ("POST", f"{_PATH}/versions/{{version}}"): Page(_show_errors(copy_version, show_version), Right.DRAFT),
     ("POST", f"{_PATH}/apply"): Page(_show_errors(apply, show_preview), Right.APPLY),
     ("POST", f"{_PATH}/discard"): Page(_show_errors(discard, show_draft), Right.DRAFT),
+    ("POST", f"{_PATH}/accept"): Page(_show_errors(accept, show_active), contract.ACCEPT_CHANGES.right),
     ("POST", f"{_PATH}/undo"): Page(_show_errors(undo, show_active), Right.APPLY),
 }

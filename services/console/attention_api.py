@@ -5,6 +5,8 @@ from fastapi import APIRouter, Depends, HTTPException
 from services.console.api_caller import caller_may
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes, list_lasting
+from services.console.tasks.collection import TaskReport, collect_tasks
+from services.console.tasks.rules import count_tasks, select_listed
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
 from shared.contracts.rights import Right
@@ -35,12 +37,18 @@ def make_attention_router(
     async def describe(report: AttentionReport, vpd: str) -> contract.TrustAttention:
         trust, now = context.config.trust(vpd), context.work.clock.now()
         outcomes = await fetch_outcomes(client, vpd) if trust and "outbound" not in report.unread else []
+        issues = list_lasting(report.of(vpd), now)
+        found = TaskReport([], list(report.unread))
+        if trust:
+            found = await collect_tasks(client, context.work, trust, report)
+            issues = select_listed(issues, found.tasks)
         return contract.TrustAttention(
             outcomes=outcomes,
             name=trust.name if trust else "",
-            needs_somebody=[_explain(issue) for issue in list_lasting(report.of(vpd), now)],
+            needs_somebody=[_explain(issue) for issue in issues],
+            tasks=count_tasks(found.tasks, context.clock.today()),
             acknowledged=[_describe_acknowledged(item) for item in report.acknowledged_in(vpd)],
-            unread=list(report.unread),
+            unread=found.unread,
             is_served=trust is not None,
         )
 
@@ -60,13 +68,20 @@ def make_attention_router(
 
     @handle(router, contract.ACKNOWLEDGE_ISSUE)
     async def acknowledge(vpd: Vpd, decision: contract.AcknowledgeRequest) -> contract.Acknowledged:
-        """Acknowledge an issue. It will need attention again if it gets worse."""
+        """Acknowledge an incident. It will need attention again if it gets worse."""
         issues, now = (await collect(vpd)).of(vpd), context.work.clock.now()
         async with context.work.engine.begin() as connection:
             created = await acknowledgements.acknowledge(
-                connection, issues, decision.what, decision.code, decision.who, decision.why, now, decision.number
+                connection,
+                issues,
+                decision.what,
+                decision.code,
+                decision.who,
+                decision.why,
+                now,
+                decision.number,
+                has_tasks=context.config.trust(vpd) is not None,
             )
-            await acknowledgements.accept_changes(client, created)
         return contract.Acknowledged(acknowledged=[_describe_acknowledged(item) for item in created])
 
     @handle(router, contract.UNACKNOWLEDGE_ISSUE)
