@@ -2,6 +2,8 @@
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import datetime
+from functools import partial
 from typing import Final, TypeVar
 
 from services.outbound.holds.corrections import announce_withdrawn
@@ -31,21 +33,7 @@ _STREAMS_OF_PEOPLE: Final = ("feed", "trust")
 
 EventT = TypeVar("EventT", bound=events.Event)
 
-_SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]], ...]] = (
-    (confirmation_store.upsert_completions, COMPLETION_EVENTS),
-    (restore_store.end_outdated, COMPLETION_EVENTS),
-    (confirmation_store.save_confirmations, (events.CompletionAnswer,)),
-    (confirmation_store.mark_overdue, (events.ConfirmationOverdue,)),
-    (confirmation_store.save_file_confirmations, (events.CompletionFileAnswered,)),
-    (confirmation_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
-    (desired_store.upsert_mirrors, (events.CompetenceMirrored,)),
-    (esr_record_store.save_deletions, (events.UnseenRecordDeleted,)),
-    (catalogue_link_store.save_links, (events.CertificationsListed,)),
-)
-"""Writers that run first, each in its own transaction.
-
-Each transaction locks a table's rows once and in key order, so workers and replicas cannot deadlock.
-"""
+_Writer = tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]]
 
 _PLANNED_EVENTS: Final[tuple[type[events.Event], ...]] = (
     events.PersonEvent,
@@ -56,6 +44,24 @@ _PLANNED_EVENTS: Final[tuple[type[events.Event], ...]] = (
     *COMPLETION_EVENTS,
 )
 """The events, besides achievements, that may change what a go-live plan lists."""
+
+
+def _list_separate_writers(now: datetime) -> list[_Writer]:
+    """Return the writers that run first, each in its own transaction.
+
+    Each transaction locks a table's rows once and in key order, so workers and replicas cannot deadlock.
+    """
+    return [
+        (confirmation_store.upsert_completions, COMPLETION_EVENTS),
+        (restore_store.end_outdated, COMPLETION_EVENTS),
+        (partial(confirmation_store.save_confirmations, now=now), (events.CompletionAnswer,)),
+        (partial(confirmation_store.mark_overdue, now=now), (events.ConfirmationOverdue,)),
+        (confirmation_store.save_file_confirmations, (events.CompletionFileAnswered,)),
+        (confirmation_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
+        (desired_store.upsert_mirrors, (events.CompetenceMirrored,)),
+        (esr_record_store.save_deletions, (events.UnseenRecordDeleted,)),
+        (catalogue_link_store.save_links, (events.CertificationsListed,)),
+    ]
 
 
 class OutboundHandlers:
@@ -81,7 +87,7 @@ class OutboundHandlers:
         if with_records:
             async with self._work.engine.begin() as connection:
                 await esr_record_store.save_shown(connection, with_records)
-        for write, kinds in _SEPARATE_WRITERS:
+        for write, kinds in _list_separate_writers(self._work.clock.now()):
             matching = _of_type(received, *kinds)
             if matching:
                 async with self._work.engine.begin() as connection:

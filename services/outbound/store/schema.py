@@ -216,6 +216,7 @@ COMPLETIONS: Final = _define_table(
     _defaulted("waits_for", Text, "", comment="answer, person, content, day or operator"),
     Column("look_on", Date, comment="business day from which it has to be decided on again"),
     _defaulted("fault_column", Text, "", comment="that makes it unsendable"),
+    Column("stopped_at", DateTime(timezone=True), comment="when ESR first failed to accept it, until ESR does"),
     _defaulted("approved_revision", BigInteger, "-1", comment="the revision whose withdrawal passed the guard"),
     _defaulted("tasks", JSONB, "[]", comment="what ESR's administrator has to do"),
     _defaulted("amendments", JSONB, "{}", comment="what people made of its records in ESR, by reference"),

@@ -119,7 +119,7 @@ class CompletionFileBuilder:
             page = self._add_records(admitted, draft, now.date())
             # One that is not on hold has arrived since the limits were applied, so it waits for the next file.
             page.decided += filter(None, map(park_if_held, admitted.waiting))
-            await completion_store.save_decisions(uow.connection, self._vpd, page.decided)
+            await completion_store.save_decisions(uow.connection, self._vpd, page.decided, now)
             await outfile_store.add_records(uow.connection, file, first, page.records, now)
             await self._follow_decisions(uow, page.decided, draft)
             after = keys[-1]

@@ -116,7 +116,7 @@ COMPLETIONS: Final = CauseQuery(
     f"""
 SELECT {ALL_PEOPLE}, {_COMPLETION_ITEMS}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
     WHEN code IN ('B204', 'B205', 'B210', 'B212') THEN COALESCE(content->>'competence_id', '')
-    ELSE person_id END AS subject
+    ELSE person_id END AS subject, min(stopped_at) AS since
 FROM outbound.completions c LEFT JOIN LATERAL (SELECT i.reference FROM outbound.items i
     WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
     ORDER BY i.file_number DESC, i.position DESC LIMIT 1) sent ON true

@@ -155,7 +155,7 @@ def row_to_item(row: Mapping[str, Any]) -> CompletionItem:
     )
 
 
-async def save_decisions(connection: AsyncConnection, vpd: str, decided: Sequence[EsrChange]) -> None:
+async def save_decisions(connection: AsyncConnection, vpd: str, decided: Sequence[EsrChange], now: datetime) -> None:
     """Store completions' new states and next decision dates. The caller must hold their locks."""
     rows = []
     for change in decided:
@@ -163,7 +163,7 @@ async def save_decisions(connection: AsyncConnection, vpd: str, decided: Sequenc
         state, waits_for = ("written", "answer") if step.change else (step.state, step.waits_for)
         worklist = (to_json(step.tasks), to_json(step.amendments))
         rows.append((case.person_id, case.key, state, step.code, waits_for, step.fault_column, *worklist, step.look_on))
-    await execute_bulk(connection, _SAVE, (*_SAVED_TEXTS, "look_on"), rows, vpd=vpd)
+    await execute_bulk(connection, _SAVE, (*_SAVED_TEXTS, "look_on"), rows, vpd=vpd, now=now)
 
 
 async def requeue_by_state(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
@@ -327,7 +327,8 @@ _SAVED_TEXTS: Final = (*_KEY, "state", "code", "waits_for", "fault_column", "tas
 _SAVE: Final = text(f"""
 UPDATE outbound.completions c SET state = t.state, code = t.code, waits_for = t.waits_for, look_on = t.look_on,
     fault_column = t.fault_column, asked = false, tasks = CAST(t.tasks AS jsonb),
-    amendments = c.amendments || CAST(t.amendments AS jsonb)
+    amendments = c.amendments || CAST(t.amendments AS jsonb),
+    stopped_at = CASE WHEN t.waits_for = 'operator' THEN COALESCE(c.stopped_at, :now) ELSE c.stopped_at END
 FROM {build_unnest(*_SAVED_TEXTS, look_on="date")} WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)
 """)
 

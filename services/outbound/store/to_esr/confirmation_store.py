@@ -38,7 +38,9 @@ async def upsert_completions(
     await execute_in_key_order(connection, _UPSERT_COMPLETIONS, names, rows)
 
 
-async def save_confirmations(connection: AsyncConnection, received: Sequence[events.CompletionAnswer]) -> None:
+async def save_confirmations(
+    connection: AsyncConnection, received: Sequence[events.CompletionAnswer], now: datetime
+) -> None:
     """Store ESR's latest confirmation of each item, even if its delivery is not recorded yet."""
     rows = {}
     for event in sorted(received, key=attrgetter("revision")):
@@ -46,20 +48,24 @@ async def save_confirmations(connection: AsyncConnection, received: Sequence[eve
         record_id = getattr(event, "esr_record_id", "")
         rows[event.vpd, event.reference, event.sent_file] = (state, event.code, record_id, event.revision)
     names = (*_ITEM_KEY, "state", "code", "esr_record_id", "revision")
-    await _refresh_states(connection, await execute_in_key_order(connection, _ANSWERS, names, rows))
+    touched = await execute_in_key_order(connection, _ANSWERS, names, rows)
+    await _refresh_states(connection, touched, now)
 
 
-async def mark_overdue(connection: AsyncConnection, received: Sequence[events.ConfirmationOverdue]) -> None:
+async def mark_overdue(
+    connection: AsyncConnection, received: Sequence[events.ConfirmationOverdue], now: datetime
+) -> None:
     """Mark items as overdue. A confirmation that has arrived meanwhile still takes precedence."""
     rows = {(item.vpd, item.reference, item.sent_file): (item.due_at,) for item in received}
-    await _refresh_states(connection, await execute_in_key_order(connection, _OVERDUE, (*_ITEM_KEY, "due_at"), rows))
+    touched = await execute_in_key_order(connection, _OVERDUE, (*_ITEM_KEY, "due_at"), rows)
+    await _refresh_states(connection, touched, now)
 
 
-async def _refresh_states(connection: AsyncConnection, touched: Sequence[Row[Any]]) -> None:
+async def _refresh_states(connection: AsyncConnection, touched: Sequence[Row[Any]], now: datetime) -> None:
     """Set these completions' states from their newest items."""
     keys = sorted({tuple(row) for row in touched})
     await execute_bulk(connection, _LOCK, _KEY, keys)  # the next statement then sees other transactions' changes
-    await execute_bulk(connection, _REFRESH_STATE, _KEY, keys)
+    await execute_bulk(connection, _REFRESH_STATE, _KEY, keys, now=now)
 
 
 async def save_file_confirmations(
@@ -147,6 +153,8 @@ SELECT FROM outbound.completions c JOIN {build_unnest(*_KEY)} USING (vpd, person
 
 _REFRESH_STATE: Final = text(f"""
 UPDATE outbound.completions c SET look_on = '0001-01-01', code = n.code,
+    stopped_at = CASE n.state WHEN 'confirmed' THEN NULL WHEN 'rejected' THEN COALESCE(c.stopped_at, :now)
+        ELSE c.stopped_at END,
     state = CASE WHEN n.state = 'confirmed' AND n.change = 'withdrawal' THEN 'withdrawn'
         WHEN c.state = 'settled' AND n.state <> 'confirmed' THEN c.state
         WHEN n.state IN ('written', 'sent') AND n.overdue_since IS NOT NULL THEN 'overdue' ELSE n.state END
