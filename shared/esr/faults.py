@@ -267,37 +267,50 @@ class RecordCode(Code):
     B201 = (
         "B201",
         "Person is not known to the receiver",
-        "Wait for the person's record. If it does not arrive, request a full file.",
+        (
+            "Ask your ESR administrator to look for the person's record. Once ESR has it, resend the completion. If "
+            "the record has gone for good, abandon the completion."
+        ),
     )
     B202 = (
         "B202",
         "Last name does not match the name held for this person",
-        "Compare the two systems, and correct the name or the person ID.",
+        "Check the person's last name in ESR, and save their record again. The completion then follows by itself.",
     )
     B203 = (
         "B203",
         "No assignment or application in scope on the date",
-        "Check the person's assignments and the date achieved.",
+        ("If the date is wrong, correct it in the LMS. Otherwise have your ESR administrator make the change by hand."),
     )
     B204 = (
         "B204",
         "Competence ID not known in this VPD",
-        "Check the mapping, and that the competence's definition has been received.",
+        (
+            "If ESR has the competence under another ID, change the mapping to that. The completion then follows by "
+            "itself. Otherwise have your ESR administrator make the competence available, and resend the completion."
+        ),
     )
     B205 = (
         "B205",
         "Competence name does not match the ID, or the competence has ended",
-        "Change the mapping to the current version of the competence, then send again.",
+        (
+            "If ESR has a current version of the competence, change the mapping to that. The completion then follows "
+            "by itself. If it has none, abandon the completion, or have your ESR administrator reopen the competence "
+            "and then resend it."
+        ),
     )
     B206 = (
         "B206",
         "Date achieved is in the future",
-        "Correct the date in the LMS, then send again.",
+        (
+            "If the date is wrong, correct it in the LMS. The completion then follows by itself. If it is right and "
+            "has passed, resend the completion."
+        ),
     )
     B207 = (
         "B207",
         "Expiry is before the date achieved",
-        "Correct the dates in the LMS, then send again.",
+        "Correct the dates in the LMS. The completion then follows by itself.",
     )
     B208 = (
         "B208",
@@ -312,17 +325,23 @@ class RecordCode(Code):
     B210 = (
         "B210",
         "Proficiency level is not in the competence's scale",
-        "Correct the level in the mapping and send again.",
+        (
+            "The bridge sends no level. Have your ESR administrator let the competence be loaded without one, and "
+            "resend the completion. If they cannot, have them enter it by hand, and abandon the completion."
+        ),
     )
     B211 = (
         "B211",
         "Person has left",
-        "Check the leaving date. You may need to enter a leaver's completion in ESR by hand.",
+        ("If they have not left, correct that in ESR. Otherwise have your ESR administrator make the change by hand."),
     )
     B212 = (
         "B212",
         "National competence not permitted for this organisation",
-        "Check the trust's declaration of alignment, or map to a local competence.",
+        (
+            "Have your ESR administrator record the trust's declaration of alignment, and resend the completion. If "
+            "the trust is not aligned, abandon the completion."
+        ),
     )
     B213 = (
         "B213",

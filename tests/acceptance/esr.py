@@ -5,11 +5,12 @@ from dataclasses import replace
 from datetime import date
 from pathlib import Path
 from random import Random
+from unittest.mock import patch
 
 from sandbox.catalogue import COMPETENCES
 from sandbox.esr.format import format_day, parse_day
 from sandbox.esr.hr import HumanResources, add_achievement
-from sandbox.esr.record_validation import ACCEPTS_EARLIER_TRAINING, REJECTS_LEAVERS
+from sandbox.esr.record_validation import ACCEPTS_EARLIER_TRAINING, REJECTS_LEAVERS, RecordLoader, RecordResult
 from sandbox.esr.system import SandboxEsr
 from sandbox.fake_people import ascii_slug
 
@@ -40,6 +41,8 @@ class ScriptedEsr(SandboxEsr):
         """``beside`` is another trust's ESR. The two then have different numbers and invent different people."""
         super().__init__(state, vpd)
         self._clock = clock
+        self.rejects_with = ""
+        """A code with which every completion is rejected, for a cause that the simulation lacks."""
         self._systems = beside._systems if beside else []
         self._systems.append(self)
         self._random = Random(len(self._systems))
@@ -191,6 +194,13 @@ class ScriptedEsr(SandboxEsr):
     def has_written_file(self) -> bool:
         with self._open() as stores:
             return bool(stores.ledger.list_keys("CDA", sent=True))
+
+    def _process_file(self, *arguments):
+        if not self.rejects_with:
+            return super()._process_file(*arguments)
+        rejection = RecordResult("FAIL", "ERROR", self.rejects_with, "Not loaded")
+        with patch.object(RecordLoader, "_process_new_reference", return_value=rejection):
+            return super()._process_file(*arguments)
 
     def _simulate_day(self, ledger, today) -> None:
         pass

@@ -34,14 +34,36 @@ def esr_rejects_a_file_that_was_damaged_on_its_way(case, trust):
     case.assert_trained(person, FIRE, trust.ago(5))
 
 
+def reject_training(case, trust, code):
+    """Return a person whose pass ESR has just rejected with a code. ESR would accept the next attempt."""
+    person, _ = send_training(case, trust)
+    trust.esr.rejects_with = code
+    trust.run_nights()
+    trust.esr.rejects_with = ""
+    return person
+
+
+def decide_case(trust, verdict):
+    (listed,) = trust.run("completions cases", "--json")
+    trust.run(f"completions {verdict}", "--reference", listed["reference"], *WHY, "--json")
+
+
+def end_fire_safety(case, trust):
+    """Return a person whose pass ESR has rejected, because it ended the competence with no successor."""
+    person, _ = send_training(case, trust)
+    trust.esr.end_competence(FIRE, trust.ago(30))
+    trust.run_nights()
+    return person
+
+
 @row(IssueKind.COMPLETIONS)
-def esr_rejects_an_ended_competence(case, trust):
+def esr_rejects_a_replaced_competence(case, trust):
     person, _ = send_training(case, trust)
     trust.esr.add_version(FIRE, NEW_FIRE, "NHS|CSTF|Fire Safety - 1 Year|", trust.ago(29))
     trust.esr.end_competence(FIRE, trust.ago(30))
     trust.run_nights()
     case.expect(
-        "Change the mapping to the current version of the competence, then send again.",
+        "If ESR has a current version of the competence, change the mapping to that.",
         code="B205",
         beside=[IssueKind.MAPPING_DRAFT],
     )
@@ -49,6 +71,99 @@ def esr_rejects_an_ended_competence(case, trust):
     trust.run("mappings apply", *WHY, "--json")  # the bridge has drafted that change
     trust.run_nights(2)
     assert trust.esr.days(person, NEW_FIRE) == [trust.ago(5)]
+
+
+@row(IssueKind.COMPLETIONS)
+def ended_competence_has_no_successor(case, trust):
+    person = end_fire_safety(case, trust)
+    case.expect("If it has none, abandon the completion", code="B205")
+
+    decide_case(trust, "settle")
+    trust.run_nights(2)
+    assert trust.lms.completions(trust.account(person), "FIRE") == {trust.ago(5)}
+
+
+@row(IssueKind.COMPLETIONS)
+def ended_competence_is_reopened(case, trust):
+    person = end_fire_safety(case, trust)
+    case.expect("reopen the competence and then resend it", code="B205")
+
+    trust.esr.edit_competence(FIRE, date_to="")
+    decide_case(trust, "resend")
+    trust.run_nights(2)
+    case.assert_trained(person, FIRE, trust.ago(5))
+
+
+@row(IssueKind.COMPLETIONS, code="B201", words="Once ESR has it, resend the completion")
+@row(IssueKind.COMPLETIONS, code="B204", words="make the competence available, and resend")
+@row(IssueKind.COMPLETIONS, code="B210", words="loaded without one, and resend")
+@row(IssueKind.COMPLETIONS, code="B212", words="alignment, and resend")
+@row(IssueKind.COMPLETIONS, code="R102", words="still rejected after that, resend")
+@row(IssueKind.COMPLETIONS, code="Z999", words="Fix the cause and resend")
+def cause_is_corrected_in_esr(case, trust, code, words):
+    person = reject_training(case, trust, code)
+    case.expect(words)
+
+    decide_case(trust, "resend")
+    trust.run_nights(2)
+    case.assert_trained(person, FIRE, trust.ago(5))
+
+
+@row(IssueKind.COMPLETIONS, code="B201")
+@row(IssueKind.COMPLETIONS, code="B210")
+@row(IssueKind.COMPLETIONS, code="B212")
+@row(IssueKind.COMPLETIONS, code="R104")
+def cause_cannot_be_corrected(case, trust, code):
+    reject_training(case, trust, code)
+    case.expect("abandon the completion", code=code)
+
+    decide_case(trust, "settle")
+    trust.run_nights()
+
+
+@row(IssueKind.COMPLETIONS)
+def esr_rejects_the_last_name(case, trust):
+    person = reject_training(case, trust, "B202")
+    case.expect("save their record again. The completion then follows by itself.", code="B202")
+
+    trust.esr.edit_person(person, last_name="Renamed", last_update=f"{trust.clock.today():%Y%m%d}")
+    trust.run_nights(2)
+    case.assert_trained(person, FIRE, trust.ago(5))
+
+
+@row(IssueKind.COMPLETIONS)
+def esr_rejects_the_dates(case, trust):
+    person = reject_training(case, trust, "B207")
+    case.expect("Correct the dates in the LMS. The completion then follows by itself.", code="B207")
+
+    trust.lms.redate(trust.account(person), "FIRE", trust.ago(5), trust.ago(6))
+    trust.run_nights(2)
+    case.assert_trained(person, FIRE, trust.ago(6))
+
+
+@row(IssueKind.COMPLETIONS)
+def esr_takes_a_past_date_for_a_future_one(case, trust):
+    person = reject_training(case, trust, "B206")
+    case.expect("If it is right and has passed, resend the completion.", code="B206")
+
+    decide_case(trust, "resend")
+    trust.run_nights(2)
+    case.assert_trained(person, FIRE, trust.ago(5))
+
+
+@row(IssueKind.COMPLETIONS)
+def second_rejection_keeps_the_age(case, trust):
+    end_fire_safety(case, trust)
+    (first,) = case.expect("abandon the completion", code="B205")
+
+    decide_case(trust, "resend")
+    trust.run_nights(esr_runs=False)  # the console sees that the task has gone
+    trust.run_nights()
+    (again,) = case.expect("abandon the completion", code="B205")
+    assert [change for change, _ in trust.received_by_esr()] == ["NEW", "RESEND"]
+    assert (again["since"], again["due"]) == (first["since"], first["due"])
+    decide_case(trust, "settle")
+    trust.run_nights()
 
 
 @row(IssueKind.ESR_WORKLIST)

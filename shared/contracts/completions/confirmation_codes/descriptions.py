@@ -21,7 +21,11 @@ NEXT_STEPS: Final[dict[Remedy, str]] = {
 """The bridge's next step after a rejection, by remedy."""
 
 _THEN_RESEND: Final = "Then resend the file's records (`esrbridge completions resend`)."
-_CORRECT_VALUE: Final = "Correct the value in the LMS or the mapping, or in ESR if it is about the person."
+_RESEND_IF_REJECTED: Final = "If it is still rejected after that, resend the completion."
+_CORRECT_VALUE: Final = (
+    f"Correct the value in the LMS or the mapping, or in ESR if it is about the person. {_RESEND_IF_REJECTED}"
+)
+_ASK_ESR: Final = f"Ask ESR's service desk what it expects, and correct the profile. {_RESEND_IF_REJECTED}"
 _CLASSIFY: Final = (
     "Read ESR's text, and classify it under `messages` in the profile (docs/reference/profiles.md), so that the "
     "bridge knows "
@@ -30,7 +34,7 @@ _CLASSIFY: Final = (
 )
 
 OUTBOUND_ADVICE: Final[dict[str, str]] = {
-    "F000": "Check the file's rejected records. Each has its own code.",
+    "F000": f"Ask ESR's service desk why it rejected the file. {_THEN_RESEND}",
     "F001": f"Check that the completion file names in the profile match what ESR expects. {_THEN_RESEND}",
     "F002": f"Check that the header in the profile matches what ESR expects. {_THEN_RESEND}",
     "F003": f"Find out what is renaming files on their way to ESR. {_THEN_RESEND}",
@@ -43,7 +47,10 @@ OUTBOUND_ADVICE: Final[dict[str, str]] = {
         "An earlier file did not reach ESR. Run `esrbridge completions files` to find the unconfirmed one. "
         f"{_THEN_RESEND}"
     ),
-    "F007": "No action is needed. ESR received the file twice, and the first confirmation applies.",
+    "F007": (
+        "ESR received the file twice, and its first confirmation applies. If it sent none, resend the file's records "
+        "(`esrbridge completions resend`)."
+    ),
     "F008": (
         "Check whether an earlier file did not reach ESR, or another interface also sends files for this trust. "
         f"{_THEN_RESEND}"
@@ -57,13 +64,16 @@ OUTBOUND_ADVICE: Final[dict[str, str]] = {
     "R102": f"A value is too long for ESR. {_CORRECT_VALUE}",
     "R103": f"ESR did not accept a date. {_CORRECT_VALUE}",
     "R104": (
-        "Check the value against ESR's list. ESR also uses this code for a reference that it has already loaded with "
-        "different content."
+        f"A value is not in ESR's list. {_CORRECT_VALUE} ESR also uses this code for a reference that it has already "
+        "loaded with different content. In that case, have its record corrected by hand, and abandon the completion."
     ),
-    "R105": "Check that the record types in the profile match what ESR expects.",
+    "R105": f"Check that the record types in the profile match what ESR expects. {_RESEND_IF_REJECTED}",
     "R106": f"A value contains a character that is not allowed in ESR files. {_CORRECT_VALUE}",
     "R107": f"A value is not in the format that ESR expects. {_CORRECT_VALUE}",
-    "R108": "A completion record column is missing from the profile. Compare it with the built-in profile.",
+    "R108": (
+        "A completion record column is missing from the profile. Compare it with the built-in profile. "
+        f"{_RESEND_IF_REJECTED}"
+    ),
     "X200": _CLASSIFY,
 }
 """Advice for codes that mean something different for files we send than for files we receive."""
@@ -86,8 +96,15 @@ def describe_code(code: str) -> dict[str, str]:
     description = {
         "code": code,
         "meaning": known.meaning if known else "the bridge does not recognise the code",
-        "advice": OUTBOUND_ADVICE.get(code) or (known.advice if known else f"Ask ESR what the code means. {_CLASSIFY}"),
+        "advice": OUTBOUND_ADVICE.get(code) or _get_default_advice(known),
     }
     if isinstance(known, ConfirmationCode | CompletionCode):
         return description
     return description | {"remedy": get_remedy(code), "next": NEXT_STEPS[get_remedy(code)]}
+
+
+def _get_default_advice(known: Code | None) -> str:
+    if known is None:
+        return f"Ask ESR what the code means. {_CLASSIFY}"
+    is_about_format = known.startswith(("F", "R"))  # its own advice is for the files that the bridge receives
+    return _ASK_ESR if is_about_format else known.advice
