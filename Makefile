@@ -16,7 +16,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs site screenshots openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants year surges nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-night demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs site screenshots openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants year surges nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -30,6 +30,9 @@ install: .venv/.ready ## install all dependencies into the project folder (.venv
 demo: .venv/.ready ## run three nights of a fictional trust of 1,000 people, in one process (folder demo/)
 	@$(RUN)/esrbridge demo demo
 	@echo "To see the console, run make demo-console and open http://127.0.0.1:8106"
+
+demo-night: .venv/.ready ## run one more day and night of the demo
+	@$(RUN)/esrbridge demo demo --next-night
 
 demo-console: .venv/.ready ## serve the demo's console on http://127.0.0.1:8106
 	@$(RUN)/python -m esrbridge.console demo

@@ -21,6 +21,7 @@ from esrbridge import compaction
 from esrbridge.folder import archive_of
 from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
 from esrbridge.last_run import record_run
+from esrbridge.lms import find_simulated_site
 from esrbridge.task_runner import (
     TaskFailure,
     TaskRunner,
@@ -154,6 +155,12 @@ class Bridge:
         async with autocommit(self.database) as connection:
             await save_marks(connection, causes, self.clock.now(), is_final=True)
 
+    def make_polls_due(self) -> None:
+        """Have the next run read every LMS. A simulation needs this, because polls are paced in real time."""
+        for part in self.components.values():
+            for reset in part.feed_resets:
+                reset()
+
     async def recover(self) -> None:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
         tasks = [_build_reopen_task(part.work.outbox) for part in self.components.values()]
@@ -247,6 +254,7 @@ async def open_bridge(
                 embedded=True,
                 settle_seconds=settle_seconds,
                 peers=connect_peer,
+                find_site=partial(find_simulated_site, folder, clock),
                 components=components,
             )
             for name, engine in engines.items()

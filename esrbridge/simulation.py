@@ -8,7 +8,9 @@ import yaml
 
 from esrbridge.folder import CONFIG
 from sandbox.simulate import default_mappings, simulate
+from sandbox.totara.state import TotaraSettings
 from shared.config.bridge import FORMAT
+from shared.lms.settings import IN_PROCESS
 
 
 def write_simulation(folder: Path, *, trusts: int, people: int, days: int, seed: int, start: date) -> list[str]:
@@ -32,6 +34,23 @@ def trust_section(vpd: str, name: str) -> dict[str, Any]:
         "profile": "esr-cstf",
         "mappings": default_mappings(),
     }
+
+
+def totara_section(state: str, secret_file: str) -> dict[str, Any]:
+    """Return the section ``lms`` for a simulated Totara. Both files are named relative to the folder."""
+    return {
+        "driver": "totara-plugin",
+        "url": IN_PROCESS + state,
+        "calls_per_minute": 100_000,  # there is no server to spare
+        "graphql": {"client_id": TotaraSettings().client_id, "client_secret_file": secret_file},
+    }
+
+
+def write_secret(path: Path, secret: str = TotaraSettings().client_secret) -> None:
+    """Write the secret of a simulated Totara's API client."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.touch(0o600)
+    path.write_text(secret, "utf-8")
 
 
 def write_config(folder: Path, trusts: list[dict[str, Any]], **sections: object) -> None:

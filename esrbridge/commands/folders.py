@@ -193,8 +193,9 @@ def demo(
     folder: Folder = Path("demo"),
     people: Annotated[int, typer.Option(min=10, help="Number of people in the trust.")] = 1000,
     seed: Seed = 1,
+    next_night: Annotated[bool, typer.Option("--next-night", help="Run one more day and night of this demo.")] = False,
 ) -> None:
-    """Simulate 3 nights for a fictional trust, using a sandbox ESR and LMS. Safe to run again.
+    """Simulate 3 nights for a fictional trust, using a simulated ESR and Totara. Safe to run again.
 
     The trust has 5 divisions, up to 80 wards and 7 staff groups, and is about 87% compliant. Doctors rotate to it on 3
     March and 1 April 2026 and bring training with them. Give other commands --now 04/03/2026 to see its last day. The
@@ -202,4 +203,4 @@ def demo(
     """
     from esrbridge.demo.run import run_demo
 
-    raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True))))
+    raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True), next_night=next_night)))

@@ -5,32 +5,27 @@ from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from typing import Final
 
-import msgspec
 from rich.console import Console
 
-from esrbridge.embedded import Bridge
+from esrbridge.demo.folder import ESR_STATE, FIRST_DAY, LMS_STATE, THIRD_DAY, read_day, save_day
+from esrbridge.embedded import Bridge, OnProgress
 from esrbridge.local_client import create_local_client
 from esrbridge.progress import progress_bars
 from sandbox.catalogue import COMPETENCES, NATIONAL
 from sandbox.esr.hr import achievement_date
-from sandbox.esr.ledger import RecordValues
 from sandbox.esr.system import SandboxEsr
+from sandbox.hospital.totara import HospitalTotara
 from sandbox.hospital.training import build_acceptance_rules
-from sandbox.lms.site import SandboxLms
-from services.ingest.lms.certification_list import publish_json_if_changed
-from shared.common.clock import FixedClock
+from shared.common.clock import LONDON, FixedClock, format_day
 from shared.contracts.training import mappings
-from shared.events import ListedCertification
 
 VPD: Final = "999"
-FIRST_DAY: Final = date(2026, 3, 2)
 ENDED_COMPETENCE: Final = NATIONAL[1]
 """The competence that ESR ends during the demo."""
 
-LMS_STATE: Final = "sandbox-lms.sqlite"
-
-_LEARNERS_SHARE: Final = 0.05
-"""The share of the accounts that renew a certification in a day, if one is due."""
+_DAY: Final = timedelta(days=1)
+_SECOND_DAY: Final = FIRST_DAY + _DAY
+_MORNING: Final = time(6, 30)
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,58 +38,87 @@ class Correction:
 
 
 class Scenario:
-    """Three nights of the sandbox's hospital. Every step is idempotent."""
+    """The nights of the sandbox's hospital. A night that was interrupted can be run again."""
 
     def __init__(self, folder: Path, people: int, seed: int, screen: Console) -> None:
-        self._trust = folder / VPD
+        self._folder = folder
+        self._from_esr = folder / VPD / "from-esr"
         self._people = people
+        self._seed = seed
         self._screen = screen
-        self._esr = SandboxEsr(folder / "sandbox-esr.sqlite", VPD, seed=seed)
-        self._lms = SandboxLms(folder / LMS_STATE, VPD)
-        self.clock = FixedClock(datetime.combine(FIRST_DAY, time(6, 0)))
-        self.correction: Correction | None = None
+        self.clock = FixedClock(datetime.combine(read_day(folder) or FIRST_DAY, _MORNING))
+        self._lms = HospitalTotara(folder / LMS_STATE, VPD, lambda: self.clock.now().timestamp())
+        self._lms.set_up()
+        self._esr = SandboxEsr(folder / ESR_STATE, VPD, seed=seed)
 
-    async def run(self, bridge: Bridge) -> None:
-        """Run the nights."""
-        from_esr, to_esr, from_lms = (self._trust / name for name in ("from-esr", "to-esr", "from-lms"))
-        second, third = FIRST_DAY + timedelta(days=1), FIRST_DAY + timedelta(days=2)
+    async def run_until(self, bridge: Bridge, last_day: date) -> None:
+        """Run the nights that have not been run, up to the morning of ``last_day``."""
         with progress_bars(self._screen, shown=True) as bars:
-            self._announce("ESR sends a full file: people, assignments and competences")
-            self._esr.populate_hospital(self._people, FIRST_DAY)
-            self._esr.write_full(from_esr, FIRST_DAY)
-            await _list_certifications(bridge)
-            await bridge.until_idle(bars)
-            await _apply_acceptance_rules(bridge)
-            self._announce("Night 1: ESR sends changes, with the training of doctors who rotate to the trust")
-            self.clock.set(datetime.combine(second, time(6, 0)))
+            if read_day(self._folder) is None:
+                await self._run_first_night(bridge, bars)
+                save_day(self._folder, FIRST_DAY)
+            while (day := self.clock.today()) < last_day:
+                if day > FIRST_DAY:
+                    await self._run_daytime(bridge, bars, day)
+                await self._run_night(bridge, bars, day + _DAY)
+                save_day(self._folder, day + _DAY)
+
+    async def _run_first_night(self, bridge: Bridge, bars: OnProgress | None) -> None:
+        self._announce("ESR sends a full file: people, assignments and competences")
+        self._esr.populate_hospital(self._people, FIRST_DAY)
+        self._esr.write_full(self._from_esr, FIRST_DAY)
+        await _catch_up(bridge, bars)
+        await _apply_acceptance_rules(bridge)
+        self._lms.run_scheduled_tasks(self._esr.inspect(), FIRST_DAY)
+
+    async def _run_daytime(self, bridge: Bridge, bars: OnProgress | None, day: date) -> None:
+        self.clock.set(datetime.combine(day, time(17, 30)))
+        if day == _SECOND_DAY:
+            self._announce("Doctors start, learners complete training, and an administrator removes a record")
+            self._lms.simulate_learners(day, self._seed, one_each_of=(ENDED_COMPETENCE.certification or "",))
+            self._lms.remove_certification()
+        else:
+            self._announce("Learners complete training, and the bridge sends it to ESR")
+            self._lms.simulate_learners(day, self._seed)
+        await _catch_up(bridge, bars)
+
+    async def _run_night(self, bridge: Bridge, bars: OnProgress | None, day: date) -> None:
+        self.clock.set(datetime.combine(day, _MORNING))
+        if day == _SECOND_DAY:
+            self._announce("ESR sends changes, with the training of doctors who rotate to the trust")
             # ESR ends the competence with no successor, so it will reject later completions of it.
             self._esr.end_competence(ENDED_COMPETENCE.competence_id, FIRST_DAY)
-            self._esr.write_changes(from_esr, second, with_faults=False)
-            await bridge.until_idle(bars)
-            self._announce("Daytime: doctors start, learners renew certifications, and the LMS loses a record")
-            self._lms.simulate_day(second, _LEARNERS_SHARE, renewals_only=True)
-            for competence in (NATIONAL[0], ENDED_COMPETENCE):
-                self._lms.renew_first_due(competence.certification or "", second)
-            self._lms.lose_certification(second)
-            self._lms.export_completions(from_lms, datetime.combine(second, time(17, 30)))
-            self.clock.set(datetime.combine(second, time(18, 0)))
-            await bridge.until_idle(bars)
-            self._announce("Night 2: ESR sends confirmations, changes and a correction; the bridge checks the LMS")
-            self.clock.set(datetime.combine(third, time(6, 30)))
-            corrected = self._esr.correct_achievement(second)
-            self._esr.confirm_completions(to_esr, from_esr, datetime.combine(third, time(6, 12)))
-            self._esr.write_changes(from_esr, third)
-            await bridge.until_idle(bars)
-        self.correction = self._check_correction(corrected) if corrected else None
+        elif day == THIRD_DAY:
+            self._announce("ESR sends confirmations, changes and a correction; the bridge checks Totara")
+            self._esr.correct_achievement(_SECOND_DAY)
+        else:
+            self._announce("ESR sends confirmations and changes; the bridge checks Totara")
+        now = datetime.combine(day, time(6, 12))
+        self._esr.confirm_completions(self._folder / VPD / "to-esr", self._from_esr, now)
+        self._esr.write_changes(self._from_esr, day, with_faults=day == THIRD_DAY)
+        self._esr.write_requested(self._from_esr, now)
+        self._lms.run_scheduled_tasks(self._esr.inspect(), day)
+        await _catch_up(bridge, bars)
 
-    def _check_correction(self, record: RecordValues) -> Correction:
+    def check_correction(self) -> Correction | None:
+        """Return what became of the third night's correction, if ESR had something to correct."""
+        record = self._esr.correct_achievement(_SECOND_DAY)
+        if record is None:
+            return None
         competence = next(item for item in COMPETENCES if item.competence_id == record["competence_id"])
-        rows = self._lms.certifications(f"{VPD}-{record['person_id']}")["current"]
-        days = [row["completed_on"] for row in rows if row["certification"] == competence.certification]
-        return Correction(record["person_id"], competence.title, days == [achievement_date(record).isoformat()])
+        rows = self._lms.completions(competence.certification)
+        times = [row["completed"] for row in rows if row["user_idnumber"] == f"{VPD}-{record['person_id']}"]
+        days = [datetime.fromtimestamp(completed, LONDON).date() for completed in times]
+        return Correction(record["person_id"], competence.title, days == [achievement_date(record)])
 
     def _announce(self, heading: str) -> None:
-        self._screen.print(f"[bold]{heading}[/bold]")
+        self._screen.print(f"[bold]{format_day(self.clock.today())}, {self.clock.now():%H:%M}: {heading}[/bold]")
+
+
+async def _catch_up(bridge: Bridge, bars: OnProgress | None) -> None:
+    """Hours have passed on the demo's clock, but not on the one by which the bridge polls Totara."""
+    bridge.make_polls_due()
+    await bridge.until_idle(bars)
 
 
 async def _apply_acceptance_rules(bridge: Bridge) -> None:
@@ -106,14 +130,3 @@ async def _apply_acceptance_rules(bridge: Bridge) -> None:
         content = current.in_force | {"accept": build_acceptance_rules()}
         await client.call(mappings.SAVE_DRAFT.at(VPD), who=who, why=why, content=content)
         await client.call(mappings.APPLY_DRAFT.at(VPD), who=who, why=why)
-
-
-async def _list_certifications(bridge: Bridge) -> None:
-    """Publish the LMS's list of certifications, as Totara does through ESR Bridge's plugin."""
-    listed = [
-        ListedCertification(item.certification, item.title, "completion", f"{item.months // 12} year", "3 month")
-        for item in COMPETENCES
-        if item.certification
-    ]
-    async with bridge.components["ingest"].work.unit() as uow:
-        await publish_json_if_changed(uow, VPD, [msgspec.to_builtins(item) for item in listed])

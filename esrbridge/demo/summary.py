@@ -10,9 +10,9 @@ from esrbridge.documents.codes import advice
 from shared.accounting import GROUPS, WORDS
 
 
-def print_summary(trust: dict[str, Any], screen: Console) -> None:
+def print_summary(trust: dict[str, Any], nights: int, screen: Console) -> None:
     """Print the four outcomes, and then the counts behind them."""
-    screen.print(f"\nTrust {VPD}, {trust['name']}, after 3 nights", style="bold")
+    screen.print(f"\nTrust {VPD}, {trust['name']}, after {nights} nights", style="bold")
     for outcome in trust["outcomes"]:
         screen.print(f"  {outcome['text']}", style="yellow" if outcome.get("missed") else "green")
     screen.print()
@@ -68,7 +68,7 @@ def print_summary(trust: dict[str, Any], screen: Console) -> None:
 
 
 def print_repairs(trust: dict[str, Any], correction: Correction | None, screen: Console) -> None:
-    """Print what became of the correction in ESR and of the certification that the LMS lost."""
+    """Print what became of the correction in ESR, and what the check of the LMS found."""
     if correction:
         outcome = "shows the new date too" if correction.is_in_lms else "DOES NOT show the new date"
         screen.print(f"corrected in ESR: person {correction.person_id}, {correction.title}; the LMS {outcome}")

@@ -1,13 +1,11 @@
 """Completion incidents: ESR never confirmed a file, or rejected all of it."""
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
 from esrbridge.drill.stage import CERTIFICATION, PROFILE, DrillTrust, TrustState, at, day
 from shared.esr.writer import write_file
-
-HEADER: Final = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"
 
 
 class _MissingCompletions(Incident):
@@ -23,16 +21,13 @@ class _MissingCompletions(Incident):
         """Return the trust's section of ``bridge.yaml``."""
         return super().section() | {"completions": {"resend_after_days": 1, "resends": 1}}
 
-    def afternoon(self, number: int) -> Files:
+    def afternoon(self, number: int) -> None:
         if number != self.reported_on:
-            return ()
-        done, until = day(number), day(number).replace(year=day(number).year + 2)
-        rows = [
-            f"C{number_in_file:010},{self.vpd}-{person_id},{CERTIFICATION},{done}T14:00:00+00:00,{until},FIRE-EL-01,e-Learning"
-            for number_in_file, person_id in enumerate(self._learners, 1)
-        ]
-        name = f"completions_{self.vpd}_{done:%Y%m%d}_00000001.csv"
-        return [(name, ("\r\n".join([HEADER, *rows]) + "\r\n").encode())]
+            return
+        totara = self.place.open_totara(at(number, 14))
+        usernames = {user["idnumber"]: user["username"] for user in totara.users()}
+        for person_id in self._learners:
+            totara.learner_completes(usernames[f"{self.vpd}-{person_id}"], CERTIFICATION)
 
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
@@ -103,7 +98,7 @@ class Refused(_MissingCompletions):
             "records_warning": "0",
             "records_failed": str(len(self._learners)),
             "message_type": "ERROR",
-            "message_code": "F009",
+            "message_code": "F004",
             "message_text": "The file was not loaded",
         }
         confirmation = write_file(

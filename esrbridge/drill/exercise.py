@@ -26,7 +26,7 @@ from esrbridge.drill.completions import Refused, Silence
 from esrbridge.drill.dead_letters import FailureBurst, PoisonRecord
 from esrbridge.drill.files import MissingFile, TruncatedFullFile
 from esrbridge.drill.incidents import Incident, Verdict
-from esrbridge.drill.lms import SECRETS, TOKEN, TokenRejected
+from esrbridge.drill.lms import TOKEN, TokenRejected
 from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, DrillTrust, at, read_trust_state
 from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, with_bridge
@@ -105,24 +105,19 @@ def begin(folder: Path, draw: IncidentSelection) -> None:
             clock.set(at(night, 6, 30))
             for item in incidents:
                 item.before_night(night)
-            _deliver(incidents, "from-esr", night)
+                for name, content in item.night(night):
+                    item.place.put("from-esr", name, content)
             await bridge.until_idle(at_once=False)
-            if night == LAST_NIGHT:
-                clock.set(datetime.fromisoformat(NOW))
-            else:
-                clock.set(at(night, 18, 5))
-                _deliver(incidents, "from-lms", night)
+            clock.set(datetime.fromisoformat(NOW) if night == LAST_NIGHT else at(night, 18, 5))
+            for item in incidents:
+                item.place.open_totara(at(night, 7)).cron()
+                item.afternoon(night)
+            bridge.make_polls_due()
             await bridge.until_idle(at_once=False)
         return {}
 
     asyncio.run(with_bridge(folder, clock, simulate_nights))
     (folder / TASK_SHEET_FILE).write_text(render_task_sheet(folder, incidents), "utf-8")
-
-
-def _deliver(incidents: Sequence[Incident], inbox: str, night: int) -> None:
-    for item in incidents:
-        for name, content in item.night(night) if inbox == "from-esr" else item.afternoon(night):
-            item.place.put(inbox, name, content)
 
 
 def check(folder: Path) -> IncidentVerdicts:
@@ -171,8 +166,9 @@ class Terminal:
 
     def renew_secret(self, vpd: str) -> None:
         """Replace the trust's token with the one sent to the operator."""
-        self.typed.append(f"cp FOLDER/{MAIL}/{vpd}/{TOKEN} FOLDER/{SECRETS}/lms-{vpd}")
-        shutil.copy(self.folder / MAIL / vpd / TOKEN, self.folder / SECRETS / f"lms-{vpd}")
+        secret_file = DrillTrust(self.folder, vpd).secret_file
+        self.typed.append(f"cp FOLDER/{MAIL}/{vpd}/{TOKEN} FOLDER/{secret_file}")
+        shutil.copy(self.folder / MAIL / vpd / TOKEN, self.folder / secret_file)
 
 
 def solve(folder: Path) -> list[str]:

@@ -90,10 +90,9 @@ class Incident(ABC):
             return [self.feed(0, full_file_records(self.people), full=True)]
         return [self.feed(number, self.routine_records(number))]
 
-    def afternoon(self, number: int) -> Files:
-        """Return the LMS files for the given day."""
+    def afternoon(self, number: int) -> None:
+        """Apply what happens in the LMS on the given day."""
         del number
-        return ()
 
     def mail(self) -> Files:
         """Return the files mailed to the operator."""

@@ -1,13 +1,13 @@
 """An incident in which the LMS rejects the bridge's token."""
 
 from pathlib import Path
-from typing import Any, ClassVar, Final
+from typing import ClassVar, Final
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
 from esrbridge.drill.stage import LAST_NIGHT, DrillTrust, TrustState, assignment, ids, person
-from esrbridge.lms import TOKEN_FILE_SUFFIX
+from esrbridge.simulation import write_secret
+from sandbox.totara.in_process import get_secret_file
 
-SECRETS: Final = "secrets"
 TOKEN: Final = "lms-token"  # noqa: S105 - a file name
 """The file in the mail folder that contains the new token."""
 
@@ -24,18 +24,12 @@ class TokenRejected(Incident):
 
     @property
     def _secret(self) -> Path:
-        return self.place.folder / SECRETS / f"lms-{self.vpd}"
-
-    def section(self) -> dict[str, Any]:
-        """Return the trust's section of ``bridge.yaml``."""
-        section = super().section()
-        return section | {"lms": section["lms"] | {"token_file": f"{SECRETS}/lms-{self.vpd}"}}
+        return self.place.folder / self.place.secret_file
 
     def prepare(self) -> None:
         """Install the initial token in both the bridge and the LMS."""
         super().prepare()
-        self._secret.parent.mkdir(exist_ok=True)
-        self._secret.write_text(self._old, "utf-8")
+        write_secret(self._secret, self._old)
         self._set_accepted_token(self._old)
 
     def before_night(self, number: int) -> None:
@@ -44,7 +38,7 @@ class TokenRejected(Incident):
             self._set_accepted_token(self._new)
 
     def _set_accepted_token(self, token: str) -> None:
-        self.place.lms.with_suffix(TOKEN_FILE_SUFFIX).write_text(token, "utf-8")
+        get_secret_file(self.place.lms).write_text(token, "utf-8")
 
     def night(self, number: int) -> Files:
         """Return the ESR files for the given night."""
@@ -72,7 +66,7 @@ class TokenRejected(Incident):
         verdict.require(expected <= seen.accounts.keys(), "every new starter has an account")
         verdict.require(not seen.suspended_person_ids(), "no account was suspended")
         verdict.require(self._secret.read_text("utf-8").strip() == self._new, "the bridge has the new secret")
-        token_file = self.place.lms.with_suffix(TOKEN_FILE_SUFFIX)
+        token_file = get_secret_file(self.place.lms)
         verdict.require(
             token_file.exists() and token_file.read_text("utf-8").strip() == self._new,
             "the LMS was not changed",

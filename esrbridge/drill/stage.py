@@ -1,6 +1,6 @@
 """The drill's fictional trusts, their files, and their state afterwards.
 
-ESR's and the LMS's files are generated here, so that a drill is reproducible.
+ESR's files are generated here, so that a drill is reproducible.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -12,13 +12,14 @@ from typing import Any, Final
 from sqlalchemy import select
 
 from esrbridge.embedded import Bridge
-from esrbridge.lms import IN_PROCESS
-from sandbox.lms.site import SandboxLms
+from esrbridge.simulation import totara_section, write_secret
+from sandbox.totara.site import SandboxTotara
 from services.confirmations import store as confirmations
 from services.console import store
 from services.console.dead_letters.history import list_actions
 from services.outbound.store import decision_store
 from shared.audit.schema import AUDIT
+from shared.common.clock import LONDON
 from shared.config.bridge import FORMAT
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
@@ -58,8 +59,17 @@ class DrillTrust:
 
     @property
     def lms(self) -> Path:
-        """Path to the state file of the trust's sandbox LMS."""
+        """Path to the state file of the trust's simulated Totara."""
         return self.folder / f"lms-{self.vpd}.sqlite"
+
+    @property
+    def secret_file(self) -> str:
+        """The file from which the bridge reads its secret for Totara, relative to the folder."""
+        return f"secrets/lms-{self.vpd}"
+
+    def open_totara(self, now: datetime) -> SandboxTotara:
+        """Return the trust's Totara, at a UK local time."""
+        return SandboxTotara(self.lms, clock=now.replace(tzinfo=LONDON).timestamp)
 
     def put(self, inbox: str, name: str, content: bytes) -> None:
         """Write a file to one of the trust's inboxes or to its mail folder."""
@@ -109,13 +119,16 @@ class DrillTrust:
             "format": FORMAT,
             "mode": "live",
             "retention": {"keep_leavers": True},
-            "lms": {"driver": "sandbox", "url": IN_PROCESS + self.lms.name},
+            "lms": totara_section(self.lms.name, self.secret_file),
             "mappings": [{"competence": COMPETENCE, "certification": CERTIFICATION}],
         }
 
     def prepare(self) -> None:
-        """Set up the trust's learning management system."""
-        SandboxLms(self.lms, self.vpd).add_certification(CERTIFICATION, COMPETENCE)
+        """Set up the trust's Totara, which assigns fire safety to all staff."""
+        totara = self.open_totara(at(0, 0))
+        totara.add_certification(CERTIFICATION, active="2 year", shortname="Fire Safety")
+        totara.assign_group(CERTIFICATION)
+        write_secret(self.folder / self.secret_file)
 
 
 def ids(number: int = 40, first: int = 1) -> list[int]:
@@ -133,6 +146,7 @@ def person(person_id: int, **columns: str) -> Record:
         "first_name": "Staff",
         "date_of_birth": "1980-01-01",
         "ni_number": f"QQ{person_id % 1_000_000:06}A",  # without one, namesakes would wait for a decision
+        "office_email": f"staff{person_id}@trust.example",  # where Totara sends the first password
         "hire_date": "2020-01-06",
         "system_person_type": "EMP",
         "user_person_type": "Employee",
@@ -218,5 +232,6 @@ async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict
         decided = [decision.to_json() for decision in await decision_store.list_decisions(connection, vpd)]
     async with bridge.readers["confirmations"].trust(vpd) as connection:
         items = [item.to_json() for item in await confirmations.list_items(connection, vpd, {})]
-    accounts = {item["idnumber"].partition("-")[2]: item for item in SandboxLms(drill_trust.lms, vpd).accounts()}
+    users = drill_trust.open_totara(bridge.clock.now()).users()
+    accounts = {user["idnumber"].partition("-")[2]: user for user in users}
     return TrustState(report, letters, audit_events, decided, items, accounts)

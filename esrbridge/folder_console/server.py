@@ -15,7 +15,7 @@ import uvicorn
 from starlette.middleware.trustedhost import TrustedHostMiddleware
 from starlette.types import ASGIApp
 
-from esrbridge.demo.scenario import LMS_STATE
+from esrbridge.demo.folder import MorningClock, is_demo
 from esrbridge.embedded import Bridge
 from esrbridge.folder import clock_at
 from esrbridge.folder_console.runner import FolderRunner
@@ -29,15 +29,8 @@ from shared.common.clock import Clock
 from shared.errors import ConfigurationError
 
 HOST: Final = "127.0.0.1"
-AFTER_THE_DEMO: Final = datetime(2026, 3, 4, 6, 45)  # noqa: DTZ001 - UK local time, as for --now
-"""A time just after the demo's last night, so that the pages show that night as "tonight"."""
 
 SignIn = DemoAccounts | SignInLinks
-
-
-def is_demo(folder: Path) -> bool:
-    """Return whether ``esrbridge demo`` made this folder."""
-    return (folder / LMS_STATE).exists()
 
 
 def create_console_app(bridge: Bridge, clock: Clock, sign_in: SignIn, faults: SettingsErrors = dict) -> ASGIApp:
@@ -57,7 +50,7 @@ def create_console_app(bridge: Bridge, clock: Clock, sign_in: SignIn, faults: Se
 
 def choose_clock(folder: Path, now: datetime | None) -> Clock:
     """Return the clock for a folder's console. Only the demo's stands still by default."""
-    return clock_at(now or (AFTER_THE_DEMO if is_demo(folder) else None))
+    return MorningClock(folder) if now is None and is_demo(folder) else clock_at(now)
 
 
 def serve_with_links(folder: Path, now: datetime | None, port: int) -> None:

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder import STATE, log_file, select_trusts
 from esrbridge.folder_lock import lock_folder
-from esrbridge.lms import IN_PROCESS, embedded_site
+from esrbridge.lms import embedded_site
 from esrbridge.local.postgres import postgres
 from esrbridge.settings.passwords import administrators_url
 from esrbridge.upgrade.copying import open_migrated_copy
@@ -31,6 +31,7 @@ from shared.contracts.choices import MAX_ROWS
 from shared.contracts.lms.plan import PlanItem, PlanItemQuery
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BridgeError, ConfigurationError, LmsMisconfiguredError
+from shared.lms.settings import IN_PROCESS
 from shared.messaging.memory import MemoryBroker
 from shared.settings import live_trusts
 

@@ -9,15 +9,10 @@ from sandbox.esr.hr import HumanResources
 from sandbox.esr.ledger import Ledger
 from sandbox.fake_people import seeded_random
 from sandbox.hospital.histories import TrainingHistories
-from sandbox.hospital.structure import MAX_WARDS, PEOPLE_PER_WARD, Post, plan_wards
+from sandbox.hospital.structure import POSTS, Post
 
 _TRAINED_SHARE: Final = 0.02
 """The share of the employees who attend a course on a day."""
-
-_POSTS: Final = {
-    post.columns["position_id"]: post for ward in plan_wards(MAX_WARDS * PEOPLE_PER_WARD) for post in ward.posts
-}
-"""The posts of the largest trust. A smaller one has the first of them."""
 
 
 class HospitalDay:
@@ -75,7 +70,7 @@ class HospitalDay:
         return {record["competence_id"]: record.get("date_to", "") for record in records}
 
     def _post(self, person_id: str) -> Post:
-        return _POSTS[self._ledger.list_for_person("ASA", person_id)[0]["position_id"]]
+        return POSTS[self._ledger.list_for_person("ASA", person_id)[0]["position_id"]]
 
     def _start(self, person_id: str) -> date | None:
         return parse_day(self._ledger.list_for_person("ASA", person_id)[-1].get("projected_hire_date", ""))

@@ -145,3 +145,9 @@ def _add_position(ledger: Ledger, post: Post) -> None:
     ledger.put("POA", post.columns | details)
     if post.treats_children:
         add_requirement(ledger, post.columns["position_id"], training.PAEDIATRIC_LIFE_SUPPORT)
+
+
+POSTS: Final = {
+    post.columns["position_id"]: post for ward in plan_wards(MAX_WARDS * PEOPLE_PER_WARD) for post in ward.posts
+}
+"""The posts of the largest trust, by position ID. A smaller one has the first of them."""

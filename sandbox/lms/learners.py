@@ -42,7 +42,7 @@ class ExportFile:
     content: bytes
 
 
-def simulate_day(db: sqlite3.Connection, seed: str, day: date, share: float, *, renewals_only: bool = False) -> int:
+def simulate_day(db: sqlite3.Connection, seed: str, day: date, share: float) -> int:
     """Simulate a day's completions, once, and return how many that day has."""
     simulated = db.execute("select completions from lived where day = ?", (day.isoformat(),)).fetchone()
     if simulated is not None:
@@ -51,37 +51,24 @@ def simulate_day(db: sqlite3.Connection, seed: str, day: date, share: float, *, 
     rows = db.execute("select idnumber from account where suspended = 0 order by idnumber")
     active = [row["idnumber"] for row in rows]
     chosen = rng.sample(active, min(len(active), max(1, round(len(active) * share))))
-    count = sum(_complete_certification(db, rng, idnumber, day, renewals_only) for idnumber in chosen)
+    count = sum(_complete_certification(db, rng, idnumber, day) for idnumber in chosen)
     db.execute("insert into lived values (?, ?)", (day.isoformat(), count))
     return count
 
 
-def _complete_certification(db: sqlite3.Connection, rng: Random, idnumber: str, day: date, renewals_only: bool) -> bool:
+def _complete_certification(db: sqlite3.Connection, rng: Random, idnumber: str, day: date) -> bool:
     """Complete one certification that is expired, near expiry or missing. Return False if there is none."""
     due = db.execute(
         "select c.idnumber, c.active_months from certification c "
         "left join held h on h.certification = c.idnumber and h.idnumber = ? "
-        "where (h.idnumber is null and not ?) or (h.expires_on <= ? and h.completed_on < ?) order by c.idnumber",
-        (idnumber, renewals_only, (day + NEAR_EXPIRY).isoformat(), day.isoformat()),
+        "where h.idnumber is null or (h.expires_on <= ? and h.completed_on < ?) order by c.idnumber",
+        (idnumber, (day + NEAR_EXPIRY).isoformat(), day.isoformat()),
     ).fetchall()
     if not due:
         return False
     certification, months = rng.choice(due)
     _record_completion(db, rng, idnumber, certification, months, day)
     return True
-
-
-def renew_first_due(db: sqlite3.Connection, certification: str, day: date) -> None:
-    """Have the active holder whose certification expires first renew it, unless someone completed it that day."""
-    holder = db.execute(
-        "select h.idnumber, c.active_months from held h join account a using (idnumber) "
-        "join certification c on c.idnumber = h.certification where h.certification = ?1 and a.suspended = 0 "
-        "and not exists (select 1 from completion where certification = ?1 and substr(completed_at, 1, 10) = ?2) "
-        "order by h.expires_on, h.idnumber limit 1",
-        (certification, day.isoformat()),
-    ).fetchone()
-    if holder is not None:
-        _record_completion(db, seeded_random(certification, day), holder[0], certification, holder[1], day)
 
 
 def _record_completion(

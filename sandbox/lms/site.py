@@ -120,19 +120,14 @@ class SandboxLms:
         """Return evidence items, optionally filtered by account."""
         return self._select_for_account("evidence", idnumber, "reference")
 
-    def simulate_day(self, day: date, share: float = 0.02, *, renewals_only: bool = False) -> int:
+    def simulate_day(self, day: date, share: float = 0.02) -> int:
         """Have a share of the active accounts (0 to 1, at least one account) complete a certification on a day.
 
-        Each chooses a certification that is expired, near expiry or, unless ``renewals_only``, missing. Idempotent: a
+        Each chooses a certification that is expired, near expiry or missing. Idempotent: a
         second call for the same day returns the same count and adds nothing.
         """
         with database.transaction(self._state) as db:
-            return learners.simulate_day(db, f"{self._seed}|{self._vpd}", day, share, renewals_only=renewals_only)
-
-    def renew_first_due(self, certification: str, day: date) -> None:
-        """Make sure that one holder of a certification completes it on a day. Idempotent."""
-        with database.transaction(self._state) as db:
-            learners.renew_first_due(db, certification, day)
+            return learners.simulate_day(db, f"{self._seed}|{self._vpd}", day, share)
 
     def lose_certification(self, day: date) -> bool:
         """Delete one certification that came from ESR, without telling anyone. Only a day's first call does so.

@@ -15,6 +15,7 @@ from shared.contracts.administration.connections import ConnectionCheck
 from shared.errors import BridgeError, LmsMisconfiguredError
 from shared.events import CertificationLink
 from shared.lms.driver_state import DriverStateStorage, StateEntries
+from shared.lms.settings import IN_PROCESS
 from shared.lms.writer_port import Account, Channel, Finding, PluginDescription
 from shared.platform.connection_checks import (
     LMS_REMEDY,
@@ -71,8 +72,8 @@ async def _check_lms(
     create_drivers: DriverFactory, files: Path, clock: Clock, trust: TrustConfig
 ) -> list[ConnectionCheck]:
     with tempfile.TemporaryDirectory() as scratch:
-        # File drivers create their folders. Only the sandbox's address is a path within ``files``.
-        is_in_files = bool(trust.lms.url) and "://" not in trust.lms.url
+        # File drivers create their folders. Only a simulated site's address is a path within ``files``.
+        is_in_files = trust.lms.url.startswith(IN_PROCESS)
         drivers = await create_drivers(trust, files if is_in_files else Path(scratch), clock, NO_RECORDS)
         try:
             findings = dict.fromkeys([finding for channel in drivers.channels for finding in await _check(channel)])

@@ -2,9 +2,13 @@
 
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Final
 from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field
+
+IN_PROCESS: Final = "in-process:"
+"""Begins a ``url`` that names the state file of a simulated site, relative to the folder."""
 
 
 class Section(BaseModel):
@@ -19,7 +23,7 @@ class SiteSettings(Section):
     url: str = ""
     """The site's URL, for drivers that use HTTP.
 
-    For ``once`` and ``demo``, ``in-process:FILE`` names the state file of a sandbox LMS.
+    In a folder, ``in-process:FILE`` names the state file of a simulated Totara, or of driver ``sandbox``'s LMS.
     """
     token_file: Path | None = None
     """A file containing the API token for Moodle, the sandbox, or ``totara-plugin`` before Totara 17."""
@@ -41,7 +45,8 @@ class SiteSettings(Section):
     def has_private_url(self) -> bool:
         """Whether traffic to the site is secure, because it uses TLS or stays on the local machine."""
         url = urlsplit(self.url)
-        return url.scheme == "https" or url.hostname in ("127.0.0.1", "::1", "localhost")
+        is_local = url.hostname in ("127.0.0.1", "::1", "localhost") or self.url.startswith(IN_PROCESS)
+        return url.scheme == "https" or is_local
 
 
 @dataclass(frozen=True, slots=True)

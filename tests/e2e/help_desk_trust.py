@@ -14,7 +14,6 @@ import uvicorn
 
 from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge
-from esrbridge.lms import IN_PROCESS
 from esrbridge.local.processes import free_ports
 from esrbridge.local_client import create_local_client
 from sandbox.lms.site import SandboxLms
@@ -22,6 +21,7 @@ from services.console.web.access.demo import DemoAccounts
 from shared.contracts.completions import outbound
 from shared.contracts.staff import people
 from shared.contracts.training import mappings
+from shared.lms.settings import IN_PROCESS
 from tests.e2e import feed, story
 from tests.e2e.story import FIRE, RESUSCITATION
 from tests.e2e.trusts import open_folder

@@ -16,7 +16,7 @@ from sqlalchemy import select
 
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, STATE, archive_of
-from esrbridge.lms import IN_PROCESS, embedded_site
+from esrbridge.lms import embedded_site
 from esrbridge.reports.report import collect_report
 from sandbox.lms.site import SandboxLms
 from services.competency.training.store import people as competency
@@ -31,6 +31,7 @@ from shared.accounting import Fate
 from shared.common.clock import FixedClock
 from shared.config import load_config
 from shared.db.ledger import OutcomeLedger
+from shared.lms.settings import IN_PROCESS
 from shared.messaging.memory import Chaos
 from tests.e2e import feed, story
 from tests.support.serving import UNTHROTTLED

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
-from esrbridge.demo.scenario import FIRST_DAY, LMS_STATE, VPD
-from sandbox.lms.site import SandboxLms
+from esrbridge.demo.folder import FIRST_DAY, LMS_STATE
+from esrbridge.demo.scenario import VPD
+from sandbox.totara.site import SandboxTotara
 from tests.browser.servers import poll
 from tests.screenshots.trusts import OpenTrust
 
@@ -55,6 +56,7 @@ def cause_surge(trust: OpenTrust) -> None:
 
 def _export_false_renewals(folder: Path) -> None:
     lines = ["reference,user_idnumber,certification_idnumber,completed_at"]
-    for number, account in enumerate(SandboxLms(folder / LMS_STATE, VPD).accounts()):
+    for number, account in enumerate(SandboxTotara(folder / LMS_STATE).users()):
         lines.append(f"false-{number},{account['idnumber']},FIRE-2Y,2026-03-03T20:00:00+00:00")
+    (folder / VPD / "from-lms").mkdir(exist_ok=True)
     (folder / VPD / "from-lms" / "renewals.csv").write_text("\n".join(lines) + "\n", "utf-8")

@@ -47,7 +47,15 @@ def build_pollers(context: Context) -> list[FeedPoller]:
     }
     console = context.config.console.address or ""
     return [
-        FeedPoller(context.work, trusts, archive.path, feed, assignment_stores=stores, console=console)
+        FeedPoller(
+            context.work,
+            trusts,
+            archive.path,
+            feed,
+            find_site=context.find_site,
+            assignment_stores=stores,
+            console=console,
+        )
         for feed in list_feeds()
     ]
 

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
 from datetime import datetime
 from functools import partial
@@ -53,7 +53,7 @@ class _LinkedAssignments:
 class FeedPoller:
     """Polls one feed on a separate schedule for each trust.
 
-    ``console`` is the console's public URL, if it has one. Tests can pass a ``transport`` to replace the network.
+    ``console`` is the console's public URL, if it has one. ``find_site`` replaces the network for an LMS's URL.
     """
 
     def __init__(
@@ -64,7 +64,7 @@ class FeedPoller:
         feed: Feed[Any],
         *,
         pace: PollSettings | None = None,
-        transport: httpx2.AsyncBaseTransport | None = None,
+        find_site: Callable[[str], httpx2.AsyncBaseTransport | None] = lambda _: None,
         assignment_stores: Mapping[str, AssignmentStore] | None = None,
         console: str = "",
     ) -> None:
@@ -80,7 +80,9 @@ class FeedPoller:
             PollTarget(trust.vpd, self._product, urlsplit(trust.lms.url).hostname or ""): partial(
                 self._poll,
                 trust,
-                RateLimitedTransport(transport or create_external_transport(), trust.lms.calls_per_minute),
+                RateLimitedTransport(
+                    find_site(trust.lms.url) or create_external_transport(), trust.lms.calls_per_minute
+                ),
             )
             for trust in trusts
             if feed.is_enabled(trust.lms, trust.lms.routing)

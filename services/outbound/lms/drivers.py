@@ -6,6 +6,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
 
+import httpx2
+
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
@@ -103,10 +105,15 @@ class LmsReaders(Protocol):
 DriverFactory = Callable[[TrustConfig, Path, Clock, WriterRecords], Awaitable[LmsDrivers]]
 
 
-async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records: WriterRecords) -> LmsDrivers:
-    """Create a trust's configured drivers. Raises ConfigurationError if a secret cannot be read."""
+async def create_drivers(
+    trust: TrustConfig, files: Path, clock: Clock, records: WriterRecords, site: httpx2.AsyncBaseTransport | None = None
+) -> LmsDrivers:
+    """Create a trust's configured drivers. ``site`` replaces the network.
+
+    Raises ConfigurationError if a secret cannot be read.
+    """
     lms = trust.lms
-    transport = RateLimitedTransport(create_external_transport(), lms.calls_per_minute) if lms.url else None
+    transport = RateLimitedTransport(site or create_external_transport(), lms.calls_per_minute) if lms.url else None
     context = WriterContext(
         vpd=trust.vpd,
         settings=lms,

@@ -66,6 +66,8 @@ class Context:
     """The removal time of each trust that was removed from the settings."""
     peers: Callable[[str], httpx2.AsyncClient] | None = None
     """Returns an in-process client for the named service. If None, services are called over HTTP."""
+    find_site: Callable[[str], httpx2.AsyncBaseTransport | None] = lambda _: None
+    """Returns the simulated LMS that a URL names, if it names one."""
     components: Mapping[str, Component] = field(default_factory=dict)
     """All services, if they are embedded. Unlike ``peers``, they need no routes, which are slow to build."""
     built: dict[Callable[[Context], object], object] = field(default_factory=dict, repr=False, compare=False)

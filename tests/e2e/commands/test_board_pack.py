@@ -7,7 +7,7 @@ from datetime import date
 
 import pytest
 
-from esrbridge.lms import IN_PROCESS
+from shared.lms.settings import IN_PROCESS
 from tests.e2e import feed, story
 from tests.support.board_pack import find_missing_numbers, list_cells, read_text
 from tests.support.cli import run_cli

@@ -1,15 +1,23 @@
 """The demo: what it prints adds up, and a second run finds everything done."""
 
+import json
 import re
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
+from esrbridge.demo.folder import ESR_STATE, LMS_STATE, THIRD_DAY
+from esrbridge.folder_console.server import choose_clock
+from sandbox.esr.inspector import EsrInspector
+from sandbox.totara.site import SandboxTotara
 from tests.support.cli import run_cli
 from tests.support.embedded import reuse_database
+from tests.support.manual import read_commands
 
-PEOPLE = 150
+PEOPLE = 100
+MORNING = ("--now", "2026-03-04T06:45")
 
 
 @dataclass(frozen=True)
@@ -27,7 +35,7 @@ def _run_demo(folder: Path) -> DemoOutput:
     assert result.stderr == ""
     files = {
         str(path.relative_to(folder)): path.read_bytes()
-        for part in ("from-esr", "from-lms", "to-esr")
+        for part in ("from-esr", "to-esr")
         for path in sorted(folder.glob(f"*/{part}/*"))
     }
     return DemoOutput(result.stdout, _parse_table(result.stdout), files)
@@ -50,11 +58,21 @@ def _sum(rows: dict[str, int], group: str, *without: str) -> int:
 
 
 @pytest.fixture(scope="module")
-def shown(tmp_path_factory: pytest.TempPathFactory) -> tuple[DemoOutput, DemoOutput]:
-    """The output of two demo runs in the same folder."""
+def folder(tmp_path_factory: pytest.TempPathFactory):
     folder = tmp_path_factory.mktemp("demo")
     with reuse_database(folder):
-        return _run_demo(folder), _run_demo(folder)
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def shown(folder: Path) -> tuple[DemoOutput, DemoOutput]:
+    """The output of two demo runs in the same folder."""
+    return _run_demo(folder), _run_demo(folder)
+
+
+def _list_tasks(folder: Path, *now: str) -> dict[str, dict]:
+    tasks = json.loads(run_cli("tasks", "list", folder, *now, "--json").stdout)["tasks"]
+    return {task["code"]: task for task in tasks}
 
 
 def test_results_begin_with_the_four_outcomes(shown):
@@ -86,11 +104,11 @@ def test_every_line_is_accounted_for(shown: tuple[DemoOutput, DemoOutput]) -> No
     data = [
         line
         for name, content in shown[0].files.items()
-        if "/from-" in name
+        if "/from-esr/" in name
         for line in content.splitlines()
-        if not line.startswith((b"HDR~", b"TRL~", b"reference,"))
+        if not line.startswith((b"HDR~", b"TRL~"))
     ]
-    assert rows["lines received"] == len(data)
+    assert rows["lines received"] > len(data)  # the rest are Totara's
     assert "MISSING" not in shown[0].printed
 
 
@@ -111,7 +129,7 @@ def test_second_demo_run_prints_the_same_and_writes_nothing_new(shown: tuple[Dem
 
     assert second.rows == first.rows
     assert second.files == first.files
-    assert second.printed == first.printed
+    assert first.printed.endswith(second.printed)
 
 
 @pytest.mark.usefixtures("reused_database")
@@ -120,9 +138,9 @@ def test_demo_runs_with_another_size_and_seed(tmp_path: Path) -> None:
     assert _parse_table(result.stdout)["people"] >= 30
 
 
-def test_correction_reaches_the_lms_and_the_lost_record_is_repaired(shown: tuple[DemoOutput, DemoOutput]) -> None:
+def test_correction_reaches_the_lms_and_the_removed_record_is_found(shown: tuple[DemoOutput, DemoOutput]) -> None:
     assert "the LMS shows the new date too" in shown[0].printed
-    assert "; 1 repaired; 0 need attention" in shown[0].printed
+    assert "; 0 repaired; 1 needs attention" in shown[0].printed
 
 
 def test_demo_ends_with_the_starters_figures(shown: tuple[DemoOutput, DemoOutput]) -> None:
@@ -131,3 +149,40 @@ def test_demo_ends_with_the_starters_figures(shown: tuple[DemoOutput, DemoOutput
     for label in ("Fully trained on day one", "Records transferred", "Hours saved", "Repeated although still valid"):
         assert re.search(rf"{label} +[1-9]", past), label
     assert "forecast" in coming
+
+
+@pytest.mark.usefixtures("shown")
+def test_the_next_night_shows_the_answers_to_the_tasks(folder: Path) -> None:
+    tasks, clock = _list_tasks(folder, *MORNING), choose_clock(folder, None)
+    assert set(tasks) == {"B205", "R103", "copy-removed"}
+    assert clock.today() == THIRD_DAY
+    totara, esr = SandboxTotara(folder / LMS_STATE), EsrInspector(folder / ESR_STATE)
+    certified = {row["id"] for row in totara.completions() if row["completed"]}
+    (case,) = json.loads(run_cli("completions", "cases", folder, *MORNING, "--json").stdout)
+    (difference,) = json.loads(run_cli("reconciliation", "list", folder, *MORNING, "--json").stdout)
+    run_cli("completions", "resend", folder, "--reference", case["reference"], "--why", "again", *MORNING)
+    run_cli("reconciliation", "repair", folder, difference["id"], "--why", "removed by mistake", *MORNING)
+
+    command = read_commands("quick-start.md", "### Run the next night").split()
+    printed = run_cli("demo", folder, *command[3:]).stdout
+
+    assert command[:3] == ["esrbridge", "demo", "demo"]
+    assert "after 4 nights" in printed
+    assert clock.today() == THIRD_DAY + timedelta(days=1)  # an open console follows
+    later = _list_tasks(folder, "--now", "2026-03-05T06:45")
+    assert set(later) == {"B205", "R103"}
+    assert later["B205"]["due"] == tasks["B205"]["due"]
+    assert [result.code for result in esr.results(case["reference"])] == ["B205", "B205"]
+    newly_certified = [row for row in totara.completions() if row["completed"] and row["id"] not in certified]
+    assert f"999-{tasks['copy-removed']['person_id']}" in {row["user_idnumber"] for row in newly_certified}
+    assert _parse_table(printed)["completions sent to esr/open"] == 0
+
+
+def test_a_next_night_needs_a_finished_demo(tmp_path: Path) -> None:
+    assert "has no finished demo" in run_cli("demo", tmp_path, "--next-night", code=2).stderr
+
+
+def test_the_demo_leaves_a_folder_with_other_settings_alone(tmp_path: Path) -> None:
+    (tmp_path / "bridge.yaml").write_text("trusts: []")
+    assert "Give the demo a new folder" in run_cli("demo", tmp_path, code=2).stderr
+    assert [path.name for path in tmp_path.iterdir()] == ["bridge.yaml"]

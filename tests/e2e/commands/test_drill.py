@@ -48,6 +48,13 @@ UNMET_CHECKS = {
     "barred": "the LMS was not changed",
 }
 """The check that each kind of incident fails when it is only silenced."""
+TASKS = {
+    "poison": {"dead-letters"},
+    "leavers": {"suspensions"},
+    "mistaken": {"suspensions"},
+    "refused": {"completions"},
+}
+"""The other kinds are incidents in the status, and have no task."""
 CHOSEN_KINDS = tuple(choose_part(ALL_KINDS, 3, "incidents of a drill"))
 DRILLED_KINDS = tuple(kind for kind in ALL_KINDS if kind in (*CHOSEN_KINDS, "burst"))
 """The test of an edit needs the dead letters of a burst."""
@@ -58,6 +65,8 @@ class DrillResults:
     """The drill's verdicts at the start, after the model solution and after cheating."""
 
     before: dict[str, Verdict]
+    tasks: dict[str, set[str]]
+    """The kinds of task that each incident's trust has at the start."""
     typed: list[str]
     after: dict[str, Verdict]
     cheated: dict[str, Verdict]
@@ -71,17 +80,25 @@ def drill_results(tmp_path_factory: pytest.TempPathFactory) -> DrillResults:
     folder = tmp_path_factory.mktemp("drill") / "drill"
     begin(folder, IncidentSelection(7, DRILLED_KINDS))
     with copied_bridge(folder, folder.with_name("solved")) as copy:
-        before = _verdicts(copy)
+        before, tasks = _verdicts(copy), _list_tasks(copy)
         typed = solve(copy)
         after = _verdicts(copy)
     with copied_bridge(folder, folder.with_name("cheated")) as copy:
         edited = _edit_valid_value(copy)
         _cheat(copy)
-        return DrillResults(before, typed, after, _verdicts(copy), edited)
+        return DrillResults(before, tasks, typed, after, _verdicts(copy), edited)
 
 
 def _verdicts(folder: Path) -> dict[str, Verdict]:
     return {incident.kind: verdict for incident, verdict in check(folder)}
+
+
+def _list_tasks(folder: Path) -> dict[str, set[str]]:
+    tasks = {}
+    for incident in load_selection(folder).incidents(folder):
+        listed = Terminal(folder).esrbridge("tasks", "list", "FOLDER", *incident.trust, *incident.now, "--json")
+        tasks[incident.kind] = {task["what"] for task in listed["tasks"]}
+    return tasks
 
 
 def _edit_valid_value(folder: Path) -> dict[str, Any]:
@@ -143,6 +160,10 @@ async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
 def test_new_drill_has_no_resolved_incidents(drill_results: DrillResults) -> None:
     cleared = {kind: verdict.cleared for kind, verdict in drill_results.before.items()}
     assert cleared == dict.fromkeys(DRILLED_KINDS, False)
+
+
+def test_every_task_comes_from_its_trusts_incident(drill_results: DrillResults) -> None:
+    assert drill_results.tasks == {kind: TASKS.get(kind, set()) for kind in DRILLED_KINDS}
 
 
 def test_the_model_solution_clears_every_kind_of_incident(drill_results: DrillResults) -> None:

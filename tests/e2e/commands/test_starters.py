@@ -6,7 +6,7 @@ from datetime import date
 
 import pytest
 
-from esrbridge.lms import IN_PROCESS
+from shared.lms.settings import IN_PROCESS
 from tests.e2e import feed, story
 from tests.support.cli import run_cli
 from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training

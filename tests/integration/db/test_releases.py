@@ -10,15 +10,14 @@ import asyncpg
 import pytest
 from rich.console import Console
 
-from esrbridge.demo.scenario import LMS_STATE
 from esrbridge.folder import STATE
-from esrbridge.lms import IN_PROCESS
 from esrbridge.local import postgres
 from esrbridge.once import run_once
 from esrbridge.simulation import trust_section, write_config
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import MIGRATION_PACKAGES
+from shared.lms.settings import IN_PROCESS
 from tests.e2e import feed
 from tests.released.recordings import list_releases, read_recording
 from tests.support.sweeps import choose_part
@@ -128,7 +127,7 @@ async def test_released_database_migrates_and_keeps_its_rows(
 async def test_next_night_continues_from_the_first_release(tmp_path: Path) -> None:
     """Later releases have a whole folder, which ``tests/acceptance/test_released_folder.py`` opens."""
     write_config(
-        tmp_path, [trust_section("999", "Example") | {"lms": {"driver": "sandbox", "url": IN_PROCESS + LMS_STATE}}]
+        tmp_path, [trust_section("999", "Example") | {"lms": {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"}}]
     )
     (tmp_path / STATE).mkdir()
     with postgres(tmp_path / STATE / "postgres", prefer_wheel=True) as server:

@@ -52,7 +52,7 @@ class TotaraRig:
             lambda _, sha256: self.archive / sha256,
             Totara.feeds[0],
             pace=PollSettings(),
-            transport=transport,
+            find_site=lambda _: transport,
             **options,
         )
         while await reader.run():

@@ -69,7 +69,7 @@ def moodle_rig(engine: AsyncEngine, tmp_path: Path) -> MoodleRig:
         ]
         work = UnitOfWorkFactory("ingest", engine, MemoryBroker(), BusinessClock(now))
         return FeedPoller(
-            work, trusts, archive.path, Moodle.feeds[0], pace=PollSettings(clock=now), transport=transport
+            work, trusts, archive.path, Moodle.feeds[0], pace=PollSettings(clock=now), find_site=lambda _: transport
         )
 
     fire, moving = courses
