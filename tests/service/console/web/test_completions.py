@@ -129,7 +129,7 @@ async def test_completion_history_is_shown_in_order(site: ConsoleRig) -> None:
     [
         ("O101", "the person is not a member of the trust&#39;s staff", "No action is needed. If they are hired"),
         ("O201", "ESR has not confirmed the completion, and the trust&#39;s limit", "Ask ESR whether the file arrived"),
-        ("B204", "Competence ID not known in this VPD", "Check the mapping"),
+        ("B204", "Competence ID not known in this VPD", "If ESR has the competence under another ID"),
         ("F005", "Trailer missing", "Check whether the file arrived incomplete"),
         ("X999", "the bridge does not recognise the code", "Ask ESR what the code means"),
     ],
