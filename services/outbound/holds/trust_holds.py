@@ -120,7 +120,9 @@ class TrustHolds:
             await hold_store.save_changes(uow.connection, vpd, kind, decided)
             await self._get_source(uow, kind).follow_decision(verdict, decided)
             await copy_statuses.publish_hold(uow, vpd, kind, decided)
-            details: Json = {hold.noun: len(chosen)}
+            # Rejecting a change again decides nothing.
+            number = sum(verdict == "approve" or change.state != "rejected" for change in chosen)
+            details: Json = {hold.noun: number}
             if hold.day:
                 details["day"] = hold.day.isoformat()
             details["checksum"] = checksum
@@ -132,7 +134,7 @@ class TrustHolds:
             remaining = await self._load(uow, hold_id)
             event = HoldDecided(vpd=vpd, cause=NO_CAUSE, hold=hold.id, verdict=verdict, held_on=find_first_day(chosen))
             uow.emit(event, hold.checksum, remaining.checksum)
-        return DecisionCounts(len(chosen), len(remaining.undecided))
+        return DecisionCounts(number, len(remaining.undecided))
 
     async def revoke(self, day: date, reason: Reason) -> int:
         """Take back the advance approvals of a day's suspensions, and return their number. Raises DecisionError."""

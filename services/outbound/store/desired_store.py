@@ -268,6 +268,9 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1
     dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', reviewed_until = NULL,
     former_emails = array_remove(CASE WHEN {_LOSES_ADDRESS}
         THEN array_append(held.former_emails, lower({_OWN}->>'email')) ELSE held.former_emails END, {_NEW_ADDRESS}),
+    last_ward = CASE WHEN excluded.person->>'state' IN ('employee', 'leaver')
+        AND excluded.person->'organisation_id' IS NULL
+        THEN COALESCE(held.person->>'organisation_name', held.person->>'organisation_id', held.last_ward) END,
     released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
     directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
         THEN '' ELSE held.directory_name END,

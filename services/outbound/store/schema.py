@@ -114,6 +114,7 @@ ACCOUNTS: Final = _define_table(
     Column("notice", JSONB, comment="the leaving date that was known in good time"),
     _flag("has_failed_update", comment="an import refused it"),
     Column("shared_address", Text, comment="the last address that they shared with someone else, in lower case"),
+    Column("last_ward", Text, comment="where they last worked, because a leaver's record has no post"),
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),

@@ -145,7 +145,10 @@ _LOAD_LIST: Final = text(
     "SELECT digests FROM outbound.hold_lists WHERE (vpd, hold, checksum) = (:vpd, :hold, :checksum)"
 )
 _RECORD_DAY: Final = text("""
-INSERT INTO outbound.guards (vpd, day, suspensions, accounts, held_at) VALUES (:vpd, :day, :waiting, :accounts, :now)
-ON CONFLICT (vpd, day) DO UPDATE SET suspensions = :waiting, accounts = :accounts, released_at = NULL
+INSERT INTO outbound.guards AS g (vpd, day, suspensions, accounts, held_at)
+VALUES (:vpd, :day, :waiting, :accounts, :now)
+ON CONFLICT (vpd, day) DO UPDATE
+SET suspensions = GREATEST(g.suspensions, :waiting), accounts = :accounts, released_at = NULL
 RETURNING xmax = 0
 """)
+"""Deciding part of a hold does not make it smaller in hindsight."""

@@ -58,9 +58,9 @@ async def test_terminations_reversed_in_esr_are_no_longer_held(bench: BenchFacto
         await outbound.sync_people(*make_people(20, "leaver", 2, termination_date="2026-03-02"))
         assert await pending_counts() == (20, [(20, 20)])
         await outbound.sync_people(*make_people(8, revision=3))
-        assert await pending_counts() == (12, [(12, 12)])
+        assert await pending_counts() == (12, [(20, 12)])
         await outbound.sync_people(*make_people(20, revision=4))
-        assert await pending_counts() == (0, [(12, 0)])
+        assert await pending_counts() == (0, [(20, 0)])
         assert count_suspended(outbound) == 0
 
 
