@@ -84,10 +84,10 @@ def write_profile(path: Path, *, is_wrong: bool) -> None:
     path.write_text(yaml.safe_dump(profile, sort_keys=False), encoding="utf-8")
 
 
-def call_ingest(bridge: Deployment, method: str, path: str) -> Any:  # noqa: ANN401 - JSON
+def call_ingest(bridge: Deployment, method: str, path: str, **fields: str) -> Any:  # noqa: ANN401 - JSON
     """Call a route of the trust, through the console."""
     url = f"http://127.0.0.1:{bridge.ports['console']}/v1/trusts/{VPD}/{path}"
-    body = REASON if method == "POST" else None
+    body = REASON | fields if method == "POST" else None
     headers = {"Authorization": f"Bearer {OPERATOR_TOKEN}"}
     response = httpx2.request(method, url, json=body, headers=headers, timeout=60)
     return response.raise_for_status().json()
@@ -149,8 +149,9 @@ def main() -> None:
                 "the new profile", TIMEOUT_SECONDS, lambda: call_ingest(bridge, "GET", "rereading")["is_pending"]
             )
             previewing = time_phase(lambda: None, lambda: call_ingest(bridge, "GET", "rereading")["correction"])
+            checksum = call_ingest(bridge, "GET", "approvals/file-correction-1")["checksum"]
             applying = time_phase(
-                lambda: call_ingest(bridge, "POST", "files/correction-1/release"),
+                lambda: call_ingest(bridge, "POST", "approvals/file-correction-1/approve", checksum=checksum),
                 lambda: is_applied(bridge, len(feed.paths) + 1),
             )
             corrected = call_ingest(bridge, "GET", "files/correction-1")[0]["accounted"]["applied"]

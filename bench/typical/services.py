@@ -96,7 +96,7 @@ class Services:
         self.settle()
 
     def count_held(self) -> dict[str, int]:
-        return {hold.id: hold.count for hold in self._call(approvals.LIST_HOLDS.at(VPD)).holds}
+        return {hold.id: hold.count for hold in self._call(approvals.LIST_APPROVALS.at(VPD)).holds}
 
     def _is_busy(self) -> bool:
         return self.bridge.db.fetch_value(_IS_BUSY) or any(self.bridge.queues.depth(queue.name) for queue in QUEUES)

@@ -1,8 +1,9 @@
-"""``esrbridge approvals``: see the changes that wait for an operator, and approve or reject them."""
+"""``esrbridge approvals``: see what waits for a yes or a no, and give the answer."""
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated, Literal
+from functools import partial
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -22,15 +23,11 @@ from esrbridge.commands.options import (
 from esrbridge.commands.plan import Wait
 from esrbridge.exit_codes import SUCCESS
 from shared.common.person_numbers import split_at_commas
-from shared.contracts.lms.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
-from shared.contracts.personal import is_withheld
-from shared.contracts.training import recalls
-from shared.errors import BridgeError, DecisionError
+from shared.contracts.lms.approvals import APPROVE_HOLD, GET_HOLD, LIST_APPROVALS, REJECT_HOLD, Verdict, find_routes
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
     from shared.contracts.base import ResponseModel
-    from shared.contracts.lms.approvals import Hold, HoldDetails
 
 
 HoldId = Annotated[str, typer.Argument(metavar="ID", help="The hold's ID, as shown by 'list'.")]
@@ -47,14 +44,15 @@ Only = Annotated[
 ]
 
 
-@returns(LIST_HOLDS)
+@returns(LIST_APPROVALS)
 def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust = "", now: Now = None) -> None:
-    """List the holds, each with its ID, number of changes and checksum."""
+    """List what waits for a yes or a no, each with its ID, number of changes and checksum."""
     from esrbridge.reports.approvals import describe_holds
 
     async def work(session: "Session") -> None:
-        result = await session.call(LIST_HOLDS)
-        result.holds += await _fetch_recalls(session)
+        result = await session.call(LIST_APPROVALS)
+        if result.unread:
+            typer.echo(f"The list may be incomplete. No response from: {', '.join(result.unread)}.", err=True)
         _print(result, describe_holds(result.holds, target, session.vpd), as_json=json_)
 
     run_async(create_target(target, trust, now).run_reads(work))
@@ -69,11 +67,12 @@ def show(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Show every change of a hold: the person, and the values before and after."""
+    """Show what a hold would do. Each change has its person, and the values before and after."""
     from esrbridge.reports.approvals import describe_hold
+    from shared.sheets.hold_sheet import read_whole_hold
 
     async def work(session: "Session") -> None:
-        hold = await _fetch_all_pages(session, hold_id, reveal=reveal)
+        hold = await read_whole_hold(partial(session.call, find_routes(hold_id).show, reveal=reveal))
         _print(hold, describe_hold(hold, target, session.vpd), as_json=json_)
 
     run_async(create_target(target, trust, now).run_reads(work))
@@ -113,31 +112,8 @@ def reject(
     _decide("reject", target, hold_id, checksum, why, only, as_json=json_, wait=0, trust=trust, now=now)
 
 
-async def _fetch_recalls(session: "Session") -> "list[Hold]":
-    """Return the recalls that wait. The other holds are listed even if ``competency`` is down or too old."""
-    try:
-        return (await session.call(recalls.LIST_HOLDS)).holds
-    except BridgeError as error:
-        typer.echo(f"Recalls are not listed: {error.sentence}", err=True)
-        return []
-
-
-async def _fetch_all_pages(session: "Session", hold_id: str, *, reveal: bool) -> "HoldDetails":
-    operation = recalls.GET_HOLD if hold_id.startswith(recalls.HOLD_PREFIX) else GET_HOLD
-    page = first = await session.call(operation.at(hold_id), reveal=reveal, limit=MAX_CHANGES)
-    if is_withheld(first, "changes"):
-        return first
-    changes = list(first.changes)
-    while page.next:
-        page = await session.call(operation.at(hold_id), reveal=reveal, limit=MAX_CHANGES, after=page.next)
-        if page.checksum != first.checksum:
-            raise DecisionError("the hold changed while it was being read. Run the command again")
-        changes += page.changes
-    return page.model_copy(update={"changes": changes})
-
-
 def _decide(
-    decision: Literal["approve", "reject"],
+    decision: Verdict,
     target: str,
     hold_id: str,
     checksum: str,
@@ -157,10 +133,7 @@ def _decide(
     if not all(chosen):  # a script's unset variable must not decide everything
         raise typer.BadParameter("give a person or a key, not an empty value", param_hint="--only")
     destination = create_target(target, trust, now)
-    operations = {"approve": APPROVE_HOLD, "reject": REJECT_HOLD}
-    if hold_id.startswith(recalls.HOLD_PREFIX):
-        operations = {"approve": recalls.APPROVE_HOLD, "reject": recalls.REJECT_HOLD}
-    operation = operations[decision].at(hold_id)
+    operation = find_routes(hold_id).decide(decision)
 
     async def work(session: "Session") -> int:
         result = await session.call(operation, who=destination.who, why=why, checksum=checksum.strip(), only=chosen)

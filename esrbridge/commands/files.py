@@ -72,25 +72,6 @@ def list_(
         screen.print(f"To list any older files, use --after '{cursor}'")
 
 
-@returns(contract.RELEASE_FILE, contract.GET_FILE)
-def release(
-    target: TargetArgument,
-    name: Name,
-    why: Why,
-    trust: Trust = "",
-    sha256: Sha = "",
-    now: Now = None,
-    json_: JsonOption = False,
-) -> None:
-    """Release a held file so that it is applied anyway.
-
-    Overrides a missing sequence number (F006), a gap or overlap between windows (F008), the lack of a full file (F016),
-    too many full files (F017) or too many absent people (F018, F023). A refused file cannot be released. A file that
-    waits for a missing one continues by itself when that arrives.
-    """
-    _decide(target, trust, now, "release", name, why, sha256, as_json=json_)
-
-
 @returns(contract.DISCARD_FILE, contract.GET_FILE)
 def discard(
     target: TargetArgument,
@@ -125,7 +106,7 @@ def recheck(
 def _decide(
     target: str, trust: str, now: datetime | None, action: str, name: str, why: str, sha256: str, *, as_json: bool
 ) -> None:
-    """Release, discard or recheck a file.
+    """Discard or recheck a file.
 
     For a folder target, print the file's state after processing finishes.
     """

@@ -110,5 +110,5 @@ def _describe(result: contract.Rereading, target: str) -> list[str]:
         )
     if result.correction:
         lines.append("Nothing has changed yet.")
-        lines.append(f"    next: esrbridge files release {options} {result.correction} --why REASON")
+        lines.append(f"    next: esrbridge approvals show {options} file-{result.correction}")
     return lines

@@ -15,12 +15,12 @@ from shared.formats.cstf import format_competence_name
 def describe_holds(holds: Sequence[Hold], target: str, vpd: str) -> Iterator[str]:
     """Yield the lines of a table of holds."""
     if not holds:
-        yield "No changes are on hold. 'esrbridge status' lists any files, questions and drafts that wait."
+        yield "Nothing is waiting for approval."
         return
     width = max(len(hold.id) for hold in holds)
-    yield f"{'ID':{width}}  Changes  Rejected  {'Checksum':16}  If approved"
+    yield f"{'ID':{width}}  Waiting  Rejected  {'Checksum':16}  If approved"
     for hold in holds:
-        yield f"{hold.id:{width}}  {hold.count:7,}  {hold.rejected:8,}  {hold.checksum:16}  {hold.on_approval}"
+        yield f"{hold.id:{width}}  {hold.waiting:7,}  {hold.rejected:8,}  {hold.checksum:16}  {hold.on_approval}"
     undecided = [hold for hold in holds if not hold.is_settled]
     if undecided:
         yield f"next: {_format_command('show', target, undecided[0].id, vpd)}"
@@ -34,21 +34,25 @@ def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
     if not hold.count and not hold.changes and not is_stage:
         yield f"Nothing waits for approval in {hold.id}."
         return
-    yield f"{hold.id}: {format_count(hold.count, 'change')}, checksum {hold.checksum}"
+    rejected = f" and {hold.rejected:,} rejected" if hold.rejected else ""
+    yield f"{hold.title}: {format_count(hold.waiting, 'change')} waiting{rejected}, checksum {hold.checksum}"
+    yield from (f"  {note}" for note in hold.notes)
     if is_withheld(hold, "changes"):
         yield WITHHELD_NOTE
     yield from (f"  {_describe_change(change, has_key=not is_stage)}" for change in hold.changes)
     if any(MASK in (change.before, change.after) for change in hold.changes):
         yield "Names and other values of accounts are hidden. Add --reveal to see them."
     yield from _describe_batches(hold.changes)
-    if hold.rejected:
+    if hold.rejected and hold.changes:
         yield "A rejected change is approved only if --only names it."
     options = f"--checksum {hold.checksum} --why REASON"
     if hold.is_settled:
-        yield f"to reverse one: {_format_command('approve', target, hold.id, vpd)} {options} --only ID"
+        only = " --only ID" if hold.changes else ""
+        yield f"to reverse one: {_format_command('approve', target, hold.id, vpd)} {options}{only}"
         return
     yield f"next: {_format_command('approve', target, hold.id, vpd)} {options}  # {hold.on_approval}"
-    yield f"  or: {_format_command('reject', target, hold.id, vpd)} {options}  # {hold.on_rejection}"
+    if hold.on_rejection:
+        yield f"  or: {_format_command('reject', target, hold.id, vpd)} {options}  # {hold.on_rejection}"
 
 
 def describe_decision(result: DecidedHold, target: str, vpd: str) -> Iterator[str]:
@@ -85,4 +89,7 @@ def _describe_change(change: HeldChange, *, has_key: bool) -> str:
     values = " -> ".join(filter(None, (change.before, after)))
     line = ": ".join(filter(None, (change.person_id and f"person {change.person_id}", subject, values)))
     key = f" [{change.key}]" if has_key and change.key != change.person_id else ""
-    return f"{line}{key}{' (rejected)' if change.state == 'rejected' else ''}"
+    number = change.employee_number and f"employee {change.employee_number}"
+    last_day = change.last_day and f"last day {change.last_day}"
+    who = ", ".join(filter(None, (change.name, number, change.ward, last_day)))
+    return f"{line}{key}{f' ({who})' if who else ''}{' (rejected)' if change.state == 'rejected' else ''}"

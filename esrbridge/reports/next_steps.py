@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.attention.topics.files import CUT_OFF_CODES
+from shared.contracts.attention.topics.files import CUT_OFF_CODES, RELEASE_EFFECTS
 
 FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     IssueKind.FILE_HELD: ("held",),
@@ -15,7 +15,7 @@ _DISCARD: Final = ("discard", "to go on without this file")
 _FILE_ACTIONS: Final = {
     "quarantined": (("recheck", "after you have corrected the profile"), _DISCARD),
     "refused": (("recheck", "after you have removed the cause"),),
-    "held": (("release", "only if it is safe to apply despite the hold"), _DISCARD),
+    "held": (_DISCARD,),
 }
 
 
@@ -46,6 +46,9 @@ def format_file_steps(
     if file["status"] == "quarantined" and file.get("kind") == "staff_list":
         yield f"    next: {shlex.join(['esrbridge', 'people', 'staff-list', 'columns', target, '--trust', vpd])}"
         return
+    if file["status"] == "held" and file["code"] in RELEASE_EFFECTS:
+        yield f"    next: {_format_approval(file, target, vpd)}  # then approve or reject it"
+        return
     for index, (action, when) in enumerate(_FILE_ACTIONS.get(file["status"], ())):
         words = ["esrbridge", "files", action, target, file["name"], "--trust", vpd]
         if sum(other["name"] == file["name"] for other in files) > 1:
@@ -59,10 +62,13 @@ def _format_gap_steps(file: Mapping[str, Any], target: str, vpd: str) -> Iterato
     if file["status"] == "refused":
         yield f"    next: {request}  # a full file has its changes"
         return
-    release = shlex.join(["esrbridge", "files", "release", target, file["name"], "--trust", vpd])
     yield "    next: get the missing file from ESR, and put it into the same folder"
     yield f"    or: {request}  # if ESR no longer has it"
-    yield f"    or: {release} --why REASON  # only if ESR confirms that nothing is missing"
+    yield f"    or: {_format_approval(file, target, vpd)}  # approve it only if ESR confirms that nothing is missing"
+
+
+def _format_approval(file: Mapping[str, Any], target: str, vpd: str) -> str:
+    return shlex.join(["esrbridge", "approvals", "show", target, f"file-{file['name']}", "--trust", vpd])
 
 
 def _is_replaced(file: Mapping[str, Any], files: Sequence[Mapping[str, Any]]) -> bool:

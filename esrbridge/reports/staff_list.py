@@ -29,7 +29,8 @@ def describe_status(status: StaffListStatus, target: str, limit: int) -> Iterato
     if file.accounted.get("dead_lettered"):
         yield f"next: esrbridge dead list {target}"
     if file.status == "held" and file.code != "F016":  # that hold ends with the first full file
-        yield f"next: esrbridge files release {target} {shlex.quote(file.name)} --why REASON  # only if it is right"
+        hold_id = shlex.quote(f"file-{file.name}")
+        yield f"next: esrbridge approvals show {target} {hold_id}  # approve it only if it is right"
     elif is_list and (file.status == "quarantined" or not status.columns):
         yield f"next: esrbridge people staff-list columns {target}"
 

@@ -9,6 +9,7 @@ approval, *planned* when it may start, and then *running*. An operator can *paus
 too many records fail. It ends as *stopped* or *done*.
 """
 
+import hashlib
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, Literal
@@ -88,6 +89,18 @@ def needs_approval(kind: OperationKind, total: int, *, replays_alone: int, disca
 def is_same_person(name: str, other: str) -> bool:
     """Whether two names are the same, ignoring case and spacing."""
     return " ".join(name.split()).casefold() == " ".join(other.split()).casefold()
+
+
+def compute_checksum(number: int, kind: str, total: int) -> str:
+    """Return what identifies a plan. Its records cannot change once it has been proposed."""
+    return hashlib.blake2b(f"{number} {kind} {total}".encode(), digest_size=8).hexdigest()
+
+
+def check_decide(operation: BulkOperation, checksum: str) -> None:
+    """Raise DeadLetterError unless the operation waits for a second person, and is the one that they saw."""
+    _require_state(operation, "approved or rejected", "proposed")
+    if checksum != compute_checksum(operation.id, operation.kind, operation.total):
+        raise DeadLetterError(f"operation {operation.id} has another checksum. Look at it again")
 
 
 def check_approve(operation: BulkOperation, who: str) -> None:

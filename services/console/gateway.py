@@ -25,7 +25,7 @@ _FORWARDED_HEADERS: Final = ("content-type", "content-disposition")
 def list_forwarded_operations() -> list[AnyOperation]:
     """Return the operations that people may call in another service, fixed paths before those that they also match."""
     offered = (found for found in list_operations() if found.service in SERVICES and found.right is not Right.INTERNAL)
-    return sorted(offered, key=lambda operation: operation.path.count("{"))
+    return sorted(offered, key=lambda operation: operation.path.count("/{"))
 
 
 def make_gateway_router(client: ServiceClient) -> APIRouter:

@@ -82,11 +82,6 @@ def _add_file_actions(router: APIRouter, work: UnitOfWorkFactory, archive_path: 
     async def act(action: FileAction, vpd: str, name: str, body: contract.FileDecision) -> contract.FileActionResult:
         return await FileCommands(work, archive_path, body.who).perform(action, vpd, name, body.why, body.sha256)
 
-    @handle(router, contract.RELEASE_FILE)
-    async def release_file(vpd: Vpd, name: str, body: contract.FileDecision) -> contract.FileActionResult:
-        """Release a held file so that it is applied anyway."""
-        return await act("release", vpd, name, body)
-
     @handle(router, contract.DISCARD_FILE)
     async def discard_file(vpd: Vpd, name: str, body: contract.FileDecision) -> contract.FileActionResult:
         """Discard a held file without applying it."""

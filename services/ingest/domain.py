@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
+from shared.contracts.attention.topics.files import RELEASE_EFFECTS
 from shared.contracts.choices import FileStatus
 from shared.esr.faults import FileCode
 from shared.esr.specification import layout
@@ -48,9 +49,7 @@ FEED_STREAMS: Final = (FEED_STREAM, POSTS_STREAM, CORRECTION_STREAM)
 
 STAFF_LIST_KIND: Final = "staff_list"
 
-RELEASABLE_CODES: Final = frozenset(
-    {FileCode.F006, FileCode.F008, FileCode.F016, FileCode.F017, FileCode.F018, FileCode.F023, FileCode.F024}
-)
+RELEASABLE_CODES: Final = frozenset(RELEASE_EFFECTS)
 """Hold codes that an operator may override. Refusals (F014, F015) are final."""
 
 WEEK: Final = timedelta(days=7)

@@ -16,6 +16,7 @@ from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.topics.files import RELEASE_EFFECTS
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
@@ -115,11 +116,12 @@ SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.rec
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f.code
 """
 
-HELD_FILE_TASKS: Final = """
-SELECT code, sha256 AS subject, received_at AS since, 'files/' || name AS page
-FROM ingest.files WHERE vpd = :vpd AND status = 'held' AND code IN ('F023', 'F024')
+HELD_FILE_TASKS: Final = f"""
+SELECT code, sha256 AS subject, received_at AS since, 'files/' || name AS page, 'file-' || name AS hold
+FROM ingest.files
+WHERE vpd = :vpd AND status = 'held' AND NOT released AND code = ANY('{{{",".join(RELEASE_EFFECTS)}}}')
 """
-"""The held files that are tasks. The others are incidents."""
+"""The held files that someone can approve. Most of them also stop the feed, which is an incident."""
 
 FILE_QUARANTINED: Final = f"""
 SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest

@@ -9,7 +9,9 @@ from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
 from services.people.search.lookup import list_person_ids, look_up
-from shared.contracts.base import Counts, Reason, RevealQuery
+from shared.contracts.base import Counts, RevealQuery
+from shared.contracts.lms import approvals
+from shared.contracts.lms.approvals import DecidedHold, HoldDecision, HoldDetails, HoldQuery
 from shared.contracts.staff import people as contract
 from shared.contracts.staff.lookup import LOOK_UP_PERSON, LookupQuery, LookupResult
 from shared.db.engine import TrustReader
@@ -142,7 +144,17 @@ def add_restriction_routes(router: APIRouter, commands: PeopleCommands) -> None:
         """Show which people are in scope, and preview the effect of any pending change to the restriction."""
         return await commands.show_restriction(vpd, query.limit)
 
-    @handle(router, contract.APPLY_RESTRICTION)
-    async def apply_restriction(vpd: Vpd, body: Reason) -> contract.RestrictionResult:
-        """Apply the restriction from ``bridge.yaml`` and re-derive every person."""
-        return await commands.apply_restriction(vpd, body.who, body.why)
+    @handle(router, approvals.GET_RESTRICTION, refusal_code=False)
+    async def get_held_restriction(vpd: Vpd, query: HoldQuery) -> HoldDetails:
+        """Show the restriction that waits, and whom it would affect. Its count is 0 if none does."""
+        return await commands.show_restriction_hold(vpd)
+
+    @handle(router, approvals.APPROVE_RESTRICTION, refusal_code=False)
+    async def approve_restriction(vpd: Vpd, body: HoldDecision) -> DecidedHold:
+        """Apply the restriction from ``bridge.yaml``, or accept the values that match nobody."""
+        return await commands.decide_restriction(vpd, "approve", body)
+
+    @handle(router, approvals.REJECT_RESTRICTION, refusal_code=False)
+    async def reject_restriction(vpd: Vpd, body: HoldDecision) -> DecidedHold:
+        """Keep the active restriction, although ``bridge.yaml`` has another."""
+        return await commands.decide_restriction(vpd, "reject", body)

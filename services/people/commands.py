@@ -1,12 +1,9 @@
 """Operator commands for people: apply a restriction, and decide on duplicate records."""
 
-from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final, Literal
 
 from services.people import history, restriction_store, store
-from services.people.derivation import restriction
-from services.people.derivation.scope import ASKED
 from services.people.deriver import PersonDeriver
 from services.people.duplicates import pairs
 from services.people.duplicates.rules import find_contradictions
@@ -15,15 +12,16 @@ from services.people.links.decisions import apply_decision
 from services.people.links.locking import LockedRecords
 from services.people.links.model import CrossPair, make_shared_site_key
 from services.people.links.store import save_pairs
+from services.people.restriction_hold import Question, describe_question, find_question, list_unmatched
 from services.people.schema import SCHEMA
 from services.people.store import PersonKey
 from shared.config.people import PeopleSettings
+from shared.contracts.lms.approvals import RESTRICTION, DecidedHold, HoldDecision, HoldDetails, Verdict
 from shared.contracts.staff.people import (
     ActiveRestriction,
     PairState,
     Restriction,
     RestrictionEffect,
-    RestrictionResult,
     RestrictionSettings,
 )
 from shared.db.facts import FactStore
@@ -136,7 +134,7 @@ class PeopleCommands:
             raise DecisionError("no restriction is applied to this trust")
         configured = self._deriver.configured_settings(vpd)
         is_pending = restriction_store.parse_settings(row.content) != configured
-        unmatched = _list_unmatched(restriction_store.parse_settings(row.content), row.targets)
+        unmatched = list_unmatched(restriction_store.parse_settings(row.content), row.targets)
         return Restriction(
             applied=ActiveRestriction(content=RestrictionSettings(**row.content), at=row.at, who=row.who, why=row.why),
             waiting=RestrictionSettings(**configured.model_dump(mode="json", exclude_defaults=True))
@@ -147,23 +145,40 @@ class PeopleCommands:
             history=changes,
         )
 
-    async def apply_restriction(self, vpd: str, who: str, why: str) -> RestrictionResult:
-        """Apply the pending restriction, or else accept the values that match nobody, and queue everyone.
-
-        Raises DecisionError if there is neither.
-        """
-        _require_reason(who, why)
-        configured, at = self._deriver.configured_settings(vpd), self._work.clock.now()
+    async def show_restriction_hold(self, vpd: str) -> HoldDetails:
+        """Return the restriction that waits for a decision or was rejected, with its effect today."""
         async with self._work.unit() as uow:
-            await self._deriver.apply_first(uow, vpd, configured)
-            applied = await restriction_store.lock_exclusive(uow.connection, vpd)
-            if applied == configured and not await restriction_store.accept_unmatched(uow.connection, vpd):
-                raise DecisionError("bridge.yaml has no restriction change to apply")
-            await restriction_store.replace_applied(uow.connection, vpd, configured, who, why, at)
-            content = configured.model_dump(mode="json", exclude_defaults=True)
-            await history.record_restriction(uow.connection, vpd, who, why, at, content)
-            people = await store.enqueue_trust(uow.connection, vpd)
-        return RestrictionResult(applied=RestrictionSettings(**content), people=people)
+            await self._deriver.lock_rules(uow, [vpd])
+            question = await self._load_question(uow, vpd)
+        effect = await self._preview_effect(vpd, question.proposed, limit=0) if question.exists else {}
+        return describe_question(question, effect)
+
+    async def decide_restriction(self, vpd: str, verdict: Verdict, decision: HoldDecision) -> DecidedHold:
+        """Apply or reject a changed restriction, or accept the values that match nobody. Raises DecisionError."""
+        who, why, at = decision.who, decision.why, self._work.clock.now()
+        _require_reason(who, why)
+        decision.require_whole()
+        async with self._work.unit() as uow:
+            await self._deriver.apply_first(uow, vpd, self._deriver.configured_settings(vpd))
+            await restriction_store.lock_exclusive(uow.connection, vpd)
+            question = await self._load_question(uow, vpd)
+            _check_answer(question, verdict, decision.checksum)
+            if verdict == "approve":
+                if not question.is_change:
+                    await restriction_store.accept_unmatched(uow.connection, vpd)
+                await restriction_store.replace_applied(uow.connection, vpd, question.proposed, who, why, at)
+                await store.enqueue_trust(uow.connection, vpd)
+            await history.record_restriction(uow.connection, vpd, verdict, who, why, at, question.proposed)
+        return DecidedHold(id=RESTRICTION, decision=verdict, decided=1, waiting=0, plan=None)
+
+    async def _load_question(self, uow: UnitOfWork, vpd: str) -> Question:
+        row = await restriction_store.get_applied(uow.connection, vpd)
+        if row is None:
+            raise DecisionError("no restriction is applied to this trust")
+        configured = self._deriver.configured_settings(vpd)
+        is_rejected = await restriction_store.was_rejected(uow.connection, vpd, configured)
+        applied = restriction_store.parse_settings(row.content)
+        return find_question(applied, configured, row.targets, is_rejected=is_rejected)
 
     async def _require_known(self, uow: UnitOfWork, both: dict[PersonKey, Any]) -> None:
         """Raise DecisionError unless both people have appeared in a file."""
@@ -192,13 +207,15 @@ class PeopleCommands:
             after = max(person_id for _, person_id in states)
 
 
-def _list_unmatched(settings: PeopleSettings, states: Mapping[str, str]) -> dict[str, dict[str, list[str]]]:
-    """Return the values that are in question, in the form of the settings."""
-    unmatched: dict[str, dict[str, list[str]]] = {}
-    for target in restriction.Restriction(settings).targets:
-        if states.get(target.key) == ASKED:
-            unmatched.setdefault(target.side, {}).setdefault(target.list_name, []).append(target.value)
-    return unmatched
+def _check_answer(question: Question, verdict: Verdict, checksum: str) -> None:
+    if not question.exists:
+        raise DecisionError("bridge.yaml has no restriction change to decide")
+    if checksum != question.checksum:
+        raise DecisionError("the restriction has another checksum now. Look at it again")
+    if verdict == "reject" and question.is_rejected:
+        raise DecisionError("this restriction has been rejected already")
+    if verdict == "reject" and not question.is_change:
+        raise DecisionError("a value that matches nobody cannot be rejected. Correct it in bridge.yaml")
 
 
 def _check_contradictions(locked: LockedRecords, *keys: PersonKey, is_confirmed: bool) -> dict[str, list[str]]:

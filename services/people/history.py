@@ -11,6 +11,8 @@ from shared.audit.entry import Entry, Filing
 from shared.audit.schema import AUDIT
 from shared.audit.trail import in_history, record
 from shared.common.credentials import describe_credential
+from shared.config.people import PeopleSettings
+from shared.contracts.lms.approvals import Verdict
 from shared.contracts.staff.people import RestrictionChange
 
 
@@ -31,13 +33,13 @@ async def record_pair_decision(
 
 
 async def record_restriction(
-    connection: AsyncConnection, vpd: str, who: str, why: str, at: datetime, content: Mapping[str, Any]
+    connection: AsyncConnection, vpd: str, verdict: Verdict, who: str, why: str, at: datetime, settings: PeopleSettings
 ) -> None:
-    """Record that a restriction was applied."""
-    filing = Filing("restriction", "", "restrict", at, content)
-    await record(
-        connection, Entry(vpd=vpd, who=who, action="people: restrict", subject="restriction", why=why, filing=filing)
-    )
+    """Record that a restriction was applied or rejected."""
+    content = settings.model_dump(mode="json", exclude_defaults=True)
+    filing = Filing("restriction", "", "restrict" if verdict == "approve" else verdict, at, content)
+    action = f"approvals: {verdict}"
+    await record(connection, Entry(vpd=vpd, who=who, action=action, subject="restriction", why=why, filing=filing))
 
 
 async def list_restrictions(connection: AsyncConnection, vpd: str) -> list[RestrictionChange]:

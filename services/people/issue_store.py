@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.scope import ASKED
 from services.people.erasure.restored import LISTED
-from services.people.restriction_store import parse_settings
+from services.people.restriction_store import parse_settings, was_rejected
 from services.people.schema import IS_IMPLIED, RESTRICTIONS
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
@@ -24,7 +24,8 @@ async def find_unapplied_restrictions(
     query = select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content, RESTRICTIONS.c.targets)
     issues = []
     for row in await connection.execute(query.where(one_of(RESTRICTIONS.c.vpd, configured))):
-        if parse_settings(row.content) != configured[row.vpd]:
+        settings = configured[row.vpd]
+        if parse_settings(row.content) != settings and not await was_rejected(connection, row.vpd, settings):
             issues.append(Issue(row.vpd, IssueKind.RESTRICTION, 1))
         elif unmatched := list(row.targets.values()).count(ASKED):
             issues.append(Issue(row.vpd, IssueKind.RESTRICTION_UNMATCHED, unmatched))

@@ -10,6 +10,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.partners import NO_PARTNERS, Partners
 from services.people.schema import RESTRICTIONS
+from shared.audit.schema import AUDIT
+from shared.audit.trail import in_history
 from shared.config.people import PeopleSettings
 
 
@@ -92,6 +94,13 @@ async def replace_applied(
 async def accept_unmatched(connection: AsyncConnection, vpd: str) -> bool:
     """Record that the values in question are right to match nobody. Return whether there were any."""
     return bool((await connection.execute(_ACCEPT_UNMATCHED, {"vpd": vpd})).rowcount)
+
+
+async def was_rejected(connection: AsyncConnection, vpd: str, settings: PeopleSettings) -> bool:
+    """Whether the latest decision was to reject this restriction."""
+    query = select(AUDIT.c.verb, AUDIT.c.details).where(in_history(vpd, "restriction"))
+    latest = (await connection.execute(query.order_by(AUDIT.c.id.desc()).limit(1))).first()
+    return latest is not None and latest.verb == "reject" and parse_settings(latest.details) == settings
 
 
 def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON

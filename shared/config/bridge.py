@@ -164,7 +164,7 @@ class TrustConfig(MappingSet):
     people: PeopleSettings = PeopleSettings()
     """Which people in ESR are in scope; by default, everyone.
 
-    A change takes effect with ``esrbridge people restriction apply``.
+    A change takes effect once it is approved: see ``esrbridge approvals list``.
     """
     accounts: AccountPolicy = AccountPolicy()
     """How LMS accounts are created, matched and suspended."""

@@ -83,7 +83,18 @@ def test_mistakes_decide_nothing_and_the_printed_commands_work(trust):
     options = lines[4].partition("#")[0].partition(str(trust.folder))[2].split()
     assert trust.run_for_text("approvals approve", *options) == "Approved 3 changes in suspensions.\n"
     assert list_suspended(trust, people) == people
-    assert trust.run_for_text("approvals list").startswith("No changes are on hold.")
+    assert trust.run_for_text("approvals list").startswith("Nothing is waiting for approval.")
+
+
+def test_held_leavers_keep_their_ward_and_every_count_is_what_a_decision_covers(trust):
+    people = hold_suspensions(trust, 4, limit=2)
+    change = show(trust, "suspensions", "--reveal")["changes"][0]
+    assert all(change[name] for name in ("name", "employee_number", "ward", "last_day"))
+
+    assert decide(trust, "reject", show(trust, "suspensions"), "--only", people[0])["decided"] == 1
+    assert "3 changes waiting and 1 rejected" in trust.run_for_text("approvals show", "suspensions")
+    result = decide(trust, "reject", show(trust, "suspensions"), "--only", ",".join(people[:2]))
+    assert (result["decided"], result["waiting"]) == (1, 2)
 
 
 def test_go_live_stage_is_written_only_as_it_was_shown(trust):

@@ -158,7 +158,7 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     trust.run_nights()
     for stage in ("completions", "training", "accounts"):
         trust.run("go-live rollback", "--stage", stage, *WHY, code=1 if stage == "completions" else 0)
-    assert trust.run("accounts held")["closed_today"] == 0
+    assert trust.run("approvals show", "suspensions", "--json")["count"] == 0
     assert "being rolled back" in trust.run("go-live plan", "--json")["plan"]["notes"][0]
     trust.run_nights()
     restored = read_accounts(trust)

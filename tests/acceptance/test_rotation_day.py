@@ -44,4 +44,4 @@ def test_approved_leavers_are_suspended_on_the_day_and_the_guard_holds_the_rest(
 
     trust.run_nights()
     assert list_suspended() == doctors
-    assert [person["person_id"] for person in trust.run("accounts held")["people"]] == late
+    assert [person["person_id"] for person in show(trust, "suspensions")["changes"]] == late

@@ -5,6 +5,7 @@ from datetime import timedelta
 import pytest
 
 from tests.acceptance.trust import FIRE, SAFEGUARDING
+from tests.support.acceptance.holds import answer
 
 pytestmark = pytest.mark.own_bridge
 
@@ -127,7 +128,7 @@ def test_release_across_a_lost_file_leaves_the_outcomes_unverified_until_a_full_
     trust.run_nights()
     (held,) = (file["name"] for file in trust.report["trusts"][trust.vpd]["files"] if file["status"] == "held")
     assert "files request" in trust.run_for_text("status", code=1)
-    trust.run("files release", held, "--why", "it looked safe", "--json", code=None)
+    answer(trust, "approve", f"file-{held}")
     trust.run_nights()
     assert list_doubts(trust) == {f"not verified (a file from ESR has not been applied; {known})"}
     assert [task["what"] for task in trust.run("tasks list", "--json")["tasks"]] == ["full-file-needed"]

@@ -1,11 +1,11 @@
-"""The guards page in each state, and its user journeys, in a real Chromium."""
+"""The pages of the approvals in each state, and their user journeys, in a real Chromium."""
 
 import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import check_page, open_console_page, sign_in
-from tests.support.console.guards import HOLDS, PAGE, RESPONSES, list_holds, stub_hold
+from tests.support.console.guards import HOLDS, PAGE, RESPONSES, list_holds
 from tests.support.keyboard import tab_to, type_in
 
 
@@ -25,33 +25,30 @@ def test_guards_page_with_nothing_held_and_with_services_unavailable(
 
 
 def test_guards_and_their_forms(browser: Browser, axe: str, holding: RunningConsole) -> None:
-    for hold_id in HOLDS[1:]:
-        holding.site.responses |= stub_hold(hold_id, 90) | list_holds(*HOLDS)
-    check_page(browser, axe, holding, PAGE, "guards-viewer", "viewer")
+    holding.site.responses |= list_holds(*HOLDS)
+    check_page(browser, axe, holding, f"{PAGE}/holds/suspensions", "guards-viewer", "viewer")
     with open_console_page(browser, axe, holding) as checker:
         sign_in(holding, checker.page.context, "operator")
         page = checker.page
         page.goto(PAGE)
         checker.check("guards")
-        page.get_by_role("button", name="Account suspensions").click()
+        page.get_by_role("link", name="Review and decide : Suspensions").click()
+        page.get_by_role("radio", name="Reject", exact=True).check()
+        page.get_by_role("button", name="Next page").click()
+        page.get_by_role("button", name="Confirm decision").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
+        expect(page.get_by_role("radio", name="Reject", exact=True)).to_be_checked()
         checker.check("guards-problem")
-        page.get_by_role("link", name="Back to approvals").click()
-        page.get_by_role("radio", name="Discard it: none of the file will be applied").check()
-        page.fill("#file-1-why", "half a file")
-        page.get_by_role("button", name="Confirm decision for").click()
-        expect(page.get_by_text("The file has been discarded. None of it will be applied.")).to_be_visible()
-        checker.check("guards-done")
 
 
 def test_held_suspensions_are_released_by_keyboard(browser: Browser, axe: str, holding: RunningConsole) -> None:
     with open_console_page(browser, axe, holding) as checker:
         sign_in(holding, checker.page.context, "operator")
         page = checker.page
-        page.goto(PAGE)
-        tab_to(page, "#suspensions-decision")
+        page.goto(f"{PAGE}/holds/suspensions")
+        tab_to(page, "#hold-decision")
         page.keyboard.press("ArrowDown")
-        type_in(page, "#suspensions-why", "agreed with workforce")
+        type_in(page, "#hold-why", "agreed with workforce")
         page.keyboard.press("Enter")
         expect(page.get_by_text("Your decision has been saved")).to_be_visible()
         assert holding.site.posted[0][0] == "outbound/approvals/suspensions/approve"
@@ -61,10 +58,10 @@ def test_held_suspensions_are_rejected_without_javascript(browser: Browser, axe:
     with open_console_page(browser, axe, holding, java_script_enabled=False) as checker:
         sign_in(holding, checker.page.context, "operator")
         page = checker.page
-        page.goto(PAGE)
+        page.goto(f"{PAGE}/holds/suspensions")
         page.get_by_role("radio", name="Reject", exact=True).check()
-        page.fill("#suspensions-why", "half a file")
-        page.get_by_role("button", name="Account suspensions").click()
+        page.fill("#hold-why", "half a file")
+        page.get_by_role("button", name="Confirm decision").click()
         expect(page.get_by_text("Your decision has been saved")).to_be_visible()
 
 

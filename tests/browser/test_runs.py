@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from playwright.sync_api import Browser, expect
 
+from services.console.dead_letters.search import Selection
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
@@ -71,6 +72,24 @@ def test_plan_is_created_started_and_paused_by_keyboard(browser: Browser, axe: s
         tab_to(page, "#resume-why")
         page.goto(RUNS)
         checker.check("runs")
+
+
+def test_the_actions_follow_a_run_as_it_updates(browser: Browser, axe: str, console: RunningConsole) -> None:
+    add_dead_letters(console, 2)
+    planner = BulkPlanner(console.site.site.work)
+    number = console.run(planner.plan("991", "discard", Selection(ids=("letter-1", "letter-2")), "sam", "x")).operation
+    console.run(planner.start("991", number, "sam", "x"))
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "operator")
+        page = checker.page
+        page.goto(f"{RUNS}/{number}")
+        page.fill("#pause-why", "a moment")
+        with page.expect_response(f"**{RUNS}/{number}"):
+            pass
+        expect(page.locator("#pause-why")).to_have_value("a moment")
+        console.run(run_plans(console.site))
+        expect(page.locator("#undo")).to_be_visible(timeout=15_000)
+        expect(page.locator("#pause, #stop")).to_have_count(0)
 
 
 def test_empty_selection_shows_an_error_on_the_list(browser: Browser, axe: str, console: RunningConsole) -> None:

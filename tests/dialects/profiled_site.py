@@ -7,6 +7,7 @@ from esrbridge.local_client import create_local_client
 from shared.common.clock import LONDON
 from shared.contracts.administration.console import GET_ATTENTION
 from shared.contracts.feeds import ingest
+from shared.contracts.lms.approvals import find_routes
 from tests.dialects.misreading import (
     FIRST_DAY,
     write_file,
@@ -49,7 +50,8 @@ class Site:
 
     async def release(self):
         for vpd in self.vpds:
-            await self.client.call(ingest.RELEASE_FILE.at(vpd, (await self.get_rereading(vpd)).correction), **REASON)
+            routes = find_routes(f"file-{(await self.get_rereading(vpd)).correction}", vpd)
+            await self.client.call(routes.approve, checksum=(await self.client.call(routes.show)).checksum, **REASON)
         await self.bridge.until_idle()
 
     async def list_issues(self, vpd=VPD):

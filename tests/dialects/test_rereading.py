@@ -1,10 +1,13 @@
 """After a profile is corrected and the correction released, the LMS is as if the profile had always been right."""
 
+import json
+
 import pytest
 
 from shared.contracts.administration import dead_letters
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES
 from shared.contracts.feeds import ingest
+from shared.contracts.lms.approvals import APPROVE_FILE
 from shared.contracts.staff import erasure
 from tests.dialects import misreading
 from tests.dialects.misreading import (
@@ -119,7 +122,7 @@ async def test_a_held_correction_follows_later_files_and_profiles(site):
         # It is released just as a newer file arrives, which it must not overwrite.
         await site.run_nights([f"CMA~9001~71~31~{sample.FIRE}~13/01/2025~13/01/2027"])
         with pytest.raises(Exception, match="because it is discarded"):
-            await site.client.call(ingest.RELEASE_FILE.at(VPD, "correction-2"), **REASON)
+            await site.client.call(APPROVE_FILE.at(VPD, "correction-2"), checksum=task.subject, **REASON)
         await site.release()
 
     assert "9001 FIRE 2025-01-13 2027-01-13 current" in describe_lms(site.folder, VPD)
@@ -315,12 +318,13 @@ def test_the_command_shows_a_preview_and_what_to_do_next(tmp_path):
         run_cli("once", tmp_path, "--now", "2026-03-02T06:00", code=None)
         site.write_profile()
         shown = run_cli("files", "reread", tmp_path, *options).stdout
-        run_cli("files", "release", tmp_path, "correction-1", *options)
+        hold = json.loads(run_cli("approvals", "show", tmp_path, "file-correction-1", "--json").stdout)
+        run_cli("approvals", "approve", tmp_path, hold["id"], "--checksum", hold["checksum"], *options)
         again = run_cli("files", "reread", tmp_path, *options).stdout
 
     assert (
         f"4 training records with another date_from, such as {full_file} line 9: 2025-12-01 becomes 2025-01-12" in shown
     )
-    assert f"next: esrbridge files release {tmp_path} --trust {VPD} correction-1 --why REASON" in shown
+    assert f"next: esrbridge approvals show {tmp_path} --trust {VPD} file-correction-1" in shown
     assert "1980" not in shown
     assert again == "Read 1 archived file again. No stored record needs correcting.\n"

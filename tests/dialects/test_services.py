@@ -117,6 +117,7 @@ async def test_running_services_notice_a_corrected_profile(stack):
     await stack.wait_until("the misread training", has_misread_training)
     write_profile(stack.folder / "esr.yaml")
     await stack.wait_until("the correction", has_correction)
-    path = f"/v1/trusts/{MISREAD_VPD}/files/{await has_correction()}/release"
-    await decide(stack, path, REASON)
+    path = f"/v1/trusts/{MISREAD_VPD}/approvals/file-{await has_correction()}"
+    checksum = (await stack.request_json("ingest", path))["checksum"]
+    await decide(stack, f"{path}/approve", REASON | {"checksum": checksum})
     await stack.wait_until("the right training", is_corrected)

@@ -19,8 +19,8 @@ DEMO_SHOTS: Final = (
     Shot("recall", "recalls", bottom="tbody tr >> nth=1", prepare=steps.open_recall),
     Shot(
         "approvals",
-        "guards",
-        top="h2:has-text('Completions for ESR')",
+        "guards/holds/esr-completions",
+        top="h1",
         bottom=".app-row >> nth=1",
         prepare=steps.cause_surge,
     ),

@@ -52,6 +52,7 @@ def cause_surge(trust: OpenTrust) -> None:
         return page.get_by_role("heading", name="Completions for ESR").count() > 0
 
     poll(page, is_held)
+    trust.visit("guards/holds/esr-completions")
 
 
 def _export_false_renewals(folder: Path) -> None:

@@ -132,18 +132,20 @@ async def test_ingest_offers_actions_on_a_held_file_and_records_the_operator(
         [before] = await get_json(running, f"{OWN_TRUST}/files/{name}")
         await get_json(running, f"{OTHER_TRUST}/files/{name}", 404)
         response = await running.relayed.post(f"{OWN_TRUST}/files/{name}/discard", json=DECISION)
-        again = await running.relayed.post(f"{OWN_TRUST}/files/{name}/release", json=DECISION)
+        again = await running.relayed.post(
+            f"{OWN_TRUST}/approvals/file-{name}/approve", json=DECISION | {"checksum": "1"}
+        )
     assert (before["status"], before["offers"]) == ("held", ["release", "discard", "request"])
     assert (response.status_code, response.json()["status"]) == (200, "discarded")
     assert (
         again.status_code,
-        again.json()["detail"].endswith(f"cannot release file {name} because it is discarded"),
+        again.json()["detail"].endswith(f"file {name} does not wait for approval, because it is discarded"),
     ) == (409, True)
     async with rows("ingest") as connection:
-        recorded = await connection.execute(select(AUDIT).where(AUDIT.c.subject == name).order_by(AUDIT.c.id))
+        recorded = await connection.execute(select(AUDIT).where(AUDIT.c.subject.endswith(name)).order_by(AUDIT.c.id))
     assert [(row.who, row.action, row.outcome, row.why) for row in recorded] == [
         ("a.nother", "files: discard", "done", "agreed with ESR"),
-        ("a.nother", "files: release", "refused", "agreed with ESR"),
+        ("a.nother", "approvals: approve", "refused", "agreed with ESR"),
     ]
 
 
@@ -154,7 +156,7 @@ async def test_ingest_does_nothing_with_a_file_of_another_trust_or_without_a_rea
     async with rows("ingest") as connection:
         await insert_rows(connection, ingest.FILES, held_file_rows(name))
     async with serve("ingest") as running:
-        for action in ("release", "discard", "recheck"):
+        for action in ("discard", "recheck"):
             other = await running.relayed.post(f"{OTHER_TRUST}/files/{name}/{action}", json=DECISION)
             without_reason = await running.relayed.post(
                 f"{OWN_TRUST}/files/{name}/{action}", json=DECISION | {"why": ""}

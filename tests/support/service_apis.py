@@ -19,7 +19,7 @@ STEPS = {
     "console": "retention",
 }
 """One scheduled step of each service."""
-NOT_FOR_THE_SHARED_TOKEN = {"/v1/trusts/{vpd}/dead-letter-runs/{number}/approve"}
+NOT_FOR_THE_SHARED_TOKEN = {f"/v1/trusts/{{vpd}}/approvals/plan-{{number}}/{verb}" for verb in ("approve", "reject")}
 """Routes that need a named caller. ``test_console_web_rights.py`` tests them."""
 COMPLETION = {"reference": "1", "person_id": "1", "certification_idnumber": "1", "completed_at": "2026-03-03T10:00:00"}
 VOLUNTEER = {

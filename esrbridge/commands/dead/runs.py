@@ -180,12 +180,6 @@ def runs(
     print_result(run_async(reading), text, as_json=json_)
 
 
-@returns(contract.APPROVE_RUN)
-def approve(target: TargetArgument, number: Number, why: Why, trust: Trust = "", json_: JsonOption = False) -> None:
-    """Approve a large plan as the second person. Its proposer cannot."""
-    _decide(target, trust, number, "approve", why, json_)
-
-
 @returns(contract.START_RUN)
 def run(
     target: TargetArgument,

@@ -20,7 +20,6 @@ FULL_ID_LENGTH: Final = 32
 ACTIVE_RUN_STATES: Final = ("collecting", "running")
 
 RUN_ACTIONS: Final = {
-    "approve": runs.APPROVE_RUN,
     "start": runs.START_RUN,
     "pause": runs.PAUSE_RUN,
     "resume": runs.RESUME_RUN,
@@ -131,7 +130,7 @@ async def change_selection(
 
 
 async def control_run(target: Target, number: int, action: str, why: str) -> Json:
-    """Approve, start, pause, resume, stop or undo a run.
+    """Start, pause, resume, stop or undo a run.
 
     For a folder target, keep processing until the run is no longer active.
     """

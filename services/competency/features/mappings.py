@@ -72,10 +72,13 @@ async def _find_doubtful_names(connection: AsyncConnection, trust: TrustConfig, 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
+    from services.competency.versioning.draft_holds import add_hold_routes
 
-    commands = context.share(build_handlers).mapping_commands
+    handlers = context.share(build_handlers)
+    commands = handlers.mapping_commands
     add_mapping_routes(router, context.reader, commands)
     add_draft_routes(router, commands)
+    add_hold_routes(router, commands, handlers.requirement_commands)
 
 
 FEATURE: Final = Feature(
@@ -88,6 +91,7 @@ FEATURE: Final = Feature(
         IssueCheck(_check_active),
     ),
     task_causes=(
+        cause_store.MAPPING_DRAFT,
         cause_store.MAPPING_REPLACED,
         cause_store.CERTIFICATION_MISSING,
         _find_doubtful_names,

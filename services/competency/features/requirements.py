@@ -41,7 +41,7 @@ FEATURE: Final = Feature(
         IssueQuery(None, issue_store.REQUIREMENT_FINDINGS),
         IssueCheck(find_unread),
     ),
-    task_causes=(cause_store.REQUIREMENT_FINDINGS,),
+    task_causes=(cause_store.REQUIREMENTS_DRAFT, cause_store.REQUIREMENT_FINDINGS),
     add_routes=_add_routes,
     typed_text=(EXEMPTIONS.c.reason,),
     personal_data=(

@@ -20,6 +20,11 @@ MONTHS: Final = (
     ),
 )
 
+REQUIREMENTS_DRAFT: Final = CauseQuery(
+    IssueKind.REQUIREMENTS_DRAFT,
+    f"SELECT since, 'draft-requirements' AS hold FROM ({issue_store.REQUIREMENTS_DRAFT}) drafts",
+)
+
 REQUIREMENT_FINDINGS: Final = CauseQuery(
     None,
     f"SELECT kind AS what, count(*) AS number, max(found_at) AS since, {_FINDINGS} "

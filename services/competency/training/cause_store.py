@@ -25,6 +25,10 @@ _WAITING: Final = select_items(subject="record->>'certification'", detail="'achi
 
 _REPLACED: Final = select_items(person_id="''", subject="content #>> '{mappings,0,certification}'")
 
+MAPPING_DRAFT: Final = CauseQuery(
+    IssueKind.MAPPING_DRAFT, f"SELECT since, 'draft-mappings' AS hold FROM ({issue_store.MAPPING_DRAFT}) drafts"
+)
+
 MAPPING_REPLACED: Final = CauseQuery(
     IssueKind.MAPPING_REPLACED,
     f"SELECT count(*) AS number, max(at) AS since, {_REPLACED} FROM competency.mapping_versions "
@@ -36,6 +40,7 @@ RECALLS: Final = (
         IssueKind.RECALL_WAITING,
         f"""
 SELECT {ALL_PEOPLE}, {_WAITING}, concat(number) AS subject, 'recalls/' || number AS page,
+    'recall-' || number AS hold,
     (SELECT r.at FROM competency.recalls r WHERE (r.vpd, r.number) = (:vpd, e.number)) AS since
 FROM competency.recalled_records e WHERE vpd = :vpd AND state = 'waiting' GROUP BY e.number""",
     ),

@@ -6,9 +6,11 @@ from fastapi import APIRouter, Depends, Path
 
 from services.console.api import to_selection
 from services.console.runs.planning import BulkPlanner, RunOptions
-from services.console.runs.views import get_operation, list_items, list_operations
+from services.console.runs.views import get_hold, get_operation, list_items, list_operations
 from shared.contracts.administration import dead_letter_runs as contract
 from shared.contracts.base import MAX_BIGINT, Reason
+from shared.contracts.lms import approvals
+from shared.contracts.lms.approvals import DecidedHold, HoldDecision, HoldDetails, HoldQuery, Verdict
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
@@ -20,7 +22,31 @@ def make_runs_router(reader: TrustReader, planner: BulkPlanner) -> APIRouter:
     router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
     _add_plans(router, reader, planner)
     _add_decisions(router, planner)
+    _add_holds(router, reader, planner)
     return router
+
+
+def _add_holds(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> None:
+    async def decide(vpd: str, number: int, verdict: Verdict, body: HoldDecision) -> DecidedHold:
+        body.require_whole()
+        plan = await planner.decide(vpd, number, verdict, body.who, body.why, body.checksum)
+        return DecidedHold(id=f"plan-{number}", decision=verdict, decided=plan.total, waiting=0, plan=None)
+
+    @handle(router, approvals.GET_PLAN)
+    async def get_held_plan(vpd: Vpd, number: RunNumber, query: HoldQuery) -> HoldDetails:
+        """Show what a plan would do. Returns 409 unless it waits for a second person."""
+        async with reader.trust(vpd) as connection:
+            return await get_hold(connection, vpd, number)
+
+    @handle(router, approvals.APPROVE_PLAN)
+    async def approve_plan(vpd: Vpd, number: RunNumber, body: HoldDecision) -> DecidedHold:
+        """Approve a plan. The approver must not be the person who proposed it."""
+        return await decide(vpd, number, "approve", body)
+
+    @handle(router, approvals.REJECT_PLAN)
+    async def reject_plan(vpd: Vpd, number: RunNumber, body: HoldDecision) -> DecidedHold:
+        """Reject a plan, which stops it for good."""
+        return await decide(vpd, number, "reject", body)
 
 
 def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> None:
@@ -53,11 +79,6 @@ def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> 
 
 
 def _add_decisions(router: APIRouter, planner: BulkPlanner) -> None:
-    @handle(router, contract.APPROVE_RUN)
-    async def approve_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
-        """Approve a plan. The approver must not be the person who proposed it."""
-        return await planner.approve(vpd, number, body.who, body.why)
-
     @handle(router, contract.START_RUN)
     async def start_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Start a plan with a small canary batch, then ramp up and process the rest."""

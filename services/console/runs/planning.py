@@ -21,6 +21,7 @@ from services.console.domain import (
     DeadLetterError,
     OperationKind,
     check_approve,
+    check_decide,
     check_pause,
     check_resume,
     check_reverse,
@@ -43,6 +44,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 if TYPE_CHECKING:
     from services.console.limits import DeadLetterLimits
     from shared.contracts.administration.dead_letter_runs import RunDetail
+    from shared.contracts.lms.approvals import Verdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,12 +132,16 @@ class BulkPlanner:
             row = await lock_operation(uow, vpd, number)
             return row.state == "collecting" and await self._collect_chunk(uow, row)
 
-    async def approve(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
-        """Approve a large plan as the second person. Raises DeadLetterError for its proposer."""
+    async def decide(self, vpd: str, number: int, verdict: Verdict, who: str, why: str, checksum: str) -> RunDetail:
+        """Approve or reject a large plan. Raises DeadLetterError, also if its proposer approves it."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
-            check_approve(to_domain(row), who)
-            await self._change_state(uow, row, "approve", who, why, state="planned", approver=who)
+            check_decide(to_domain(row), checksum)
+            if verdict == "approve":
+                check_approve(to_domain(row), who)
+                await self._change_state(uow, row, verdict, who, why, state="planned", approver=who)
+            else:
+                await self._change_state(uow, row, verdict, who, why, state="stopped", reason=f"rejected by {who}")
         return await self.show(vpd, number)
 
     async def start(self, vpd: str, number: int, who: str, why: str) -> RunDetail:

@@ -1,13 +1,27 @@
 """Plans and runs as operators see them."""
 
+from typing import Final
+
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.domain import DeadLetterError
+from services.console.domain import DeadLetterError, compute_checksum
 from services.console.runs.operations import count_items, match_items
 from services.console.schema import ITEMS, OPERATIONS
 from services.console.store import AnyRow
+from shared.common.counts import format_count
 from shared.contracts.administration.dead_letter_runs import RunDetail, RunItem, RunSummary
+from shared.contracts.lms.approvals import HoldDetails
+
+PREDICTION_LABELS: Final = {
+    "apply": "Would be applied",
+    "fail_again": "Would fail again",
+    "superseded": "Replaced by newer data",
+    "unchanged": "Already resolved",
+    "unknown": "Unknown until replayed",
+    "left_out": "Skipped",
+    "close": "Would be discarded",
+}
 
 
 async def list_operations(
@@ -27,6 +41,28 @@ async def get_operation(connection: AsyncConnection, vpd: str, number: int) -> R
     if row is None:
         raise DeadLetterError(f"operation {number} not found in trust {vpd}")
     return RunDetail(**dict(_summarise(row)), expected=row.expected, letters=await count_items(connection, vpd, number))
+
+
+async def get_hold(connection: AsyncConnection, vpd: str, number: int) -> HoldDetails:
+    """Return a plan that waits for a second person. Raises DeadLetterError for any other."""
+    plan = await get_operation(connection, vpd, number)
+    if plan.state != "proposed":
+        raise DeadLetterError(f"operation {number} is {plan.state}, so it does not wait for approval")
+    expected = [f"{PREDICTION_LABELS[name]}: {records:,}." for name, records in plan.expected.items() if records]
+    return HoldDetails(
+        id=f"plan-{number}",
+        kind="plan",
+        title=f"Plan {number}: {plan.kind} {format_count(plan.total, 'failed record')}",
+        checksum=compute_checksum(number, plan.kind, plan.total),
+        count=plan.total,
+        rejected=0,
+        since=plan.changed_at,
+        on_approval=f"An operator can start the {plan.kind}.",
+        on_rejection="The plan is stopped, and the records stay open.",
+        notes=[f"Proposed by {plan.who}, who cannot approve it: {plan.why}", *expected],
+        page=f"dead-letter-runs/{number}",
+        changes=[],
+    )
 
 
 async def list_items(

@@ -207,6 +207,7 @@ def _build_task(
         text=f"{meaning[:1].upper()}{meaning[1:]}.",
         advice=cause.advice or kind.get_advice(cause.code),
         page=own_page or cause.page or kind.page,
+        hold=cause.hold,
         set_aside=set_aside,
         items=items,
         item_count=_count_items(cause, items),

@@ -16,7 +16,7 @@ from starlette.staticfiles import StaticFiles
 from services.console.web.context import ConsoleContext, Page, PageRequest, endpoint, error_page
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages.accounts import lms, matches, reconciliation
-from services.console.web.pages.approvals import inbox, upcoming
+from services.console.web.pages.approvals import holds, listing, upcoming
 from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.dead_letters import letters, runs
@@ -48,7 +48,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
         *(sign_in, manual, tonight, learning_home, tasks, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure, retention),
-        *(inbox, upcoming, task_list, plan, matches, reconciliation, misses, lms),
+        *(listing, holds, upcoming, task_list, plan, matches, reconciliation, misses, lms),
         *(compliance, starters, mappings, requirements, exemptions),
     )
     for route, page in module.PAGES.items()

@@ -54,6 +54,7 @@ MENU: Final = (
         ("learning manager", "manager", "viewer"),
     ),
     MenuEntry("tasks", "Tasks", "What someone must decide or correct.", ("operator", "approver")),
+    MenuEntry("guards", "Approvals", "What waits for a yes or a no, and coming suspensions.", ("approver",)),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(
@@ -61,7 +62,6 @@ MENU: Final = (
     ),
     MenuEntry("matches", "Accounts", "People whose LMS account needs a decision.", ("operator", "learning manager")),
     MenuEntry("files", "Files", "Every file received from ESR and the LMS.", ("viewer",)),
-    MenuEntry("guards", "Approvals", "Changes on hold, coming suspensions and earlier decisions."),
     MenuEntry("staff-list", "Staff list", "Wards and managers, if ESR's feed lacks them."),
     MenuEntry("outcomes", "Outcomes", "People whose account or training is not as it should be."),
     MenuEntry("reconciliation", "Reconciliation", "Differences between the bridge and the LMS."),

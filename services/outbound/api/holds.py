@@ -15,8 +15,9 @@ from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.reports import report_store
+from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.contracts.base import Identifier, PersonLabel
+from shared.contracts.base import Identifier
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.lms import approvals as contract
 from shared.contracts.lms.plan import MASK, STAGE_LABELS, PlanItemQuery, StageApproval
@@ -34,7 +35,7 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
 
     @handle(router, contract.LIST_HOLDS)
     async def list_holds(vpd: Vpd) -> contract.Holds:
-        """List everything that waits for approval."""
+        """List this service's holds, including those whose changes have all been rejected."""
         holds = await TrustHolds(work, get_trust(vpd)).show_all()
         stages = await _load_stage_holds(work, get_trust(vpd))
         return contract.Holds(holds=[*map(_describe, holds), *(hold for _, hold in stages.values())])
@@ -47,9 +48,7 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
         shown = await TrustHolds(work, get_trust(vpd)).show(hold)
         rest = [change for change in shown.changes if change.key > query.after]
         page = rest[: query.limit]
-        async with work.reading() as connection:
-            people = {change.person_id for change in page}
-            labels = await report_store.load_labels(connection, vpd, people, reveal=query.reveal)
+        labels = await _load_labels(work, vpd, {change.person_id for change in page}, reveal=query.reveal)
         masked = [mask_change(item, shown.kind, reveal=query.reveal) for item in page]
         changes = [_describe_change(item, labels[item.person_id]) for item in masked]
         cursor = page[-1].key if rest[query.limit :] else ""
@@ -119,14 +118,16 @@ async def _load_stage_holds(work: UnitOfWorkFactory, trust: TrustConfig) -> dict
         contract.Hold(
             id=_STAGE_PREFIX + stage,
             kind=kind.value,
+            title=f"Go-live stage: {label}",
             checksum=digests[stage],
             count=counts[stage],
             rejected=0,
             since=plan.finished_at,
             on_approval=kind.on_approval,
             on_rejection=kind.on_rejection,
+            page="plan",
         )
-        for stage in STAGE_LABELS
+        for stage, label in STAGE_LABELS.items()
         if stage not in stages or not stages[stage].covers(None)
     ]
     return {hold.id: (plan.number, hold) for hold in holds}
@@ -149,10 +150,10 @@ async def _show_stage(
     values.update(stage=hold_id.removeprefix(_STAGE_PREFIX), after=after, limit=limit)
     async with work.reading() as connection:
         items = await list_masked_items(connection, trust.vpd, number, PlanItemQuery(**values))
+    labels = await _load_labels(work, trust.vpd, {item.person_id for item in items}, reveal=query.reveal)
     changes = [
         contract.HeldChange(
-            name=item.name,
-            ward=item.ward,
+            **labels[item.person_id],
             key=str(item.position),
             person_id=item.person_id,
             subject=f"{item.kind} {item.subject}".strip(),
@@ -171,6 +172,7 @@ def _describe(hold: Hold) -> contract.Hold:
     return contract.Hold(
         id=hold.id,
         kind=hold.kind.value,
+        title=hold.title,
         checksum=hold.checksum,
         count=len(hold.changes),
         rejected=sum(change.state == "rejected" for change in hold.changes),
@@ -180,10 +182,14 @@ def _describe(hold: Hold) -> contract.Hold:
     )
 
 
-def _describe_change(change: HeldChange, label: PersonLabel) -> contract.HeldChange:
+async def _load_labels(work: UnitOfWorkFactory, vpd: str, person_ids: set[str], *, reveal: bool) -> dict[str, Json]:
+    async with work.reading() as connection:
+        return await report_store.load_hold_labels(connection, vpd, person_ids, reveal=reveal)
+
+
+def _describe_change(change: HeldChange, label: Json) -> contract.HeldChange:
     return contract.HeldChange(
-        name=label.name,
-        ward=label.ward,
+        **label,
         key=change.key,
         person_id=change.person_id,
         subject=change.subject,

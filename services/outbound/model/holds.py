@@ -7,7 +7,7 @@ from datetime import date, datetime
 from enum import StrEnum
 from typing import Final, Literal, NamedTuple
 
-from shared.common.clock import LONDON
+from shared.common.clock import LONDON, format_day
 
 HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled", "withheld"]
 """A change is proposed as ``new`` (the limit decides), ``held`` (it needs approval whatever the limit), ``upcoming``
@@ -84,6 +84,17 @@ class HoldKind(StrEnum):
     GO_LIVE = ("go-live", "The stage is written, if a fresh plan lists the same.", "Nothing is written.")
 
 
+_TITLES: Final = {
+    HoldKind.SUSPENSIONS: "Account suspensions",
+    HoldKind.ESR_COMPLETIONS: "Completions for ESR",
+    HoldKind.LMS_COMPLETIONS: "Training for the LMS",
+    HoldKind.ESR_WITHDRAWALS: "Withdrawals from ESR",
+    HoldKind.LMS_WITHDRAWALS: "Withdrawals from the LMS",
+    HoldKind.REPAIRS: "Repairs to the LMS",
+    HoldKind.RESETS: "Course resets",
+}
+"""The other kinds are called by their IDs."""
+
 UPDATE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES)
 SURGE_KINDS: Final = (*UPDATE_KINDS, HoldKind.ESR_COMPLETIONS, HoldKind.LMS_COMPLETIONS)
 
@@ -141,6 +152,13 @@ class Hold:
     def id(self) -> str:
         """The name by which an operator refers to it."""
         return f"{HoldKind.SUSPENSIONS}-{self.day}" if self.day else self.kind.value
+
+    @property
+    def title(self) -> str:
+        """Its name on a page."""
+        if self.day:
+            return f"Suspensions on {format_day(self.day)}"
+        return _TITLES.get(self.kind, self.kind.replace("-", " ").capitalize())
 
     @property
     def noun(self) -> str:

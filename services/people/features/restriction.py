@@ -11,7 +11,22 @@ from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery
 from shared.platform.service.component import Context
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from fastapi import APIRouter
+    from sqlalchemy.ext.asyncio import AsyncConnection
+
+    from shared.config import TrustConfig
+    from shared.contracts.attention.tasks import TaskCause
+
+
+async def _find_causes(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
+    from shared.contracts.attention.tasks import TaskCause
+    from shared.contracts.lms.approvals import RESTRICTION
+
+    issues = await issue_store.find_unapplied_restrictions(connection, [trust], now)
+    page = f"guards/holds/{RESTRICTION}"
+    return [TaskCause(what=issue.what, number=issue.number, hold=RESTRICTION, page=page) for issue in issues]
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
@@ -25,5 +40,6 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.FULL_FILE_NEEDED, issue_store.FULL_FILE_NEEDED),
         IssueCheck(issue_store.find_unapplied_restrictions),
     ),
+    task_causes=(_find_causes,),
     add_routes=_add_routes,
 )

@@ -109,9 +109,6 @@ PLAN_RUN: Final = Operation(
 )
 GET_RUN: Final = Operation("console", "GET", _RUN, NoParameters, RunDetail, right=Right.SEE)
 LIST_RUN_ITEMS: Final = Operation("console", "GET", f"{_RUN}/letters", RunItemQuery, list[RunItem], right=Right.SEE)
-APPROVE_RUN: Final = Operation(
-    "console", "POST", f"{_RUN}/approve", Reason, RunDetail, _audit("approve"), right=Right.APPROVE
-)
 START_RUN: Final = Operation(
     "console", "POST", f"{_RUN}/start", Reason, RunDetail, _audit("start"), 202, right=Right.RESOLVE
 )

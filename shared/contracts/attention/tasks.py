@@ -46,7 +46,8 @@ class TaskCause(ResponseModel):
     """One thing to decide or correct, as a service stores it. What is left empty comes from its kind.
 
     ``subject`` tells it from others of the same kind and code, and must not change while it lasts. A missed outcome has
-    a ``consequence``, and ``explained_by`` names the kind whose task would put it right.
+    a ``consequence``, and ``explained_by`` names the kind whose task would put it right. ``hold`` is the ID under which
+    it is approved or rejected, if its answer is yes or no.
     """
 
     what: str
@@ -62,6 +63,7 @@ class TaskCause(ResponseModel):
     page: str = ""
     consequence: str = ""
     explained_by: str = ""
+    hold: str = ""
     items: list[TaskItem] = Field(default_factory=list)
 
 
@@ -90,6 +92,7 @@ class OperatorTask(StaffLabel):
     text: str
     advice: str
     page: str
+    hold: str = Field(default="", description="Its ID among the approvals, if its answer is yes or no.")
     set_aside: SetAside | None
     items: Annotated[list[TaskItem], Personal(only_with="people")] = Field(
         default_factory=list, description="Its first 200 records or people."

@@ -287,15 +287,6 @@ _FILE: Final = f"{TRUST}/files/{{name}}"
 LIST_FILES: Final = Operation("ingest", "GET", f"{TRUST}/files", FileQuery, list[FileSummary], right=Right.SEE)
 GET_FILE: Final = Operation("ingest", "GET", _FILE, NoParameters, list[FileDetail], right=Right.SEE)
 GET_LINE: Final = Operation("ingest", "GET", f"{_FILE}/lines/{{line}}", NoParameters, LineOutcome, right=Right.SEE)
-RELEASE_FILE: Final = Operation(
-    "ingest",
-    "POST",
-    f"{_FILE}/release",
-    FileDecision,
-    FileActionResult,
-    Audit("files: release", "{name}"),
-    right=Right.RELEASE,
-)
 DISCARD_FILE: Final = Operation(
     "ingest",
     "POST",
@@ -315,7 +306,7 @@ RECHECK_FILE: Final = Operation(
     right=Right.RELEASE,
     is_routine=True,
 )
-FILE_ACTIONS: Final = {"release": RELEASE_FILE, "discard": DISCARD_FILE, "recheck": RECHECK_FILE}
+FILE_ACTIONS: Final = {"discard": DISCARD_FILE, "recheck": RECHECK_FILE}
 UPLOAD_FILE: Final = Operation(
     "ingest",
     "POST",

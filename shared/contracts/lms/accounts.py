@@ -467,33 +467,4 @@ COMMANDS: Final = (
             more="--after {number}",
         ),
     ),
-    Command(
-        "accounts guards",
-        LIST_GUARD_DAYS,
-        """List the days on which suspensions were held.
-
-        Suspensions that ESR has since cancelled no longer count as waiting.
-        """,
-        text=Table(
-            {
-                "Day": "{day}",
-                "Suspensions": "{suspensions:,}",
-                "Active accounts": "{accounts:,}",
-                "Waiting": "{waiting:,}",
-                "Approved": "{released_at}",
-            },
-            empty="No suspensions have been held.",
-        ),
-    ),
-    Command(
-        "accounts held",
-        GET_SUSPENSIONS,
-        "Show the suspensions on hold: their count, the number of active accounts and the first people affected.",
-        (Option("limit", "Maximum number of people to list."),),
-        text=(
-            "{suspensions:suspension} due, of {accounts:active account}.[ They are on hold.{held!x}]",
-            "The daily limit is {allowed:,}, and {closed_today:account was/accounts were} suspended today.",
-            Table({"Person": "{person_id}", "State": "{state}", "Due": "{closes_on}"}, of="people", is_personal=True),
-        ),
-    ),
 )

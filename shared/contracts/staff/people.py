@@ -347,13 +347,6 @@ class Restriction(ResponseModel):
     history: list[RestrictionChange]
 
 
-class RestrictionResult(ResponseModel):
-    """The applied restriction and the number of people to be re-derived."""
-
-    applied: RestrictionSettings
-    people: int
-
-
 _PAIR: Final = f"{TRUST}/duplicates/{{one}}/{{other}}"
 
 COUNT_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/summary", NoParameters, Counts, right=Right.SEE)
@@ -424,16 +417,6 @@ DECIDE_DUPLICATE: Final = Operation(
 LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink], right=Right.PERSON)
 GET_RESTRICTION: Final = Operation(
     "people", "GET", f"{TRUST}/restriction", LimitQuery, Restriction, slow=True, right=Right.SEE
-)
-APPLY_RESTRICTION: Final = Operation(
-    "people",
-    "POST",
-    f"{TRUST}/restriction",
-    Reason,
-    RestrictionResult,
-    Audit("people: restrict", "restriction"),
-    202,
-    right=Right.RELEASE,
 )
 
 
@@ -578,14 +561,5 @@ COMMANDS: Final = (
             ),
             Table({"When": "{at}", "Action": "{action}", "Who": "{who}", "Why": "{why}"}, of="history"),
         ),
-    ),
-    Command(
-        "people restriction apply",
-        APPLY_RESTRICTION,
-        """Apply the pending restriction in bridge.yaml.
-
-        Decides again who is in scope. If nothing is pending, it accepts the values that match nobody.
-        """,
-        text=("Applied the restriction. The scope of {people:person/people} is decided again.", Details("applied")),
     ),
 )

@@ -1,6 +1,5 @@
 """HTTP contract of ``competency`` for recalling false training."""
 
-from dataclasses import replace
 from datetime import date
 from typing import Annotated, Final, Literal
 
@@ -23,7 +22,6 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Command, Each
-from shared.contracts.lms import approvals
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
@@ -41,8 +39,6 @@ LIST_LABELS: Final[dict[RowList, str]] = {
     "untrained": "Now untrained",
     "left": "Left with the record",
 }
-
-HOLD_PREFIX: Final = "recall-"
 
 Name = Annotated[str, Field(min_length=1, max_length=700, pattern=STORABLE)]
 """Never empty, so that a script's unset variable cannot widen a selection."""
@@ -100,7 +96,7 @@ class Recall(ResponseModel):
     @property
     def hold_id(self) -> str:
         """Its ID among the holds."""
-        return f"{HOLD_PREFIX}{self.number}"
+        return f"recall-{self.number}"
 
 
 class RecallRequest(StrictReason, Selection):
@@ -206,7 +202,6 @@ class Copies(ResponseModel):
 
 
 _RECALLS: Final = f"{TRUST}/recalls"
-_HOLDS: Final = f"{TRUST}/recall-approvals"
 
 LIST_RECALLS: Final = Operation("competency", "GET", _RECALLS, NoParameters, list[Recall], right=Right.SEE)
 OPEN_RECALL: Final = Operation(
@@ -238,17 +233,6 @@ UNDO_RECALL: Final = Operation(
     Audit("recall: undo", "recall-{number}"),
     right=Right.APPLY,
 )
-
-# A waiting recall is a hold like those of ``outbound``, but this service keeps it and an approver decides it.
-LIST_HOLDS: Final = replace(approvals.LIST_HOLDS, service="competency", path=_HOLDS)
-GET_HOLD: Final = replace(approvals.GET_HOLD, service="competency", path=f"{_HOLDS}/{{hold}}")
-APPROVE_HOLD: Final = replace(
-    approvals.APPROVE_HOLD,
-    service="competency",
-    path=f"{_HOLDS}/{{hold}}/approve",
-    right=Right.APPLY,
-)
-REJECT_HOLD: Final = replace(APPROVE_HOLD, path=f"{_HOLDS}/{{hold}}/reject", audit=approvals.REJECT_HOLD.audit)
 
 LIST_FILE_NUMBERS: Final = Operation("ingest", "POST", f"{TRUST}/file-numbers", ArrivalQuery, dict[str, list[int]])
 LIST_SENT: Final = Operation("outbound", "POST", f"{TRUST}/sent-completions", SentFileQuery, list[CompletionRef])

@@ -7,6 +7,7 @@ from tests.acceptance.trust import FIRE
 from tests.advice.case import WHY
 from tests.advice.steps import get_number, put_export, save_profile, skip_days
 from tests.advice.table import row
+from tests.support.acceptance.holds import answer
 
 SHORT_NAMES = "extends: esr-cstf\nrecords: {PRA: {change: [last_name X(20) M]}}\n"
 LONG_NAME = "Featherstonehaugh-Cholmondeley"
@@ -193,11 +194,11 @@ def discard_needs_a_second_person(case, trust):
     trust.run_nights()
     number = plan(trust, "--discard")
     case.expect(
-        "approve it with `esrbridge dead approve`. Then start it with `esrbridge dead run`.",
+        "to approve or reject it. Once it is approved, start it on its page or with `esrbridge dead run`.",
         code="proposed",
         beside=[IssueKind.DEAD_LETTERS],
     )
 
     with patch("getpass.getuser", return_value="a.colleague"):
-        trust.run("dead approve", number, *WHY, "--json")
+        answer(trust, "approve", f"plan-{number}")
     trust.run("dead run", number, "--json")

@@ -21,6 +21,7 @@ from tests.advice.steps import (
     write_tomorrows_file,
 )
 from tests.advice.table import row
+from tests.support.acceptance.holds import answer
 
 EVERY_DAY = {"days": list(WEEKDAYS), "latest": "05:00"}
 
@@ -173,7 +174,7 @@ def file_comes_after_newer_ones(case, trust):
     trust.run_nights(esr_runs=False)
     newer = write_tomorrows_file(trust)
     trust.run_nights(esr_runs=False)
-    trust.run("files release", newer.name, *WHY, "--json")
+    answer(trust, "approve", f"file-{newer.name}")
     put_file(path, content)
     trust.run_nights()
     case.expect("so it cannot be applied. Request a full file.", code="F015", beside=[IssueKind.FULL_FILE_NEEDED])

@@ -8,6 +8,7 @@ from tests.advice.case import WHY
 from tests.advice.steps import decide, go_live_with_staff_list, put_file, put_staff_list
 from tests.advice.table import row
 from tests.support.acceptance.erasure import ERASE, search
+from tests.support.acceptance.holds import answer
 
 
 @row(IssueKind.DUPLICATES)
@@ -82,10 +83,9 @@ def restriction_is_edited(case, trust):
     trust.esr.edit_assignment(excluded, payroll_name="Agency Weekly")
     trust.settings["people"] = {"exclude": {"payrolls": ["Agency Weekly"]}}
     trust.run_nights()
-    case.expect("Check who it affects, then apply it.")
+    case.expect("Check who it affects, then approve or reject it.")
 
-    trust.run("people restriction show", "--json")
-    trust.run("people restriction apply", *WHY, "--json")
+    answer(trust, "approve", "restriction")
     trust.run_nights()
     assert [trust.lms.account(trust.account(person)).suspended for person in (kept, excluded)] == [False, True]
 
@@ -98,12 +98,12 @@ def excluded_payroll_is_renamed(case, trust):
     case.go_live()
     trust.esr.edit_assignment(excluded, payroll_name="Flexible Workers")
     trust.run_nights()
-    case.expect("Correct the value in bridge.yaml and apply the restriction.")
+    case.expect("Correct the value in bridge.yaml and approve the restriction.")
     assert trust.run("people restriction show", "--json")["unmatched"]["exclude"]["payrolls"] == ["Agency Weekly"]
 
     trust.settings["people"] = {"exclude": {"payrolls": ["Flexible Workers"]}}
     trust.write_settings()
-    trust.run("people restriction apply", *WHY, "--json")
+    answer(trust, "approve", "restriction")
     trust.run_nights()
     assert trust.lms.account(trust.account(excluded)) is None
 

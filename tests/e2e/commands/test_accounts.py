@@ -117,17 +117,12 @@ def decide_suspensions(folder: Path, verdict: str, *options: str) -> int:
 
 
 def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
-    (held,) = accounts_json("guards", folder)
-    assert (held["day"], held["suspensions"], held["released_at"]) == ("2026-03-04", 7, None)
-    waiting = accounts_json("held", folder, "--limit", "2", *LATER)
-    assert (waiting["suspensions"], waiting["held"], len(waiting["people"])) == (7, True, 2)
     assert decide_suspensions(folder, "reject") == 7
-    assert accounts_json("held", folder, *LATER)["suspensions"] == 7
-    rejected = [person["person_id"] for person in accounts_json("held", folder, *LATER)["people"]]
+    hold = json.loads(run("approvals", "show", folder, "suspensions", "--json", *LATER))
+    rejected = [change["person_id"] for change in hold["changes"]]
     assert decide_suspensions(folder, "approve", "--only", ",".join(rejected)) == 7
     assert sum(account["suspended"] for account in lms(folder).accounts()) == 7
     assert accounts_json("show", folder, str(MATCHED_PERSON + 1))["suspended"] is True
-    assert accounts_json("guards", folder)[0]["released_at"] is not None
 
 
 def test_unknown_person_is_refused_with_a_message(folder: Path) -> None:

@@ -127,7 +127,8 @@ def _silence(shell: Terminal, incident: Incident) -> None:
         case "gap" | "half":
             files = shell.esrbridge("files", "list", "FOLDER", *incident.trust, "--json")
             held = [file["name"] for file in files if file["status"] == "held"]
-            shell.esrbridge("files", "release", "FOLDER", held[0], *decision)
+            hold = shell.esrbridge("approvals", "show", "FOLDER", f"file-{held[0]}", *incident.trust, "--json")
+            shell.esrbridge("approvals", "approve", "FOLDER", hold["id"], "--checksum", hold["checksum"], *decision)
         case "leavers" | "mistaken":
             hold = shell.esrbridge(
                 "approvals", "show", "FOLDER", "suspensions", *incident.trust, *incident.now, "--json"

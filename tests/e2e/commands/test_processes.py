@@ -47,7 +47,7 @@ CASES = [
     ("reconciliation run FOLDER", 0, "Accounts and training records not verified"),
     ("go-live plan FOLDER", 2, "set 'mode: plan'"),
     ("reconciliation list FOLDER", 0, "[]"),
-    ("approvals list FOLDER", 0, "No changes are on hold."),
+    ("approvals list FOLDER", 0, "Nothing is waiting for approval."),
     ("mappings show FOLDER", 0, "FIRE"),
     ("requirements check FOLDER", 0, "Fire safety"),
     ("accounts matches FOLDER", 0, "[]"),

@@ -4,6 +4,7 @@ from datetime import date, timedelta
 
 import pytest
 
+from shared.contracts.lms import approvals
 from shared.contracts.reporting import board, months
 from shared.contracts.training import recalls
 from shared.network.service_client import ServiceError
@@ -93,21 +94,21 @@ async def test_a_month_of_setting_up_is_left_out_until_it_is_imported_or_restate
 async def test_a_recall_holds_an_open_month_and_puts_a_closed_one_in_doubt(trust):
     async def open_recall():
         number = (await trust.call(recalls.OPEN_RECALL, course="FIRE", **REASON)).number
-        hold = await trust.call(recalls.GET_HOLD, f"recall-{number}")
-        return hold.id, {"checksum": hold.checksum, **REASON}
+        hold = await trust.call(approvals.GET_RECALL, number)
+        return number, {"checksum": hold.checksum, **REASON}
 
     trust.send_lms("september", [(2, day(-9))])
     async with trust.running(morning(0)):
-        hold, decision = await open_recall()
+        number, decision = await open_recall()
         trust.send_esr(day(1))
         trust.send_lms("october", [(3, day(1))])
         await trust.run(morning(1))
         assert (await trust.read_month()).notes[0] == "A recall of training had not been decided."
-        await trust.call(recalls.REJECT_HOLD, hold, **decision)
+        await trust.call(approvals.REJECT_RECALL, number, **decision)
         await trust.run()
 
-        hold, decision = await open_recall()
-        await trust.call(recalls.APPROVE_HOLD, hold, **decision)
+        number, decision = await open_recall()
+        await trust.call(approvals.APPROVE_RECALL, number, **decision)
         await trust.run()
         pack = await trust.read_pack()
         assert (pack.total.percent, await trust.list_issues()) == (50, {"month-in-doubt"})

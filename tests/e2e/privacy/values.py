@@ -65,9 +65,10 @@ async def collect_values(trust):
     holds = [hold.id for hold in (await read(approvals.LIST_HOLDS)).holds]
     latest_plan = (await read(plan.GET_PLAN_STATUS)).plan
     by_name = {
-        ("recall-approvals", "hold"): ["recall-1"],
-        ("recall-approvals/{hold}/approve", "only"): [[cast["stranger"].person_id]],
-        ("recall-approvals/{hold}/reject", "only"): [[cast["exempt"].name]],
+        ("approvals/recall-", "number"): [1],
+        ("approvals/draft-", "name"): ["mappings", "requirements"],
+        ("approvals/recall-{number}/approve", "only"): [[cast["stranger"].person_id]],
+        ("approvals/recall-{number}/reject", "only"): [[cast["exempt"].name]],
         ("/plans/", "number"): [latest_plan.number if latest_plan else 1],
         ("completions/text", "file"): [story.ANSWERS.format(vpd=VPD)],
         ("completions/text", "line"): list(range(2, len(sent) + 4)),

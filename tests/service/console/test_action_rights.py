@@ -138,7 +138,7 @@ FIGURES = "Month,Overall\nMarch 2025,85\n"
 _LETTER, _RUN = "dead-letters/1", "dead-letter-runs/1"
 FORMS = {
     "exemptions.END_EXEMPTION": ("requirements/exemptions/end", {"number": "1"}),
-    "accounts.DECIDE_MATCHES": ("guards/questions", {"decision-1": "new"}),
+    "accounts.DECIDE_MATCHES": ("matches/decide", {"decision-1": "new"}),
     "accounts.RETRY_LMS": ("lms", {}),
     "approvals.APPROVE_HOLD": ("guards/holds/repairs", {"decision": "approve", "checksum": "1"}),
     "approvals.REJECT_HOLD": ("guards/holds/repairs", {"decision": "reject", "checksum": "1"}),
@@ -150,7 +150,7 @@ FORMS = {
     "dead_letter_runs.PLAN_RUN": ("dead-letter-runs", {"kind": "replay", "ids": "1"}),
     **{
         f"dead_letter_runs.{verb.upper()}_RUN": (f"{_RUN}/{verb}", {})
-        for verb in ("approve", "start", "pause", "resume", "stop", "undo")
+        for verb in ("start", "pause", "resume", "stop", "undo")
     },
     "dead_letters.ASSIGN_LETTERS": (f"{_LETTER}/look-after", {"kind": "assign", "value": "sam"}),
     "dead_letters.HOLD_LETTERS": (f"{_LETTER}/look-after", {"kind": "hold"}),
@@ -162,9 +162,12 @@ FORMS = {
     "dead_letters.EDIT_LETTER": (f"{_LETTER}/edit", {"column": "surname"}),
     "dead_letters.EDIT_AND_REPLAY_LETTER": (f"{_LETTER}/edit", {"column": "surname", "then": "replay"}),
     "erasure.PREVIEW_ERASURE": ("erasure/preview", {"person": "1"}),
+    **{f"approvals.{verb.upper()}_PLAN": (f"{_RUN}/{verb}", {}) for verb in ("approve", "reject")},
+    **{f"ingest.{verb.upper()}_FILE": ("files/a-file.csv", {"decision": verb}) for verb in ("discard", "recheck")},
+    "approvals.APPROVE_FILE": ("files/a-file.csv", {"decision": "release"}),
     **{
-        f"ingest.{verb.upper()}_FILE": ("guards/files/a-file.csv", {"decision": verb})
-        for verb in ("release", "discard", "recheck")
+        f"approvals.{verb.upper()}_RESTRICTION": ("guards/holds/restriction", {"decision": verb, "checksum": "1"})
+        for verb in ("approve", "reject")
     },
     "ingest.UPLOAD_FILE": ("hand-in", {"origin": "esr"}),
     "ingest.REQUEST_FULL_FILE": ("full-file", {}),
@@ -189,8 +192,8 @@ FORMS = {
     "months.LEAVE_OUT_MONTH": ("compliance/month?day=2026-01-31", {"decision": "leave-out"}),
     "months.KEEP_MONTH": ("compliance/month?day=2026-01-31", {"decision": "entry-1"}),
     "recalls.OPEN_RECALL": ("recalls", {"course": "FIRE"}),
-    "recalls.APPROVE_HOLD": ("recalls/1", {"decision": "approve", "checksum": "1"}),
-    "recalls.REJECT_HOLD": ("recalls/1", {"decision": "reject", "checksum": "1"}),
+    "approvals.APPROVE_RECALL": ("recalls/1", {"decision": "approve", "checksum": "1"}),
+    "approvals.REJECT_RECALL": ("recalls/1", {"decision": "reject", "checksum": "1"}),
     "recalls.UNDO_RECALL": ("recalls/1", {"decision": "undo"}),
     "reconciliation.START_RUN": ("reconciliation/run", {}),
     "reconciliation.DECIDE_DIFFERENCES": ("reconciliation/differences", {"decision": "accept", "selection": "1"}),
@@ -212,7 +215,8 @@ FORMS_ABOUT_A_PERSON = {
 """These pages stop before the action if there is no such person or change. Their own tests check the audit entry."""
 WITHOUT_A_PAGE = {
     *("console.TEST_NOTIFICATIONS", "console.RUN_STEP_EVERYWHERE", "mergers.IMPORT_NUMBERS"),
-    *("outbound.SET_LAST_FILE", "people.APPLY_RESTRICTION", "reconciliation.UNDO_REPAIRS"),
+    *("outbound.SET_LAST_FILE", "reconciliation.UNDO_REPAIRS"),
+    *("approvals.REJECT_FILE", "approvals.APPROVE_DRAFT", "approvals.REJECT_DRAFT"),  # their pages offer more answers
     "ingest.REREAD_FILES",  # a changed profile starts it
     "plan.REFRESH_PLAN",  # opening an outdated plan sends it, and web/test_plan.py checks the right
 }
@@ -293,7 +297,7 @@ def make_arguments(name, command, url, folder):
 
 async def test_a_command_needs_the_same_right_and_is_audited_under_the_tokens_name(site, tmp_path):
     roles = {command.name: choose_role(command.operation) for command in list_declared_commands()}
-    roles |= {"dead approve": "approver", "completions recall undo": "approver"}
+    roles |= {"completions recall undo": "approver"}
     actions = {
         name: command
         for name, command in list_commands().items()

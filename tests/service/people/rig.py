@@ -15,6 +15,7 @@ from services.people.commands import PeopleCommands
 from services.people.handlers import PeopleHandlers
 from shared import records
 from shared.common.clock import FixedClock
+from shared.contracts.lms.approvals import HoldDecision, Verdict
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import DuplicatePersonSuspected, Event, HierarchyChanged, Person, PersonEvent, decode
@@ -64,6 +65,11 @@ class PeopleRig:
             )
             for line, (kind, columns) in enumerate(entries, start=1)
         ]
+
+    async def decide_restriction(self, who: str, why: str, verdict: Verdict = "approve") -> None:
+        """Decide the restriction as it stands."""
+        hold = await self.commands.show_restriction_hold(VPD)
+        await self.commands.decide_restriction(VPD, verdict, HoldDecision(who=who, why=why, checksum=hold.checksum))
 
     async def process(self, *entries: RawRecord, vpd: str = VPD, file_no: int = 0) -> None:
         """Handle a file and all the work that follows from it."""

@@ -79,10 +79,12 @@ def test_duplicates_are_listed_masked_decided_and_undone(folder: Path) -> None:
 def test_a_restriction_is_shown_and_applied(folder: Path) -> None:
     assert run("restriction", "show", folder)["waiting"] is None
     assert run("due", folder) == []
-    assert "no restriction change to apply" in run("restriction", "apply", folder, "--why", "x", code=2)
+    approve = ("approvals", "approve", folder, "restriction", "--why", "bank staff learn elsewhere", "--checksum")
+    assert "no restriction change to decide" in run_cli(*approve, "1", code=2).stderr
     write_settings(folder, {"vpd": VPD, "people": {"exclude": {"payrolls": ["Bank"]}}})
     assert run("restriction", "show", folder)["waiting"] == {"exclude": {"payrolls": ["Bank"]}}
-    assert run("restriction", "apply", folder, "--why", "bank staff learn elsewhere")["people"] == 2
+    assert "another checksum" in run_cli(*approve, "1", code=2).stderr
+    run_cli(*approve, json.loads(run_cli("approvals", "show", folder, "restriction", "--json").stdout)["checksum"])
     assert run("restriction", "show", folder)["waiting"] is None
 
 
@@ -126,7 +128,9 @@ async def test_http_api_offers_the_same_and_requires_a_token(
         assert await get(service, "/duplicates") == []
         assert (await get(service, "/restriction"))["waiting"] is None
         post = service.relayed.post
-        assert (await post("/v1/trusts/991/restriction", json=WHO)).status_code == 409
+        assert (
+            await post("/v1/trusts/991/approvals/restriction/approve", json=WHO | {"checksum": "1"})
+        ).status_code == 409
         assert (await post("/v1/trusts/991/duplicates/1/2", json=WHO | {"decision": "merge"})).status_code == 422
         decided = await post("/v1/trusts/991/duplicates/1/2", json=WHO | {"decision": "same"})
         assert (decided.status_code, decided.json()["state"]) == (200, "same")

@@ -66,21 +66,21 @@ async def test_changed_restriction_is_previewed_then_applied_and_audited(
             "applicant to out_of_scope": {"people": 1, "person_ids": ["3"]},
         }
         rig.take_events()
-        assert (await rig.commands.apply_restriction(VPD, "sam", "bank staff have their own LMS")).people == 5
+        await rig.decide_restriction("sam", "bank staff have their own LMS")
         await rig.run_until_idle()
         assert sorted(rig.take_events()) == ["ApplicantWithdrawn 3", "EmployeeTerminated 2", "EmployeeTerminated 5"]
         again = (await rig.commands.show_restriction(VPD, 2)).to_json()
         assert (again["waiting"], again["applied"]["why"]) == (None, "bank staff have their own LMS")
         assert [(entry["who"], entry["action"]) for entry in again["history"]] == [("sam", "restrict")]
         with pytest.raises(DecisionError):
-            await rig.commands.apply_restriction(VPD, "sam", "once more")
+            await rig.decide_restriction("sam", "once more")
 
 
 async def test_a_restriction_widened_again_brings_people_back(database: str, passwords: Mapping[str, str]) -> None:
     async with people_rigs(database, passwords, BANK) as (rig,):
         await rig.process(*staff())
     async with people_rigs(database, passwords) as (rig,):
-        await rig.commands.apply_restriction(VPD, "sam", "all of them")
+        await rig.decide_restriction("sam", "all of them")
         await rig.run_until_idle()
         assert sorted(rig.take_events()) == ["ApplicantOffered 3", "EmployeeHired 2"]
 
@@ -111,10 +111,10 @@ async def test_applying_a_restriction_waits_for_running_derivations(
         await FactStore("people").commit(first.work.engine, batch, store.enqueue_former_owners)
         async with first.work.unit() as unit:
             rules = await first.people.deriver.lock_rules(unit, [VPD])
-            applying = asyncio.create_task(other.commands.apply_restriction(VPD, "sam", "bank staff learn elsewhere"))
+            applying = asyncio.create_task(other.decide_restriction("sam", "bank staff learn elsewhere"))
             await asyncio.wait([applying], timeout=0.5)
             assert not applying.done()
             await first.people.deriver.update_people(unit, rules, {(VPD, "1"): NO_CAUSE})
-        assert (await applying).people == 2
+        await applying
         await other.run_until_idle()
         assert await states(first) == {"0": "out_of_scope", "1": "out_of_scope"}

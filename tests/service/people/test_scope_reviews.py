@@ -75,7 +75,7 @@ async def test_changed_target_changes_nothing_until_it_is_accepted(open_trust, r
         assert await describe(rig) == (before, True)
         assert not [event for event in rig.take_events() if event.startswith(("EmployeeHired", "EmployeeTerminated"))]
 
-        await rig.commands.apply_restriction(VPD, "a.nother", "it has closed")
+        await rig.decide_restriction("a.nother", "it has closed")
         await rig.run_until_idle()
         assert await describe(rig) == (after, False)
 

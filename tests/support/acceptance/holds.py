@@ -14,3 +14,8 @@ def show(trust, hold_id, *options):
 def decide(trust, decision, hold, *options, code=0):
     arguments = (hold["id"], "--checksum", hold["checksum"], *WHY, *options, "--json")
     return trust.run(f"approvals {decision}", *arguments, code=code)
+
+
+def answer(trust, decision, hold_id):
+    """Decide the whole of a hold as it stands."""
+    return decide(trust, decision, show(trust, hold_id))

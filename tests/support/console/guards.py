@@ -17,6 +17,7 @@ CHECKSUM = "0123456789abcdef"
 SUSPENSION = {
     "key": "9000001",
     "ward": "Ward 7",
+    "last_day": "2026-02-27",
     "person_id": "9000001",
     "subject": "leaver",
     "before": "active",
@@ -30,15 +31,21 @@ WITHDRAWAL_LIMIT = {"records": 4000, "allowed": 80}
 def stub_hold(hold_id: str, count: int, change: dict[str, str] = TRAINING, **values: object) -> dict[str, Any]:
     """Return the responses for a hold and for both decisions on it."""
     hold = {"id": hold_id, "checksum": CHECKSUM, "count": count, "changes": [change], "next": "more", "rejected": 0}
-    hold |= {"on_approval": "They are made.", "on_rejection": "They stay on hold."}
+    hold |= {
+        "kind": hold_id,
+        "title": hold_id.capitalize(),
+        "on_approval": "They are made.",
+        "on_rejection": "They stay on hold.",
+    }
     decisions = {f"POST outbound/approvals/{hold_id}/{name}": {"decision": name} for name in ("approve", "reject")}
     hold |= values
-    revealed = hold | {"changes": [change | {"name": "Fern <Placeholder>"}]}
+    revealed = hold | {"changes": [change | {"name": "=Fern <Placeholder>", "employee_number": "20000001"}]}
     return {f"outbound/approvals/{hold_id}?reveal=true": revealed, f"outbound/approvals/{hold_id}": hold} | decisions
 
 
-def list_holds(*hold_ids: str) -> dict[str, Any]:
-    return {"outbound/approvals": {"holds": [{"id": hold_id, "kind": hold_id} for hold_id in hold_ids]}}
+def list_holds(*hold_ids: str, **values: object) -> dict[str, Any]:
+    holds = [{"id": hold_id, "title": hold_id.capitalize(), "count": 212} | values for hold_id in hold_ids]
+    return {"outbound/approvals": {"holds": holds}}
 
 
 ROTATION_DAY = {
@@ -54,7 +61,12 @@ RESPONSES: dict[str, Any] = {
     "outbound/guards/upcoming-suspensions": [ROTATION_DAY, QUIET_DAY],
     **stub_hold("suspensions-2026-08-05", 112),
     **stub_hold("suspensions", 212, SUSPENSION, since="2026-03-01T06:00:00+00:00"),
-    **list_holds("suspensions"),
+    **list_holds("suspensions", since="2026-03-01T06:00:00+00:00"),
+    "ingest/attention/causes": [{"what": "file-held", "code": "F018", "hold": f"file-{FILE}"}],
+    f"ingest/approvals/file-{FILE}": {
+        "id": f"file-{FILE}", "title": f"File {FILE}", "count": 1, "notes": [HELD_FILE["reason"]],
+        "page": f"files/{FILE}",
+    },
     "POST outbound/guards/upcoming-suspensions/revoke": {"day": "2026-08-05", "revoked": 100},
     "outbound/guards/withdrawals": {"esr": WITHDRAWAL_LIMIT, "lms": WITHDRAWAL_LIMIT},
     "ingest/files": [HELD_FILE],
@@ -70,6 +82,6 @@ RESPONSES: dict[str, Any] = {
         {"subject": "suspensions", "decision": "approve", "who": "sam", "why": "rotation",
          "at": "2026-03-03T07:00:00+00:00", "details": {"suspensions": 100, "day": "2026-08-05"}},
     ],
-    f"POST ingest/files/{FILE}/release": {"status": "ready"},
+    f"POST ingest/approvals/file-{FILE}/approve": {},
     f"POST ingest/files/{FILE}/discard": {"status": "discarded"},
 }  # fmt: skip

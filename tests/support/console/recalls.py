@@ -16,5 +16,7 @@ RESPONSES = {
     "competency/recalls": [RECALL],
     "POST competency/recalls": RECALL,
     "competency/recalls/1": RECALL | DETAILS,
-    "POST competency/recall-approvals/recall-1/approve": {"decision": "approve"},
+    "competency/attention/causes": [{"what": "recall-waiting", "hold": "recall-1"}],
+    "competency/approvals/recall-1": {"id": "recall-1", "count": 1, "page": "recalls/1"},
+    "POST competency/approvals/recall-1/approve": {"decision": "approve"},
 }

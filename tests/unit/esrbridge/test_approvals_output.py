@@ -14,7 +14,7 @@ TOKEN = {"ESRBRIDGE_API_TOKEN": "a" * 40}
 def pages(monkeypatch):
     """A hold's two pages, by cursor. No request is sent."""
     hold = {"id": "repairs", "kind": "repairs", "checksum": "abc", "count": 2, "rejected": 0, "since": None}
-    hold |= {"on_approval": "", "on_rejection": ""}
+    hold |= {"title": "Repairs", "on_approval": "", "on_rejection": ""}
     values = {"subject": "account-changed", "before": "Ed\x1b[2J\nited", "after": "Sample", "state": "held"}
     by_cursor = {
         cursor: HoldDetails(**hold, changes=[HeldChange(key=key, person_id=f"90{key}", **values)], next=following)

@@ -58,7 +58,7 @@ def test_service_process_imports_no_other_service(service: str) -> None:
 
 def test_every_help_is_printed_and_imports_no_service_web_or_database_module() -> None:
     words = every_command(app)
-    assert ["people", "restriction", "apply"] in words
+    assert ["people", "restriction", "show"] in words
     assert len(words) > 80
     result = subprocess.run(
         [sys.executable, "-c", HELP_SCRIPT.format(words=words, heavy=HEAVY_MODULES)],

@@ -33,7 +33,7 @@ def list_commands(text):
     [
         ("quarantined", IssueKind.FILE_QUARANTINED, ["recheck", "discard"]),
         ("refused", IssueKind.FILE_QUARANTINED, ["recheck"]),
-        ("held", IssueKind.FILE_HELD, ["release", "discard"]),
+        ("held", IssueKind.FILE_HELD, ["discard"]),
     ],
 )
 def test_the_report_and_the_list_of_files_name_the_way_on(monkeypatch, status, kind, actions):
@@ -48,6 +48,12 @@ def test_the_report_and_the_list_of_files_name_the_way_on(monkeypatch, status, k
 
     assert list_commands(listing) == list_commands(report) == [(a, NAME, "") for a in actions]
     assert f"files {actions[0]} /srv/esr {NAME} --trust 951 --why REASON" in report
+
+
+def test_a_file_that_can_be_approved_leads_to_its_hold():
+    file = make_file("held", code="F018")
+    (step,) = format_file_steps(file, [file], "/srv/esr", "951")
+    assert f"next: esrbridge approvals show /srv/esr file-{NAME} --trust 951" in step
 
 
 def test_files_with_the_same_odd_name_are_told_apart():

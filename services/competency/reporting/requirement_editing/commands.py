@@ -33,6 +33,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import AssignmentsRequested
 from shared.events.terms import NO_CAUSE
+from shared.formats.cstf import format_competence_name
 
 
 class RequirementCommands(VersionCommands[RequirementSet]):
@@ -120,6 +121,14 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         return contract.RequirementPreview(
             version=draft.version, in_place_of=status.version, **changes._asdict(), checksum=checksum
         )
+
+    async def describe_effects(self, vpd: str) -> list[str]:
+        """Return the draft's preview in sentences. Raises DecisionError if there is no draft."""
+        lines = []
+        for change in (await self.preview(vpd)).changes:
+            name = format_competence_name(change.requirement)
+            lines.append(f"{name}: {change.added:,} newly need it and {change.removed:,} no longer do.")
+        return lines or ["It changes nothing for today's staff."]
 
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> RequirementSet:
         return await load_version(uow.connection, vpd, self._config, number)

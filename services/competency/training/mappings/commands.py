@@ -33,6 +33,7 @@ from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_j
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.formats.cstf import format_competence_name
 from shared.formats.framework.meanings import Framework
 from shared.identity import HOW_TO_CONFIRM
 
@@ -206,6 +207,18 @@ class MappingCommands(VersionCommands[MappingSet]):
             declined=open_changes.describe_declined(proposed),
             checksum=checksum,
         )
+
+    async def describe_effects(self, vpd: str) -> list[str]:
+        """Return the draft's preview in sentences. Raises DecisionError if there is no draft."""
+        preview = await self.preview(vpd, limit=0)
+        lines = []
+        for change in preview.changes:
+            if change.direction == "evidence":
+                continue
+            names = (format_competence_name(change.competence), change.certification)
+            source, target = names if change.direction == "to-lms" else names[::-1]
+            lines.append(f"{source} to {target}: {change.gain.people:,} gain it and {change.lose.people:,} lose it.")
+        return [*lines, *preview.declined] or ["It changes nobody's certifications or competences today."]
 
     async def answer(self, vpd: str, number: int, answer: Answer, who: str, why: str) -> AnsweredQuestion:
         """Record that a replaced mapping ended, or open a recall if it was wrong. Raises DecisionError."""

@@ -1,18 +1,17 @@
 """HTTP API for recalls."""
 
-import re
 from collections.abc import AsyncIterator
-from typing import Annotated, Literal
+from typing import Annotated
 
 from fastapi import APIRouter, Depends, HTTPException, Path
 
 from services.competency.training.recalls import store
 from services.competency.training.recalls.commands import RecallCommands, Recount
 from services.competency.training.recalls.views import RecallViews
-from shared.contracts.base import MAX_BIGINT, Identifier
-from shared.contracts.lms.approvals import DecidedHold, HoldDecision, HoldDetails, HoldQuery, Holds
+from shared.contracts.base import MAX_BIGINT
+from shared.contracts.lms import approvals
+from shared.contracts.lms.approvals import DecidedHold, HoldDecision, HoldDetails, HoldQuery, Verdict
 from shared.contracts.training import recalls as contract
-from shared.errors import DecisionError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.component import Context
 from shared.platform.service.person_fields import resolve_among_keys
@@ -48,45 +47,31 @@ def make_recall_router(context: Context, client: ServiceClient, recount: Recount
         """Let recalled training count again, and write its copies back."""
         return await commands.undo(vpd, number, await _resolve_only(commands, vpd, number, body.only))
 
-    @handle(router, contract.LIST_HOLDS)
-    async def list_recall_holds(vpd: Vpd) -> Holds:
-        """List the recalls that wait for approval."""
-        return Holds(holds=await views.list_holds(vpd))
-
-    @handle(router, contract.GET_HOLD, refusal_code=False)
-    async def get_recall_hold(vpd: Vpd, hold: Identifier, query: HoldQuery) -> HoldDetails:
+    @handle(router, approvals.GET_RECALL, refusal_code=False)
+    async def get_recall_hold(vpd: Vpd, number: Number, query: HoldQuery) -> HoldDetails:
         """Show a page of a recall's waiting records."""
-        return await views.show_hold(vpd, _parse_hold_id(hold), query)
+        return await views.show_hold(vpd, number, query)
 
-    @handle(router, contract.APPROVE_HOLD, refusal_code=False)
-    async def approve_recall(vpd: Vpd, hold: Identifier, body: HoldDecision) -> DecidedHold:
+    @handle(router, approvals.APPROVE_RECALL, refusal_code=False)
+    async def approve_recall(vpd: Vpd, number: Number, body: HoldDecision) -> DecidedHold:
         """Recall the records that were shown with the checksum. Returns 409 if the list has changed."""
-        return await _decide(commands, vpd, _parse_hold_id(hold), "approve", body)
+        return await _decide(commands, vpd, number, "approve", body)
 
-    @handle(router, contract.REJECT_HOLD, refusal_code=False)
-    async def reject_recall(vpd: Vpd, hold: Identifier, body: HoldDecision) -> DecidedHold:
+    @handle(router, approvals.REJECT_RECALL, refusal_code=False)
+    async def reject_recall(vpd: Vpd, number: Number, body: HoldDecision) -> DecidedHold:
         """Keep the records that were shown with the checksum. Returns 409 if the list has changed."""
-        return await _decide(commands, vpd, _parse_hold_id(hold), "reject", body)
+        return await _decide(commands, vpd, number, "reject", body)
 
     return router
 
 
-async def _decide(
-    commands: RecallCommands, vpd: str, number: int, verdict: Literal["approve", "reject"], body: HoldDecision
-) -> DecidedHold:
+async def _decide(commands: RecallCommands, vpd: str, number: int, verdict: Verdict, body: HoldDecision) -> DecidedHold:
     only = await _resolve_only(commands, vpd, number, body.only)
     return await commands.decide(vpd, number, verdict, body.model_copy(update={"only": only}))
 
 
 async def _resolve_only(commands: RecallCommands, vpd: str, number: int, only: list[str]) -> list[str]:
     return await resolve_among_keys(only, await commands.list_keys(vpd, number)) if only else []
-
-
-def _parse_hold_id(hold_id: str) -> int:
-    match = re.fullmatch(f"{contract.HOLD_PREFIX}([0-9]{{1,9}})", hold_id)
-    if match is None:
-        raise DecisionError("no recall has this ID. 'esrbridge approvals list' shows the IDs")
-    return int(match[1])
 
 
 async def _report_failed_peer() -> AsyncIterator[None]:

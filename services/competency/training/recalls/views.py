@@ -1,7 +1,6 @@
 """Shows recalls, and those that wait as holds."""
 
 from collections.abc import Sequence
-from typing import Final
 
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry, compute_checksum
@@ -11,12 +10,10 @@ from services.competency.training.store.definitions import load_catalogue
 from services.competency.training.store.mapping_versions import load_active_mappings
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.contracts.lms.approvals import HeldChange, Hold, HoldDetails, HoldQuery
+from shared.contracts.lms.approvals import HeldChange, HoldDetails, HoldQuery
 from shared.contracts.training.recalls import LIST_COPIES, LIST_LABELS, Recall, RecallDetails, RecallQuery, RecallRow
 from shared.db.engine import TrustReader
 from shared.network.service_client import ServiceClient
-
-_ON_APPROVAL: Final = "The training stops counting, and its copies are withdrawn from ESR and the LMS."
 
 
 class RecallViews:
@@ -46,16 +43,6 @@ class RecallViews:
             rows=lists[query.rows][query.offset :][: query.limit],
         )
 
-    async def list_holds(self, vpd: str) -> list[Hold]:
-        """Return the recalls that wait for approval, oldest first."""
-        holds = []
-        async with self._reader.trust(vpd) as connection:
-            for recall in reversed(await store.list_recalls(connection, vpd)):
-                if recall.waiting:
-                    entries = await store.load_entries(connection, vpd, recall.number)
-                    holds.append(_as_hold(recall, entries))
-        return holds
-
     async def show_hold(self, vpd: str, number: int, query: HoldQuery) -> HoldDetails:
         """Return a page of the records that wait."""
         async with self._reader.trust(vpd) as connection:
@@ -64,8 +51,21 @@ class RecallViews:
         rest = [entry for entry in entries if entry.state == "waiting" and entry.key > query.after]
         rows = await self._describe(vpd, recall, rest[: query.limit], reveal=query.reveal)
         cursor = rows[-1].key if len(rest) > query.limit else ""
-        hold = _as_hold(recall, entries)
-        return HoldDetails(**hold.model_dump(), changes=[_as_change(row) for row in rows], next=cursor)
+        return HoldDetails(
+            id=recall.hold_id,
+            kind="recall",
+            title=f"Recall {number}",
+            checksum=compute_checksum(number, entries),
+            count=recall.waiting,
+            rejected=0,
+            since=recall.at,
+            on_approval="The training stops counting, and its copies are withdrawn from ESR and the LMS.",
+            on_rejection="The training stays.",
+            notes=[f"Opened by {recall.who}, for {recall.description}."],
+            page=f"recalls/{number}",
+            changes=[_as_change(row) for row in rows],
+            next=cursor,
+        )
 
     async def _describe(
         self, vpd: str, recall: Recall, entries: Sequence[RecallEntry], *, reveal: bool
@@ -83,23 +83,11 @@ class RecallViews:
         return rows
 
 
-def _as_hold(recall: Recall, entries: Sequence[RecallEntry]) -> Hold:
-    return Hold(
-        id=recall.hold_id,
-        kind="recall",
-        checksum=compute_checksum(recall.number, entries),
-        count=recall.waiting,
-        rejected=0,
-        since=recall.at,
-        on_approval=_ON_APPROVAL,
-        on_rejection="The training stays.",
-    )
-
-
 def _as_change(row: RecallRow) -> HeldChange:
     return HeldChange(
         name=row.name,
         ward=row.ward,
+        employee_number=row.employee_number,
         key=row.key,
         person_id=row.person_id,
         subject=row.competence or row.certification,

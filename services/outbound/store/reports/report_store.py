@@ -46,6 +46,18 @@ async def load_staff_labels(connection: AsyncConnection, vpd: str, person_ids: C
     return {row.person_id: {"name": row.name, "employee_number": row.employee_number, "ward": row.ward} for row in rows}
 
 
+async def load_hold_labels(
+    connection: AsyncConnection, vpd: str, person_ids: Collection[str], *, reveal: bool
+) -> dict[str, Json]:
+    """Return what HR needs to check a held change, for every person ID. Who they are needs ``reveal``."""
+    fields = ("ward", "last_day", "name", "employee_number")
+    shown = fields if reveal else fields[:2]
+    labels: dict[str, Json] = {person_id: dict.fromkeys(fields, "") for person_id in person_ids}
+    for row in (await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)})).mappings():
+        labels[row["person_id"]] |= {name: row[name] for name in shown}
+    return labels
+
+
 async def load_labels(
     connection: AsyncConnection, vpd: str, person_ids: Collection[str], *, reveal: bool
 ) -> dict[str, PersonLabel]:
@@ -151,7 +163,9 @@ GROUP BY person_id
 _LABELS: Final = text("""
 SELECT a.person_id, concat_ws(' ', a.person->>'first_name', a.person->>'last_name') AS name,
     COALESCE(a.person->>'employee_number', '') AS employee_number,
-    COALESCE(NULLIF(h.said->>'name', ''), a.person->>'organisation_name', a.person->>'organisation_id', '') AS ward
+    COALESCE(a.person->'leaving'->>'last_day', a.person->>'termination_date', '') AS last_day,
+    COALESCE(NULLIF(h.said->>'name', ''), a.person->>'organisation_name', a.person->>'organisation_id', a.last_ward, '')
+        AS ward
 FROM outbound.accounts a LEFT JOIN outbound.hierarchy h
     ON (h.vpd, h.kind, h.key) = (a.vpd, 'organisation', a.person->>'organisation_id')
 WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[]))

@@ -83,11 +83,11 @@ DEAD_LETTERS: Final = Declaration(
 
 REPLAYS: Final = Declaration(
     "replays",
-    meaning="a replay of failed records needs a second person's approval or was halted",
-    advice="Approve it, or fix the cause and resume it.",
+    meaning="a plan to replay or discard failed records needs a second person's approval or was halted",
+    advice="Approve or reject it, or fix the cause and resume it.",
     advice_by_code={
-        "proposed": "Ask a second person to approve it with `esrbridge dead approve`. Then start it with "
-        "`esrbridge dead run`.",
+        "proposed": "Ask a second person, who is an approver, to approve or reject it. Once it is approved, start it "
+        "on its page or with `esrbridge dead run`.",
         "halted": "Fix the cause, and continue with `esrbridge dead resume`. Then replay the records that failed again "
         "with a new plan.",
     },
@@ -100,7 +100,7 @@ REPLAYS: Final = Declaration(
     alert=Alert("ReplaysWait", by_code=True),
     topic=Topic.FAILED_RECORDS,
     runbook="""
-    A replay needs a second person's approval, or has halted because too many records failed again. Check
+    A plan needs a second person's approval, or has halted because too many records failed again. Check
     `esrbridge dead runs TARGET`. [Approve it](reference/dead-letters.md#replay-many), or fix the cause and resume it.
     """,
 )

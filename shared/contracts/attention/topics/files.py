@@ -58,6 +58,17 @@ FEED_SILENT: Final = Declaration(
     """,
 )
 
+RELEASE_EFFECTS: Final = {
+    "F006": "data in the missing file will be lost until ESR sends it again",
+    "F008": "changes between the 2 files will be lost until ESR sends them again",
+    "F016": "changes will be applied to people who have not been in a full file yet",
+    "F017": "the file will be applied and replace data from earlier full files",
+    "F018": "people missing from the file will become leavers, within the usual limits",
+    "F023": "staff who are not in it lose their posts, and the others get exactly what it says",
+    "F024": "the stored records will be corrected, and the LMS will follow within the usual limits",
+}
+"""The codes with which a held file can be approved, and what that does."""
+
 FILE_HELD: Final = Declaration(
     "file-held",
     meaning="a file is on hold and has not been applied",
@@ -106,7 +117,8 @@ FILE_HELD: Final = Declaration(
       those people then become leavers. If not, discard it and request another.
 
     ```sh
-    esrbridge files release TARGET NAME --why REASON
+    esrbridge approvals show TARGET file-NAME
+    esrbridge approvals approve TARGET file-NAME --checksum CHECKSUM --why REASON
     esrbridge files discard TARGET NAME --why REASON
     esrbridge files request TARGET --why REASON
     esrbridge files requests TARGET

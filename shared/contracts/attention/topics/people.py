@@ -83,8 +83,9 @@ POSTS_UNMATCHED: Final = Declaration(
 RESTRICTION: Final = Declaration(
     "restriction",
     meaning="a restriction was changed in bridge.yaml but has not been applied yet",
-    advice="Check who it affects, then apply it.",
-    command=NextCommand("people restriction show"),
+    advice="Check who it affects, then approve or reject it.",
+    page="guards",
+    command=NextCommand("approvals list"),
     needs_decision=True,
     category=Category.TASK,
     owner=Owner.ESR,
@@ -92,15 +93,16 @@ RESTRICTION: Final = Declaration(
     topic=Topic.PEOPLE,
     runbook="""
     The choice of people was changed in `bridge.yaml` and awaits review.
-    [Check its effect and apply it](reference/people.md#which-people), or revert the edit.
+    [Check its effect](reference/people.md#which-people), and approve or reject it.
     """,
 )
 
 RESTRICTION_UNMATCHED: Final = Declaration(
     "restriction-unmatched",
     meaning="a value in the restriction matches nobody, so the people whom it may concern keep their present access",
-    advice="Correct the value in bridge.yaml and apply the restriction. If the value is right, apply it unchanged.",
-    command=NextCommand("people restriction show"),
+    advice="Correct the value in bridge.yaml and approve the restriction. If the value is right, approve it unchanged.",
+    page="guards",
+    command=NextCommand("approvals list"),
     needs_decision=True,
     category=Category.TASK,
     owner=Owner.ESR,

@@ -18,6 +18,7 @@ from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.history import list_actions
 from services.console.dead_letters.search import Search, Selection
 from services.console.dead_letters.validation import RecordValidator
+from services.console.domain import compute_checksum
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
@@ -201,6 +202,11 @@ class DeadLetterRig:
     @property
     def planner(self) -> BulkPlanner:
         return self.first_replica.planner
+
+    async def approve(self, number: int, who: str, why: str) -> None:
+        """Approve a plan as it stands."""
+        plan = await self.planner.show(VPD, number)
+        await self.planner.decide(VPD, number, "approve", who, why, compute_checksum(number, plan.kind, plan.total))
 
     async def create_letters(self, *names: str, first: int = 2, **overrides: Any) -> list[str]:
         """Dead-letter one record for each last name, in which ``!`` is the error. Return the dead letters' IDs."""

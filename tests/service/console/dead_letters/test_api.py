@@ -187,7 +187,7 @@ async def test_a_large_plan_does_not_start_without_an_approver(serve: Serve, row
         assert (created.status_code, plan["state"], plan["total"]) == (201, "proposed", 11)
         assert (await post(f"{RUNS}/{number}/start", json=ANN)).status_code == 409
         for who in (ANN, BOB):  # neither is an approver
-            assert (await post(f"{RUNS}/{number}/approve", json=who)).status_code == 403
+            assert (await post(f"/v1/trusts/991/approvals/plan-{number}/approve", json=who)).status_code == 403
         letters = (await get(f"{RUNS}/{number}/letters", params={"limit": 2})).json()
         assert [(entry["place"], entry["expected"], entry["state"]) for entry in letters] == [
             (1, "close", "waiting"),

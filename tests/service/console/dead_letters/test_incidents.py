@@ -75,7 +75,7 @@ async def test_incident_1_old_letters_alert_and_one_plan_replays_all_573(
     plan = await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "the owner was mended")
     with pytest.raises(DeadLetterError, match="A second person must approve it"):
         await rig.planner.start(VPD, plan.operation, "ann", "go")
-    await rig.planner.approve(VPD, plan.operation, "bob", "seen")
+    await rig.approve(plan.operation, "bob", "seen")
     await rig.planner.start(VPD, plan.operation, "ann", "go")
     await rig.run_until_idle()
     assert await rig.states() == dict.fromkeys(letters, "resolved")
@@ -220,8 +220,9 @@ async def test_incident_14_letters_wait_out_a_console_database_outage(
 def test_incident_14_a_replay_is_documented_step_by_step() -> None:
     """The action item of that outage was to write down how a replay is done."""
     page = (ROOT / "docs/reference/dead-letters.md").read_text("utf-8")
-    for command in ("groups", "plan", "runs", "approve", "run", "pause", "resume", "stop", "undo", "audit"):
+    for command in ("groups", "plan", "runs", "run", "pause", "resume", "stop", "undo", "audit"):
         assert f"esrbridge dead {command} " in page
+    assert "esrbridge approvals approve " in page
 
 
 def test_every_queue_has_its_dead_letters_emptied_by_the_console() -> None:

@@ -165,7 +165,7 @@ async def test_planner_approver_and_starter_are_recorded(module_database: str, p
     ) as rig:
         letters = await create_fixed_letters(rig, "A!", "B!")
         plan = await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "mended")
-        await rig.planner.approve(VPD, plan.operation, "bob", "seen")
+        await rig.approve(plan.operation, "bob", "seen")
         await rig.planner.start(VPD, plan.operation, "cyd", "go")
         await rig.run_until_idle()
         shown = await rig.planner.show(VPD, plan.operation)

@@ -275,8 +275,8 @@ async def test_a_large_replay_needs_a_second_person_and_never_the_same(
             await rig.planner.start(VPD, number, "bob", "go")
         for same in ("ann", "Ann", " ANN "):
             with pytest.raises(DeadLetterError, match=r"was proposed by ann\. Someone else must approve it"):
-                await rig.planner.approve(VPD, number, same, "fine")
-        await rig.planner.approve(VPD, number, "bob", "fine")
+                await rig.approve(number, same, "fine")
+        await rig.approve(number, "bob", "fine")
         await rig.planner.start(VPD, number, "ann", "go")
         await rig.run_until_idle()
         assert set((await rig.states()).values()) == {"resolved"}
@@ -291,7 +291,7 @@ async def test_bulk_discard_needs_approval_and_its_undo_is_audited_per_letter(ri
     plan = await rig.planner.plan(VPD, "discard", ALL_OPEN, "ann", "an old test file")
     assert (plan.state, plan.expected) == ("proposed", {"close": 11})
     number = plan.operation
-    await rig.planner.approve(VPD, number, "bob", "seen")
+    await rig.approve(number, "bob", "seen")
     await rig.planner.start(VPD, number, "ann", "go")
     await rig.run_until_idle()
     assert await rig.states() == dict.fromkeys(letters, "discarded")

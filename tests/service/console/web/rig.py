@@ -79,6 +79,7 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "confirmations/completions/refused": [],
     "outbound/guards": [],
     "outbound/approvals": {"holds": []},
+    "people/approvals/restriction": {},
     "competency/mappings": {},
     "competency/requirements": {},
     "outbound/guards/upcoming-suspensions": [],

@@ -1,5 +1,6 @@
-"""The guards page: held suspensions and files, who they affect, and who may release or reject them."""
+"""The pages of the approvals: what waits, whom it affects, and who may approve or reject it."""
 
+import re
 from collections.abc import AsyncIterator, Mapping
 
 import pytest
@@ -10,20 +11,18 @@ from tests.support.console.completions import get_page, use_real_services
 from tests.support.console.guards import (
     CHECKSUM,
     FILE,
-    HELD_FILE,
     HOLDS,
     PAGE,
     RESPONSES,
     ROTATION_DAY,
     SUSPENSION,
     TRAINING,
-    VALID_FILE,
     list_holds,
     stub_hold,
 )
 
 DAY_PAGE = f"{PAGE}/upcoming/2026-08-05"
-"""Service responses after a full file has arrived with many people missing."""
+HOLD_PAGE = f"{PAGE}/holds/suspensions"
 
 
 @pytest.fixture
@@ -34,56 +33,49 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
         yield console
 
 
-async def test_held_suspensions_show_count_share_and_people(site: ConsoleRig) -> None:
+async def test_the_list_has_each_hold_with_a_link_to_its_page(site: ConsoleRig) -> None:
     body = await get_page(site, PAGE)
-    for expected in (
-        "212 accounts",
-        "5.3% of 4,000 active accounts",
-        "Up to 80 a day can be suspended without approval",
-        "9000001",
-        "Fern &lt;Placeholder&gt;",
-        "Ward 7",
-        "Waiting 3 days",
-        "Leaver",
-    ):
+    for expected in ("212 changes", "Waiting 3 days", f'href="{HOLD_PAGE}"', "sam: 200 rejected. half a file"):
         assert expected in body
-    assert "212 of 4000 people held are not in it" in body
-    assert "sam: 200 rejected. half a file" in body
-
-
-async def test_rejected_suspensions_are_left_out_of_the_decision(site: ConsoleRig) -> None:
-    site.responses |= stub_hold("suspensions", 212, SUSPENSION, rejected=199)
-    assert "Approve all 13 undecided changes" in await get_page(site, PAGE)
-    site.responses |= stub_hold("suspensions", 212, SUSPENSION, rejected=212)
-    assert "Account suspensions: 212 rejected changes" in await get_page(site, PAGE)
-
-
-async def test_held_file_is_listed_however_many_files_followed(site: ConsoleRig) -> None:
-    site.responses |= {"ingest/files": [VALID_FILE], "ingest/files?status=held": [HELD_FILE]}
-    assert "212 of 4000 people held are not in it" in await get_page(site, PAGE)
-
-
-async def test_empty_state_differs_from_an_unavailable_service(
-    site: ConsoleRig,
-) -> None:
-    site.responses |= {**list_holds(), "outbound/guards": [], "ingest/files": [VALID_FILE]}
-    body = await get_page(site, PAGE)
-    assert ("Nothing is waiting for approval." in body, 'type="radio"' in body) == (True, False)
+    assert ("212 of 4000 people held are not in it" in body, f'/files/{FILE}"' in body) == (True, True)
     assert (await site.audit_events())[1:] == []
-    for route in ("outbound/approvals", "outbound/matches", "ingest/files", "competency/mappings"):
+
+
+async def test_held_leavers_have_what_hr_needs_on_the_page_and_in_a_download(site: ConsoleRig) -> None:
+    body = await get_page(site, HOLD_PAGE)
+    for expected in ("5.3% of 4,000 active accounts", "Up to 80 a day can be suspended without approval", "Leaver"):
+        assert expected in body
+    for expected in ("Fern &lt;Placeholder&gt;", "Employee number 20000001", "Ward 7", "Last day 27 February 2026"):
+        assert expected in body
+    site.responses |= stub_hold("suspensions", 1, SUSPENSION, next="")
+    rows = (await site.browser.get(f"{HOLD_PAGE}/download")).text.splitlines()
+    assert rows[1].startswith("9000001,20000001,'=Fern <Placeholder>,Ward 7,2026-02-27,leaver,active,suspended,held")
+    assert (await site.audit_events())[1:] == [("991", "person-1", "approvals: reveal", "", "")] * 2
+    await site.sign_in("viewer")
+    body = await get_page(site, HOLD_PAGE)
+    assert ("9000001" in body, "Ward 7" in body, "Placeholder" in body) == (False, False, False)
+    assert "Your role sees the numbers, but not the people." in body
+    assert (await site.browser.get(f"{HOLD_PAGE}/download")).status_code == 403
+
+
+async def test_rejected_suspensions_are_left_out_of_every_count(site: ConsoleRig) -> None:
+    site.responses |= stub_hold("suspensions", 212, SUSPENSION, rejected=199) | list_holds("suspensions", rejected=199)
+    assert "13 changes." in await get_page(site, PAGE)
+    assert "Approve all 13 undecided changes" in await get_page(site, HOLD_PAGE)
+    site.responses |= stub_hold("suspensions-2026-08-05", 28, rejected=2)
+    assert "Approve 26 suspensions" in await get_page(site, DAY_PAGE)
+    site.responses |= list_holds("suspensions", rejected=212)
+    assert "Suspensions: 212 rejected changes" in await get_page(site, PAGE)
+
+
+async def test_empty_state_differs_from_an_unavailable_service(site: ConsoleRig) -> None:
+    site.responses |= {**list_holds(), "ingest/attention/causes": []}
+    assert "Nothing is waiting for approval." in await get_page(site, PAGE)
+    for route in ("outbound/approvals", "people/approvals/restriction", "ingest/attention/causes"):
         answer, site.responses[route] = site.responses[route], 503
         body, site.responses[route] = await get_page(site, PAGE), answer
         assert f"These services did not respond: {route.partition('/')[0]}." in body
         assert "Nothing is waiting for approval." not in body
-
-
-async def test_names_are_for_those_with_the_right_and_are_audited(site: ConsoleRig) -> None:
-    await get_page(site, PAGE)
-    assert (await site.audit_events())[1:] == [("991", "person-1", "approvals: reveal", "", "")]
-    await site.sign_in("viewer")
-    body = await get_page(site, PAGE)
-    assert ("9000001" in body, "Ward 7" in body, "Placeholder" in body) == (False, False, False)
-    assert "Your role sees the numbers, but not the people." in body
 
 
 async def test_each_row_can_have_its_own_decision(site: ConsoleRig) -> None:
@@ -97,71 +89,91 @@ async def test_each_row_can_have_its_own_decision(site: ConsoleRig) -> None:
     assert decided == [("reject", ["2/FIRE"], CHECKSUM), ("approve", ["1", "4"], CHECKSUM)]
 
 
-async def test_a_long_hold_is_paged_without_person_ids_in_the_address(site: ConsoleRig) -> None:
-    assert 'name="after" value="more"' in await get_page(site, f"{PAGE}/holds/suspensions")
-    del site.responses["outbound/approvals/suspensions?reveal=true"]
-    last_page = site.responses["outbound/approvals/suspensions"] | {"changes": [TRAINING], "next": ""}
+def read_hidden_fields(body: str) -> dict[str, str]:
+    form = body.partition(f'<form action="{HOLD_PAGE}"')[2]
+    return dict(re.findall(r'<input type="hidden" name="([^"]+)" value="([^"]*)"', form))
+
+
+@pytest.fixture
+def two_pages(site: ConsoleRig) -> ConsoleRig:
+    first_page = site.responses.pop("outbound/approvals/suspensions?reveal=true")
+    last_page = first_page | {"changes": [TRAINING | {"key": "9000002"}], "next": ""}
     site.responses["outbound/approvals/suspensions?after=more"] = last_page
-    body = (await site.form(PAGE, f"{PAGE}/holds/suspensions/more", after="more")).text
-    assert ("9000002" in body, "Next page" in body) == (True, False)
+    return site
+
+
+async def test_choices_are_kept_from_page_to_page_and_approve_all_does_not_overrule_them(two_pages: ConsoleRig) -> None:
+    site, choice = two_pages, {"change:id:9000001": "reject"}
+    assert 'name="turn" value="more"' in await get_page(site, HOLD_PAGE)
+    body = (await site.form(HOLD_PAGE, f"{HOLD_PAGE}/more", turn="more", checksum=CHECKSUM, **choice)).text
+    assert ("9000002" in body, "Next page" in body, "1 to reject" in body) == (True, False, True)
+    form = read_hidden_fields(body) | {"why": "agreed"}
+
+    back = await site.browser.post(f"{HOLD_PAGE}/more", data=form | {"turn": ""})
+    assert 'name="change:id:9000001" value="reject" checked' in back.text
+    assert (await site.browser.post(HOLD_PAGE, data=form | {"decision": "approve"})).status_code == 422
+    assert site.posted == []
+    await site.browser.post(HOLD_PAGE, data=form | {"decision": "rows", "change:id:9000002": "approve"})
+    assert [body["only"] for _, body in site.posted] == [["9000001"], ["9000002"]]
+
+
+async def test_a_list_that_changes_between_pages_is_shown_from_its_start(two_pages: ConsoleRig) -> None:
+    body = (await two_pages.form(HOLD_PAGE, f"{HOLD_PAGE}/more", turn="more", checksum="earlier")).text
+    assert ("The list has changed" in body, "9000001" in body, "9000002" in body) == (True, True, False)
 
 
 @pytest.mark.parametrize("hold_id", HOLDS)
 async def test_hold_is_shown_and_decided_by_the_checksum_of_its_list(site: ConsoleRig, hold_id: str) -> None:
-    site.responses |= stub_hold(hold_id, 90, checksum="shown") | list_holds(hold_id)
-    body, action = await get_page(site, PAGE), f"{PAGE}/holds/{hold_id}"
-    section = body.partition(f'aria-labelledby="{hold_id}"')[2].partition("</section>")[0]
-    for expected in ("First 1 of 90 changes", "9000002", "&lt;Safety&gt;", action, 'name="checksum" value="shown"'):
-        assert expected in section
-    assert ("90 training records out of 4,000 would be withdrawn" in section) == hold_id.endswith("withdrawals")
+    site.responses |= stub_hold(hold_id, 90, checksum="shown", rejected=2)
+    page = f"{PAGE}/holds/{hold_id}"
+    body = await get_page(site, page)
+    for expected in ("88 changes are waiting", "9000002", "&lt;Safety&gt;", 'name="checksum" value="shown"'):
+        assert expected in body
+    assert ("88 training records out of 4,000 would be withdrawn" in body) == hold_id.endswith("withdrawals")
     for decision in ("approve", "reject"):
-        response = await site.form(PAGE, action, decision=decision, why="agreed", checksum="shown")
+        response = await site.form(page, page, decision=decision, why="agreed", checksum="shown")
         sent = {"who": "person-1", "why": "agreed", "checksum": "shown"}
         assert site.posted.pop() == (f"outbound/approvals/{hold_id}/{decision}", sent)
         assert "Your decision has been saved" in await get_page(site, response.headers["location"])
 
 
-async def test_holds_of_other_pages_cannot_be_decided_here(site: ConsoleRig) -> None:
-    response = await site.form(PAGE, f"{PAGE}/holds/go-live-accounts", decision="approve", why="a", checksum=CHECKSUM)
+async def test_a_restriction_offers_only_the_answers_that_it_has(site: ConsoleRig) -> None:
+    page, hold = f"{PAGE}/holds/restriction", {"id": "restriction", "kind": "restriction", "count": 1}
+    for on_rejection in ("It stays.", ""):
+        site.responses["people/approvals/restriction"] = hold | {"on_rejection": on_rejection}
+        body = await get_page(site, page)
+        assert ("Approve it" in body, "Reject it" in body) == (True, bool(on_rejection))
+
+
+@pytest.mark.parametrize("hold_id", ["go-live-accounts", "plan-1", "recall-1"])
+async def test_holds_of_other_pages_cannot_be_decided_here(site: ConsoleRig, hold_id: str) -> None:
+    response = await site.form(PAGE, f"{PAGE}/holds/{hold_id}", decision="approve", why="a", checksum=CHECKSUM)
     assert (response.status_code, site.posted) == (404, [])
 
 
-@pytest.mark.parametrize("decision", ["release", "discard"])
-async def test_held_file_is_released_or_discarded_by_checksum(site: ConsoleRig, decision: str) -> None:
-    form_data = {"decision": decision, "why": "agreed", "sha256": "ab" * 32, "place": "file-1"}
-    response = await site.form(PAGE, f"{PAGE}/files/{FILE}", **form_data)
-    assert response.headers["location"] == f"{PAGE}?done=file-{decision}"
-    fields = {"who": "person-1", "why": "agreed", "sha256": "ab" * 32}
-    assert site.posted == [(f"ingest/files/{FILE}/{decision}", fields)]
-
-
-async def test_a_held_file_that_only_waits_for_another_is_not_offered_for_release(site: ConsoleRig) -> None:
-    site.responses[f"ingest/files/{FILE}"] = [HELD_FILE | {"offers": ["discard"], "confirmations": []}]
-    assert FILE not in await get_page(site, PAGE)
+async def test_releasing_a_file_on_its_page_approves_its_hold(site: ConsoleRig) -> None:
+    page = f"/trusts/991/files/{FILE}"
+    await site.form(page, page, decision="release", why="agreed", sha256="ab" * 32)
+    fields = {"who": "person-1", "why": "agreed", "checksum": "ab" * 32}
+    assert site.posted == [(f"ingest/approvals/file-{FILE}/approve", fields)]
 
 
 async def test_decision_needs_a_choice_and_reason_and_refusals_are_shown(site: ConsoleRig) -> None:
-    forms = {"holds/suspensions": "approve", f"files/{FILE}": "release"}
-    for path, decision in forms.items():
-        for fields in ({"why": "a test"}, {"decision": decision}, {"decision": "nonsense", "why": "a test"}):
-            response = await site.form(PAGE, f"{PAGE}/{path}", checksum=CHECKSUM, **fields)
-            assert (response.status_code, "There is a problem" in response.text) == (422, True)
-    assert (await site.form(PAGE, f"{PAGE}/holds/suspensions", decision="approve", why="a test")).status_code == 422
+    for fields in ({"why": "a test"}, {"decision": "approve"}, {"decision": "nonsense", "why": "a test"}):
+        response = await site.form(PAGE, HOLD_PAGE, checksum=CHECKSUM, **fields)
+        assert (response.status_code, "There is a problem" in response.text) == (422, True)
+    assert (await site.form(PAGE, HOLD_PAGE, decision="approve", why="a test")).status_code == 422
     assert site.posted == []
     site.responses["POST outbound/approvals/suspensions/approve"] = "none of the changes still waits"
-    site.responses[f"POST ingest/files/{FILE}/release"] = "file is complete; release is not possible"
-    for path, decision in forms.items():
-        response = await site.form(PAGE, f"{PAGE}/{path}", decision=decision, why="a test", checksum=CHECKSUM)
-        assert response.status_code == 409
-    assert "File is complete; release is not possible" in response.text
-    assert response.text.count('value="a test"') == 1
+    response = await site.form(PAGE, HOLD_PAGE, decision="approve", why="a test", checksum=CHECKSUM)
+    assert (response.status_code, response.text.count('value="a test"')) == (409, 1)
 
 
 async def test_only_an_operator_decides(site: ConsoleRig) -> None:
     for role in ("viewer", "learning manager", "approver", "auditor"):
         site.browser.cookies.clear()
         await site.sign_in(role)
-        assert 'type="radio"' not in await get_page(site, PAGE)
+        assert 'type="radio"' not in await get_page(site, HOLD_PAGE)
         fields = {"decision": "approve", "why": "a test", "checksum": CHECKSUM}
         for hold_id in HOLDS:
             assert (await site.form(PAGE, f"{PAGE}/holds/{hold_id}", **fields)).status_code == 403
@@ -179,8 +191,6 @@ async def test_page_works_against_the_real_outbound_and_ingest(serve: Serve, sit
             response = await site.form(PAGE, f"{PAGE}/{path}", decision="approve", why="a test", checksum=CHECKSUM)
             assert (response.status_code, "has had no such checksum" in response.text) == (409, True)
         assert "No suspensions are coming up on this day." in await get_page(site, DAY_PAGE)
-        response = await site.form(PAGE, f"{PAGE}/files/{FILE}", decision="release", why="a test", sha256="")
-        assert (response.status_code, "0 files in trust 991 match" in response.text) == (409, True)
 
 
 async def test_upcoming_days_and_their_people_are_shown(site: ConsoleRig) -> None:

@@ -156,7 +156,7 @@ async def test_the_trust_switcher_offers_only_trusts_with_a_role(site: ConsoleRi
         ("GET", "/v1/trusts/993/dead-letters", 403),
         ("POST", "/v1/trusts/991/dead-letters/none/replay", 409),
         ("POST", "/v1/trusts/992/dead-letters/none/replay", 403),
-        ("POST", "/v1/trusts/991/dead-letter-runs/1/approve", 403),
+        ("POST", "/v1/trusts/991/approvals/plan-1/approve", 403),
         ("GET", "/v1/trusts/991/dead-letters/audit", 403),
     ],
 )
@@ -221,9 +221,9 @@ async def test_retention_lists_people_only_to_a_role_that_may_see_them(site, mon
 async def test_shared_token_can_neither_replay_nor_approve(serve: Serve) -> None:
     async with serve("console") as running:
         body = {"who": "anybody", "why": "a test"}
-        approved = await running.client.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
+        approved = await running.client.post("/v1/trusts/991/approvals/plan-1/approve", json=body)
         replayed = await running.client.post("/v1/trusts/991/dead-letters/none/replay", json=body)
-        refused = await running.anonymous.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
+        refused = await running.anonymous.post("/v1/trusts/991/approvals/plan-1/approve", json=body)
     assert (approved.status_code, replayed.status_code) == (403, 403)
     assert (refused.status_code, refused.headers["www-authenticate"]) == (401, "Bearer")
 

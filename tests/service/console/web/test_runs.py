@@ -8,6 +8,7 @@ import pytest
 from sqlalchemy import select
 
 from services.console.dead_letters.history import list_actions
+from services.console.domain import compute_checksum
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
@@ -39,7 +40,9 @@ async def create_plan(site: ConsoleRig, kind: str = "replay", **fields: str) -> 
 
 
 async def decide(site: ConsoleRig, plan: str, action: str, why: str = "of a test") -> httpx2.Response:
-    return await site.form(plan, f"{plan}/{action}", why=why)
+    detail = await BulkPlanner(site.site.work).show("991", int(plan.rpartition("/")[2]))
+    checksum = compute_checksum(detail.operation, detail.kind, detail.total)
+    return await site.form(plan, f"{plan}/{action}", why=why, checksum=checksum)
 
 
 async def advance_runs(site: ConsoleRig) -> None:
@@ -162,6 +165,23 @@ async def test_run_page_refreshes_until_turned_off_or_the_run_pauses(site: Conso
     assert (await decide(site, plan, "stop")).status_code == 303
     assert (await decide(site, plan, "resume")).status_code == 409
     assert "Stopped by person-1." in (await site.browser.get(plan)).text
+
+
+async def test_a_discard_that_awaits_approval_is_listed_for_an_approver_who_can_reject_it(site: ConsoleRig) -> None:
+    await add_dead_letters(site, 11)
+    plan = await create_plan(site, "discard")
+    await switch_user(site, "person-2", "approver")
+    tasks = (await site.browser.get("/trusts/991/tasks")).text
+    assert "to discard 11 failed records, needs a second person" in tasks
+    assert 'href="/trusts/991/guards"' in tasks.partition("<main")[0]
+    body = (await site.browser.get("/trusts/991/guards")).text
+    assert ("discard 11 failed records" in body, f'href="{plan}"' in body) == (True, True)
+
+    assert (await site.form(plan, f"{plan}/reject", why="no", checksum="other")).status_code == 409
+    checksum = re.findall(r'name="checksum" value="(\w+)"', (await site.browser.get(plan)).text)[0]
+    assert (await site.form(plan, f"{plan}/reject", why="no", checksum=checksum)).status_code == 303
+    assert "Rejected by person-2." in (await site.browser.get(plan)).text
+    assert f'href="{plan}"' not in (await site.browser.get("/trusts/991/guards")).text
 
 
 async def test_large_discard_needs_approval_by_a_different_person(site: ConsoleRig) -> None:

@@ -17,7 +17,7 @@ from tests.service.outbound.nights.world import EVIDENCE, FIRST_DAY, OWN, Fact, 
 
 _SHOWN_NAMES = {"title": "full_name"}
 DECISIONS = {"approve": approvals.APPROVE_HOLD, "reject": approvals.REJECT_HOLD}
-RECALL_DECISIONS = {"approve": recalls.APPROVE_HOLD, "reject": recalls.REJECT_HOLD}
+RECALL_DECISIONS = {"approve": approvals.APPROVE_RECALL, "reject": approvals.REJECT_RECALL}
 
 
 class ConsoleSteps:
@@ -108,12 +108,12 @@ class ConsoleSteps:
             return
         recall = self.services.call(recalls.OPEN_RECALL, origin=origin, since=FIRST_DAY)
         self._checks.check_second_run()
-        hold = self.services.call(recalls.GET_HOLD, recall.hold_id)
+        hold = self.services.call(approvals.GET_RECALL, recall.number)
         unlisted = {fact.person for fact in copies} - {to_person(change.person_id) for change in hold.changes}
         assert not unlisted, f"a recall left people out: {unlisted}"
         named = {fact for fact in copies if fact.person in people}
         only = sorted({to_id(fact.person) for fact in named})
-        self.services.call(RECALL_DECISIONS[verdict], hold.id, checksum=hold.checksum, only=only)
+        self.services.call(RECALL_DECISIONS[verdict], recall.number, checksum=hold.checksum, only=only)
         self.counts[f"recalls: {verdict}"] += 1
         if verdict == "approve":
             self.truth.recalls[recall.number] = named or copies

@@ -96,7 +96,7 @@ def test_every_binding_is_on_the_page():
         ("POST /v1/trusts/{vpd}/people/lookup", "shared token"),
         ("POST /v1/trusts/{vpd}/plan/live", "`operator`"),
         ("GET /v1/trusts/{vpd}/audit", "shared token, `auditor`"),
-        ("POST /v1/trusts/{vpd}/dead-letter-runs/{number}/approve", "`approver`"),
+        ("POST /v1/trusts/{vpd}/approvals/plan-{number}/approve", "`approver`"),
     ],
 )
 def test_a_route_lists_who_may_call_it(route, callers):

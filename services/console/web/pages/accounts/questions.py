@@ -1,4 +1,4 @@
-"""The list of questions about people's accounts, and the answers to it. The inbox and the accounts page share it."""
+"""The list of questions about people's accounts, and the answers to it."""
 
 from dataclasses import dataclass
 from typing import Any, Final, Literal

@@ -1,55 +1,172 @@
-"""Fetches a hold for a page, and reads the decisions that its form carries."""
+"""The page of one hold, on which its changes are checked, downloaded and decided."""
 
+from collections import Counter
+from functools import partial
 from typing import Any, Final
 
-from services.console.web.context import PageRequest
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.downloads import table_response
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
+    fetch,
+    fetch_optional,
     fetch_visible,
     form_field,
     form_reason,
+    may_reveal,
 )
-from shared.contracts.lms import approvals
+from shared.common.person_numbers import refer_to
+from shared.contracts.lms import accounts, approvals, withdrawals
+from shared.contracts.rights import Right
+from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
+from shared.sheets.hold_sheet import build_sheet, read_whole_hold
+
+PAGE_SIZE: Final = 100
 
 Problem = tuple[int, tuple[str, str]]
 """An HTTP status, with the ID of the field at fault and the message."""
 
 _ROW_FIELD: Final = "change:"
 # Rejections go first: approving part of a coming day settles the rest of it.
-_OPERATIONS: Final = {"reject": approvals.REJECT_HOLD, "approve": approvals.APPROVE_HOLD}
+_VERDICTS: Final[tuple[approvals.Verdict, ...]] = ("reject", "approve")
 
 
-async def fetch_hold(context: PageRequest, hold_id: str, limit: int, after: str = "") -> approvals.HoldDetails | None:
-    """Return a hold's count, checksum and some changes, which are read together. None if they are unavailable."""
-    return await fetch_visible(context, approvals.GET_HOLD.at(context.vpd, hold_id), limit=limit, after=after)
+def find_hold_url(context: PageRequest, hold: approvals.Hold) -> str:
+    """Return the page on which a hold is decided."""
+    if hold.kind == "go-live":
+        return context.path(hold.page, apply=hold.id.removeprefix("go-live-"))
+    return context.path(*hold.page.split("/")) if hold.page else context.path("guards", "holds", hold.id)
 
 
-async def send_decisions(context: PageRequest, hold_id: str) -> Problem | None:
-    """Decide all the changes that the user was shown, or the rows that they chose. Return the problem, if any."""
-    checksum, why, field = form_field(context, "checksum", 64), form_reason(context), f"{hold_id}-decision"
-    for_all = form_field(context, "decision")
-    choices = {
-        name.removeprefix(_ROW_FIELD): value for name, value in context.form.items() if name.startswith(_ROW_FIELD)
-    }
-    if for_all in _OPERATIONS and set(choices.values()) - {for_all}:
-        return 422, (field, f"Some rows have another choice. Change them to {for_all} all, or decide only the rows")
-    rows = {verdict: [key for key, value in choices.items() if value == verdict] for verdict in _OPERATIONS}
-    decisions: dict[str, dict[str, Any]] = (
-        {for_all: {}} if for_all in _OPERATIONS else {verdict: {"only": keys} for verdict, keys in rows.items() if keys}
+async def show_hold(
+    context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None, cursor_field: str = "after"
+) -> Response:
+    """Show a page of a hold, with the choices made so far on all its pages."""
+    after = form_field(context, cursor_field, 600)
+    hold = await _fetch_page(context, after)
+    # A decision names one checksum, so all its rows must be from one list.
+    has_changed = form_field(context, "checksum") not in ("", hold.checksum)
+    if has_changed and after:
+        after = ""
+        hold = await _fetch_page(context, after)
+    rows = {_name_field(change): change for change in hold.changes}
+    elsewhere = {name: value for name, value in _read_choices(context).items() if name not in rows}
+    if not after and not hold.next:
+        elsewhere = {}  # these rows have left the hold
+    return context.page(
+        "approvals/hold.html",
+        status,
+        trust=context.trust,
+        hold=hold,
+        rows=rows,
+        elsewhere=elsewhere,
+        chosen=Counter(elsewhere.values()),
+        after=after,
+        has_changed=has_changed,
+        limits=await _fetch_limits(context, hold.id),
+        problem=problem,
     )
+
+
+async def turn_page(context: PageRequest) -> Response:
+    """Show another page. It is requested by form, which has the choices and a cursor that contains a person ID."""
+    return await show_hold(context, cursor_field="turn")
+
+
+async def download(context: PageRequest) -> Response:
+    """Return all of a hold's changes as CSV."""
+    read_page = partial(fetch, context, _find_routes(context).show, reveal=may_reveal(context))
+    try:
+        hold = await read_whole_hold(read_page)
+    except (DecisionError, RefusedError) as error:
+        raise PageError(409, error.sentence) from None
+    name = f"{hold.kind}-{context.vpd}-{context.site.clock.today()}"
+    return table_response(name, "csv", build_sheet(hold.changes))
+
+
+async def decide(context: PageRequest) -> Response:
+    """Approve or reject changes that the user was shown."""
+    if problem := await _send_decisions(context, _find_routes(context)):
+        return await show_hold(context, *problem)
+    return RedirectResponse(context.path("guards", done="hold"), 303)
+
+
+async def _send_decisions(context: PageRequest, routes: approvals.HoldRoutes) -> Problem | None:
+    """Decide all the changes that the user was shown, or the rows that they chose. Return the problem, if any."""
+    checksum, why = form_field(context, "checksum", 64), form_reason(context)
+    for_all = form_field(context, "decision")
+    choices = _read_choices(context)
+    if for_all in _VERDICTS and set(choices.values()) - {for_all}:
+        message = f"Some rows, on this page or another, have another choice. Decide the rows first, then {for_all} all"
+        return 422, ("hold-decision", message)
+    decisions: dict[approvals.Verdict, dict[str, Any]] = {}
+    for verdict in _VERDICTS:
+        keys = [name.removeprefix(_ROW_FIELD) for name, value in choices.items() if value == verdict]
+        if verdict == for_all:
+            decisions[verdict] = {}
+        elif keys:
+            decisions[verdict] = {"only": keys}
     if not decisions:
-        return 422, (field, "Select what to do with at least one row, or with all of them")
+        return 422, ("hold-decision", "Select what to do with at least one row, or with all of them")
     if not checksum:
-        return 422, (field, "Check the changes again before you decide")
+        return 422, ("hold-decision", "Check the changes again before you decide")
     if not why:
-        return 422, (f"{hold_id}-why", REASON_REQUIRED_MESSAGE)
+        return 422, ("hold-why", REASON_REQUIRED_MESSAGE)
     for position, (verdict, fields) in enumerate(decisions.items()):
-        operation = _OPERATIONS[verdict].at(context.vpd, hold_id)
+        operation = routes.decide(verdict)
         try:
             await call_action(context, operation, who=context.caller.who, why=why, checksum=checksum, **fields)
         except RefusedError as error:
             saved = "The rejections were saved, but not the approvals. " if position else ""
-            return 409, (f"{hold_id}-why", saved + error.sentence)
+            return 409, ("hold-why", saved + error.sentence)
     return None
+
+
+def _find_routes(context: PageRequest) -> approvals.HoldRoutes:
+    hold_id = str(context.request.path_params["hold"])
+    routes = approvals.find_routes(hold_id, context.vpd)
+    if hold_id.startswith("go-live") or routes.show.service not in ("outbound", "people"):
+        raise PageError(404, "This is decided on a page of its own. Open it from Approvals.")
+    return routes
+
+
+async def _fetch_page(context: PageRequest, after: str) -> approvals.HoldDetails:
+    hold = await fetch_visible(context, _find_routes(context).show, limit=PAGE_SIZE, after=after)
+    if hold is None:
+        raise PageError(404, "This hold was not found, or its service did not respond.")
+    return hold
+
+
+async def _fetch_limits(
+    context: PageRequest, hold_id: str
+) -> accounts.PendingSuspensions | withdrawals.WithdrawalLimit | None:
+    """Return the daily limit that a hold is over, for those that have a simple one."""
+    if hold_id == "suspensions":
+        return await fetch_optional(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=0)
+    if not hold_id.endswith("-withdrawals"):
+        return None
+    limits = await fetch_optional(context, withdrawals.GET_WITHDRAWAL_LIMITS.at(context.vpd))
+    if limits is None:
+        return None
+    return limits.esr if hold_id.startswith("esr") else limits.lms
+
+
+def _name_field(change: approvals.HeldChange) -> str:
+    return _ROW_FIELD + (refer_to(change.key) if change.key == change.person_id else change.key)
+
+
+def _read_choices(context: PageRequest) -> dict[str, str]:
+    return {name: value for name, value in context.form.items() if name.startswith(_ROW_FIELD)}
+
+
+_PATH: Final = "/trusts/{vpd}/guards/holds/{hold}"
+PAGES: Final = {
+    ("GET", _PATH): Page(show_hold, Right.SEE),
+    ("GET", f"{_PATH}/download"): Page(download, Right.PERSON),
+    ("POST", f"{_PATH}/more"): Page(turn_page, Right.PERSON),
+    ("POST", _PATH): Page(decide, approvals.APPROVE_HOLD.right),
+}

@@ -9,6 +9,7 @@ from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     fetch,
     fetch_optional,
+    fetch_people,
     form_field,
     submit_action,
 )
@@ -50,6 +51,7 @@ async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, 
         hold=hold,
         upcoming=days[0] if days else None,
         people=people[:PEOPLE_PER_PAGE],
+        labels=await fetch_people(context, [person.person_id for person in people]),
         after=after,
         has_more=len(people) > PEOPLE_PER_PAGE,
         problem=problem,

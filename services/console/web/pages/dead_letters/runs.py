@@ -7,14 +7,21 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters.search import Selection
 from services.console.dead_letters.validation import RecordValidator
-from services.console.domain import DeadLetterError, is_same_person
+from services.console.domain import DeadLetterError, compute_checksum, is_same_person
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner, RunOptions
-from services.console.runs.views import get_operation, list_items, list_operations
+from services.console.runs.views import PREDICTION_LABELS, get_operation, list_items, list_operations
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_reason, parse_digits
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    begin_own_action,
+    form_field,
+    form_reason,
+    parse_digits,
+)
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
 from shared.contracts.administration import dead_letter_runs as contract
+from shared.contracts.lms import approvals
 from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 
@@ -32,16 +39,6 @@ STATES: Final = {
     "done": ("green", "Done"),
 }
 """The colour and label of each plan state."""
-
-PREDICTION_LABELS: Final = {
-    "apply": "Would be applied",
-    "fail_again": "Would fail again",
-    "superseded": "Replaced by newer data",
-    "unchanged": "Already resolved",
-    "unknown": "Unknown until replayed",
-    "left_out": "Skipped",
-    "close": "Would be discarded",
-}
 
 OUTCOME_LABELS: Final = {
     "waiting": "Not sent yet",
@@ -69,6 +66,7 @@ SKIP_REASONS: Final = {
 SUCCESS_MESSAGES: Final = {
     "plan": "The plan has been created. Nothing has been replayed or discarded yet.",
     "approve": "The plan has been approved and is ready to start.",
+    "reject": "The plan has been rejected. Its records stay open.",
     "start": "The plan has started.",
     "pause": "The plan has been paused. Nothing more will be sent until you resume it.",
     "resume": "The plan has resumed.",
@@ -165,7 +163,20 @@ def _render_form(
     )
 
 
-_Decision = Callable[[BulkPlanner, str, int, str, str], Awaitable[contract.RunDetail]]
+_Decision = Callable[[PageRequest, int, str], Awaitable[contract.RunDetail]]
+"""Acts on the plan with a number, for a reason."""
+
+
+def _answer(verdict: approvals.Verdict) -> _Decision:
+    def decide(context: PageRequest, number: int, why: str) -> Awaitable[contract.RunDetail]:
+        checksum = form_field(context, "checksum")
+        return _planner(context).decide(context.vpd, number, verdict, context.caller.who, why, checksum)
+
+    return decide
+
+
+def _control(act: Callable[[BulkPlanner, str, int, str, str], Awaitable[contract.RunDetail]]) -> _Decision:
+    return lambda context, number, why: act(_planner(context), context.vpd, number, context.caller.who, why)
 
 
 def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision) -> Page:
@@ -176,7 +187,7 @@ def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision)
         number = _plan_number(context)
         try:
             begin_own_action(context, operation.at(context.vpd, number))
-            await decide(_planner(context), context.vpd, number, context.caller.who, why)
+            await decide(context, number, why)
         except DeadLetterError as error:
             return await _render_plan(context, 409, problem=(f"{name}-why", error.sentence))
         return RedirectResponse(context.path("dead-letter-runs", str(number), done=name), 303)
@@ -187,12 +198,13 @@ def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision)
 _DECISIONS: Final = {
     name: _create_decision_page(name, operation, decide)
     for name, operation, decide in (
-        ("approve", contract.APPROVE_RUN, BulkPlanner.approve),
-        ("start", contract.START_RUN, BulkPlanner.start),
-        ("pause", contract.PAUSE_RUN, BulkPlanner.pause),
-        ("resume", contract.RESUME_RUN, BulkPlanner.resume),
-        ("stop", contract.STOP_RUN, BulkPlanner.stop),
-        ("undo", contract.UNDO_RUN, BulkPlanner.undo),
+        ("approve", approvals.APPROVE_PLAN, _answer("approve")),
+        ("reject", approvals.REJECT_PLAN, _answer("reject")),
+        ("start", contract.START_RUN, _control(BulkPlanner.start)),
+        ("pause", contract.PAUSE_RUN, _control(BulkPlanner.pause)),
+        ("resume", contract.RESUME_RUN, _control(BulkPlanner.resume)),
+        ("stop", contract.STOP_RUN, _control(BulkPlanner.stop)),
+        ("undo", contract.UNDO_RUN, _control(BulkPlanner.undo)),
     )
 }
 
@@ -225,6 +237,7 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         status,
         trust=context.trust,
         plan=plan,
+        checksum=compute_checksum(number, plan.kind, plan.total),
         progress=_progress(plan),
         offers=_available_actions(context, plan),
         pointless=_would_all_fail(plan),
@@ -258,7 +271,7 @@ def _available_actions(context: PageRequest, plan: contract.RunDetail) -> list[s
     """Return the actions available to this user in the plan's current state."""
     by_state = {
         "collecting": ["stop"],
-        "proposed": ["approve", "stop"],
+        "proposed": ["approve", "reject", "stop"],
         "planned": ["start", "stop"],
         "running": ["pause", "stop"],
         "paused": ["resume", "stop"],
@@ -270,7 +283,7 @@ def _available_actions(context: PageRequest, plan: contract.RunDetail) -> list[s
     if _would_all_fail(plan):
         excluded.add("start")
     if is_same_person(plan.who, context.caller.who):
-        excluded.add("approve")
+        excluded |= {"approve", "reject"}
     if plan.kind != "discard" or not plan.letters.get("discarded"):
         excluded.add("undo")
     possible = [action for action in by_state[plan.state] if action not in excluded]

@@ -11,7 +11,6 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    call_action,
     form_field,
     form_reason,
     parse_digits,
@@ -21,6 +20,7 @@ from services.console.web.pages.files.decisions import (
     SUCCESS_MESSAGES,
     available_decisions,
     awaits_admission,
+    send_decision,
 )
 from services.console.web.pages.overview.night_summary import (
     RUNNING_STATUSES,
@@ -195,9 +195,8 @@ async def decide(context: PageRequest) -> Response:
         return await show(context, 422, (f"{form_id}-decision", "Select what to do"))
     if not why:
         return await show(context, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
-    operation = ingest.FILE_ACTIONS[decision].at(context.vpd, name)
     try:
-        await call_action(context, operation, who=context.caller.who, why=why, sha256=form_field(context, "sha256", 64))
+        await send_decision(context, name, decision, why)
     except RefusedError as error:
         return await show(context, 409, (f"{form_id}-why", error.sentence))
     return RedirectResponse(context.path("files", name, done=decision), 303)

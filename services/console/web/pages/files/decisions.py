@@ -2,18 +2,12 @@
 
 from typing import Final
 
-from shared.contracts.attention.topics.files import CUT_OFF_CODES
-from shared.contracts.feeds.ingest import FileDetail, FileSummary
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import call_action, form_field
+from shared.contracts.attention.topics.files import CUT_OFF_CODES, RELEASE_EFFECTS
+from shared.contracts.feeds.ingest import FILE_ACTIONS, FileDetail, FileSummary
+from shared.contracts.lms.approvals import APPROVE_FILE
 
-RELEASE_LABELS: Final = {
-    "F006": "Release it: data in the missing file will be lost until ESR sends it again",
-    "F008": "Release it: changes between the 2 files will be lost until ESR sends them again",
-    "F016": "Release it: changes will be applied to people who have not been in a full file yet",
-    "F017": "Release it: the file will be applied and replace data from earlier full files",
-    "F023": "Release it: staff who are not in it lose their posts, and the others get exactly what it says",
-    "F024": "Release it: the stored records will be corrected, and the LMS will follow within the usual limits",
-    "F018": "Release it: people missing from the file will become leavers, within the usual limits",
-}
 DECISION_LABELS: Final = {
     "release": "Release it: the file will be applied as normal",
     "discard": "Discard it: none of the file will be applied",
@@ -33,7 +27,7 @@ SUCCESS_MESSAGES: Final = {
 
 def awaits_admission(file: FileSummary) -> bool:
     """Whether a file was released. Its stored status stays ``held`` until ``ingest`` next decides on its stream."""
-    return file.status == "held" and file.released and file.code in RELEASE_LABELS
+    return file.status == "held" and file.released and file.code in RELEASE_EFFECTS
 
 
 def available_decisions(file: FileDetail) -> list[tuple[str, str]]:
@@ -42,6 +36,15 @@ def available_decisions(file: FileDetail) -> list[tuple[str, str]]:
         return []
     labels = CUT_OFF_LABELS if file.code in CUT_OFF_CODES else DECISION_LABELS
     choices = {name: label for name, label in labels.items() if name in file.offers}
-    if "release" in choices:
-        choices["release"] = RELEASE_LABELS.get(file.code, choices["release"])
+    if "release" in choices and file.code in RELEASE_EFFECTS:
+        choices["release"] = f"Release it: {RELEASE_EFFECTS[file.code]}"
     return list(choices.items())
+
+
+async def send_decision(context: PageRequest, name: str, decision: str, why: str) -> None:
+    """Act on the file that the form showed. Raises RefusedError."""
+    who, sha256 = context.caller.who, form_field(context, "sha256", 64)
+    if decision == "release":
+        await call_action(context, APPROVE_FILE.at(context.vpd, name), who=who, why=why, checksum=sha256 or "none")
+    else:
+        await call_action(context, FILE_ACTIONS[decision].at(context.vpd, name), who=who, why=why, sha256=sha256)

@@ -19,6 +19,7 @@ from services.console.web.page_helpers import (
     submit_action,
 )
 from shared.common.person_numbers import split_people
+from shared.contracts.lms import approvals
 from shared.contracts.rights import Right
 from shared.contracts.training import mappings
 from shared.contracts.training import recalls as contract
@@ -28,7 +29,7 @@ from shared.sheets.recall_sheet import build_sheet
 PAGE_SIZE: Final = 100
 MAX_NAME_LENGTH: Final = 700
 
-_VERDICTS: Final = {"approve": contract.APPROVE_HOLD, "reject": contract.REJECT_HOLD}
+_VERDICTS: Final = {"approve": approvals.APPROVE_RECALL, "reject": approvals.REJECT_RECALL}
 _SUCCESS_MESSAGES: Final = {
     "open": "The recall waits for an approver. Nothing has changed yet.",
     "approve": "The training is recalled. ESR gets the withdrawals in its next file.",
@@ -100,7 +101,7 @@ async def decide(context: PageRequest) -> Response:
         return await submit_action(context, contract.UNDO_RECALL.at(number), "why", show_recall, done_url, only=only)
     if decision not in _VERDICTS:
         return await show_recall(context, 422, ("decision", "Select what to do"))
-    operation = _VERDICTS[decision].at(f"{contract.HOLD_PREFIX}{number}")
+    operation = _VERDICTS[decision].at(number)
     checksum = form_field(context, "checksum")
     return await submit_action(context, operation, "why", show_recall, done_url, checksum=checksum, only=only)
 
@@ -131,5 +132,5 @@ PAGES: Final = {
     ("POST", _PATH): Page(open_recall, contract.OPEN_RECALL.right),
     ("GET", f"{_PATH}/{{number}}"): Page(show_recall, contract.GET_RECALL.right),
     ("GET", f"{_PATH}/{{number}}/download"): Page(download, Right.PERSON),
-    ("POST", f"{_PATH}/{{number}}"): Page(decide, contract.APPROVE_HOLD.right),
+    ("POST", f"{_PATH}/{{number}}"): Page(decide, approvals.APPROVE_RECALL.right),
 }

@@ -1,0 +1,1 @@
+"""The list of what waits for a yes or a no. It is a view of the tasks."""
