@@ -19,7 +19,7 @@ DEMO_SHOTS: Final = (
     Shot("recall", "recalls", bottom="tbody tr >> nth=1", prepare=steps.open_recall),
     Shot(
         "approvals",
-        "guards/holds/esr-completions",
+        "approvals/holds/esr-completions",
         top="h1",
         bottom=".app-row >> nth=1",
         prepare=steps.cause_surge,

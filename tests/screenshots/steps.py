@@ -48,11 +48,11 @@ def cause_surge(trust: OpenTrust) -> None:
         trust.visit("completions")
         page.get_by_label("Reason for sending now").fill("The ward needs them today")
         page.get_by_role("button", name="Send now").click()
-        trust.visit("guards")
+        trust.visit("approvals")
         return page.get_by_role("heading", name="Completions for ESR").count() > 0
 
     poll(page, is_held)
-    trust.visit("guards/holds/esr-completions")
+    trust.visit("approvals/holds/esr-completions")
 
 
 def _export_false_renewals(folder: Path) -> None:

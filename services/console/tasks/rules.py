@@ -112,7 +112,7 @@ def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
         cause = TaskCause(what=issue.what, code=issue.code, number=issue.number, since=issue.since)
         if issue.what in _COMING_SUSPENSIONS:
             cause.due = add_working_days(date.fromisoformat(issue.code), -1, sources.extra_holidays)
-            cause.page = f"guards/upcoming/{issue.code}"
+            cause.page = f"approvals/upcoming/{issue.code}"
         entries.append(_Entry(cause))
     return entries
 

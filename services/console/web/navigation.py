@@ -54,7 +54,7 @@ MENU: Final = (
         ("learning manager", "manager", "viewer"),
     ),
     MenuEntry("tasks", "Tasks", "What someone must decide or correct.", ("operator", "approver")),
-    MenuEntry("guards", "Approvals", "What waits for a yes or a no, and coming suspensions.", ("approver",)),
+    MenuEntry("approvals", "Approvals", "What waits for a yes or a no, and coming suspensions.", ("approver",)),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(

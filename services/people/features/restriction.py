@@ -25,7 +25,7 @@ async def _find_causes(connection: AsyncConnection, trust: TrustConfig, now: dat
     from shared.contracts.lms.approvals import RESTRICTION
 
     issues = await issue_store.find_unapplied_restrictions(connection, [trust], now)
-    page = f"guards/holds/{RESTRICTION}"
+    page = f"approvals/holds/{RESTRICTION}"
     return [TaskCause(what=issue.what, number=issue.number, hold=RESTRICTION, page=page) for issue in issues]
 
 

@@ -22,7 +22,7 @@ _VIEWING_FORMS = {
     for path in (
         *("audit", "people", "person", "person/file", "erasure", "erasure/preview", "reconciliation"),
         *("dead-letters", "dead-letters/{letter}/reveal", "completions", "completions/text"),
-        *("duplicates", "duplicates/pair", "duplicates/reveal", "guards/holds/{hold}/more", "plan/download"),
+        *("duplicates", "duplicates/pair", "duplicates/reveal", "approvals/holds/{hold}/more", "plan/download"),
         *("matches", "matches/{person}/reveal", "matches/spreadsheet/download"),
     )
 }

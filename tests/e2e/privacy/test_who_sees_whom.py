@@ -38,7 +38,7 @@ from tests.support.personal_data import connect_to_folder, search_files, search_
 SEED = int(os.environ.get("ESRBRIDGE_TEST_PRIVACY_SEED", "1"))
 PAGE_ROLES = (*ROLES, *COMBINED_ROLES)
 TOKEN_ROLES = (*PAGE_ROLES, SHARED_TOKEN)
-BEFORE_GOING_LIVE = re.compile(r"\bplans?\b(?!.*dead)|/go-live|/guards$|approvals")
+BEFORE_GOING_LIVE = re.compile(r"\bplans?\b(?!.*dead)|/go-live|approvals")
 UNLINKED_PAGES = [f"/trusts/{VPD}/acknowledge/dead-letters"]
 ON_A_FOLDER = ("dead show", "people show", "people file", "mappings explain", "reports compliance", "status")
 WITHOUT_ROWS = {

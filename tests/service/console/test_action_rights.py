@@ -140,8 +140,8 @@ FORMS = {
     "exemptions.END_EXEMPTION": ("requirements/exemptions/end", {"number": "1"}),
     "accounts.DECIDE_MATCHES": ("matches/decide", {"decision-1": "new"}),
     "accounts.RETRY_LMS": ("lms", {}),
-    "approvals.APPROVE_HOLD": ("guards/holds/repairs", {"decision": "approve", "checksum": "1"}),
-    "approvals.REJECT_HOLD": ("guards/holds/repairs", {"decision": "reject", "checksum": "1"}),
+    "approvals.APPROVE_HOLD": ("approvals/holds/repairs", {"decision": "approve", "checksum": "1"}),
+    "approvals.REJECT_HOLD": ("approvals/holds/repairs", {"decision": "reject", "checksum": "1"}),
     "staff_list.SAVE_COLUMNS": ("staff-list/columns/save", {}),
     "board.IMPORT_FIGURES": ("compliance/imports/spreadsheet", {}),
     "console.ACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {}),
@@ -166,7 +166,7 @@ FORMS = {
     **{f"ingest.{verb.upper()}_FILE": ("files/a-file.csv", {"decision": verb}) for verb in ("discard", "recheck")},
     "approvals.APPROVE_FILE": ("files/a-file.csv", {"decision": "release"}),
     **{
-        f"approvals.{verb.upper()}_RESTRICTION": ("guards/holds/restriction", {"decision": verb, "checksum": "1"})
+        f"approvals.{verb.upper()}_RESTRICTION": ("approvals/holds/restriction", {"decision": verb, "checksum": "1"})
         for verb in ("approve", "reject")
     },
     "ingest.UPLOAD_FILE": ("hand-in", {"origin": "esr"}),
@@ -197,7 +197,7 @@ FORMS = {
     "recalls.UNDO_RECALL": ("recalls/1", {"decision": "undo"}),
     "reconciliation.START_RUN": ("reconciliation/run", {}),
     "reconciliation.DECIDE_DIFFERENCES": ("reconciliation/differences", {"decision": "accept", "selection": "1"}),
-    "suspensions.REVOKE_UPCOMING": ("guards/upcoming/2099-01-01", {"decision": "revoke"}),
+    "suspensions.REVOKE_UPCOMING": ("approvals/upcoming/2099-01-01", {"decision": "revoke"}),
 }
 """The page that sends each action, and the fields of its form."""
 FORMS_ABOUT_A_PERSON = {

@@ -1,10 +1,10 @@
-"""Sample responses for the console's guards pages."""
+"""Sample responses for the console's pages of approvals."""
 
 from typing import Any
 
 from tests.service.console.web.rig import HEALTHY_RESPONSES
 
-PAGE = "/trusts/991/guards"
+PAGE = "/trusts/991/approvals"
 FILE = "CS_991_CST_CSF_20260304_00000004.DAT"
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]
 HELD_FILE = VALID_FILE | {

@@ -150,7 +150,7 @@ _HELD_ITEMS: Final = select_items(
 HOLDS: Final = CauseQuery(
     None,
     f"""
-SELECT what, {ALL_PEOPLE}, {_HELD_ITEMS}, min(since) AS since, 'guards/holds/' || kind AS page, kind AS hold,
+SELECT what, {ALL_PEOPLE}, {_HELD_ITEMS}, min(since) AS since, 'approvals/holds/' || kind AS page, kind AS hold,
     concat(CAST(since AT TIME ZONE 'Europe/London' AS date)) AS subject
 FROM (SELECT what, kind, person_id, since, subject AS change, before, after FROM ({UNDECIDED_CHANGES}) changes) held
 GROUP BY what, kind, subject""",

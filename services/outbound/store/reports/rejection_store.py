@@ -64,7 +64,7 @@ CAUSES: Final = CauseQuery(
     IssueKind.REJECTION_UNCORRECTED,
     f"""
 SELECT kind AS code, subject, array_agg(DISTINCT person_id) AS person_ids, count(*) AS number,
-    {_MEANINGS} AS meaning, 'guards/holds/' || kind AS page
+    {_MEANINGS} AS meaning, 'approvals/holds/' || kind AS page
 FROM {_UNCORRECTED} GROUP BY kind, subject""",
 )
 """One task for each course, and for each day's leavers."""

@@ -71,7 +71,7 @@ async def test_issues_are_counted_and_an_unavailable_service_shows_unknown(site:
 
 async def test_changes_for_esr_that_wait_for_approval_need_attention(site):
     async def read_row():
-        return text_around(await get_page(site, COMPLETIONS_PAGE), 'guards">On hold</a>').partition("</dd>")[0]
+        return text_around(await get_page(site, COMPLETIONS_PAGE), 'approvals">On hold</a>').partition("</dd>")[0]
 
     assert ">None<" in await read_row()
     stopped = {"states": {"held": 30, "declined": 10, "withdrawal_held": 4}}

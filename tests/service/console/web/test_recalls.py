@@ -16,7 +16,7 @@ async def test_an_operator_opens_a_recall_and_only_an_approver_decides_it(module
         assert (await site.form(PAGE, f"{PAGE}/1", **approval)).status_code == 403
 
         await site.sign_in("approver")
-        assert f'href="{PAGE}/1">Review and decide' in (await site.browser.get("/trusts/991/guards")).text
+        assert f'href="{PAGE}/1">Review and decide' in (await site.browser.get("/trusts/991/approvals")).text
         assert (await site.form(f"{PAGE}/1", f"{PAGE}/1", **approval)).status_code == 303
         opened, approved = (body for _, body in site.posted)
         assert (opened["since"], approved["checksum"], approved["only"]) == ("2026-03-01", "c0ffee", ["1", "2"])

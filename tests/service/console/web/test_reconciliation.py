@@ -22,7 +22,7 @@ async def test_page_shows_the_summary_the_held_repairs_and_each_difference(site:
     body = await get_page(site, PAGE)
     for expected in (SUMMARY, "5,120 repairs", "9000002", "5 January 2026", "In the LMS: 2 February 2026"):
         assert expected in body
-    assert "/guards/holds/repairs" in body
+    assert "/approvals/holds/repairs" in body
 
 
 async def test_page_shows_a_rejection_and_the_name_of_evidence(site: ConsoleRig) -> None:

@@ -173,15 +173,15 @@ async def test_a_discard_that_awaits_approval_is_listed_for_an_approver_who_can_
     await switch_user(site, "person-2", "approver")
     tasks = (await site.browser.get("/trusts/991/tasks")).text
     assert "to discard 11 failed records, needs a second person" in tasks
-    assert 'href="/trusts/991/guards"' in tasks.partition("<main")[0]
-    body = (await site.browser.get("/trusts/991/guards")).text
+    assert 'href="/trusts/991/approvals"' in tasks.partition("<main")[0]
+    body = (await site.browser.get("/trusts/991/approvals")).text
     assert ("discard 11 failed records" in body, f'href="{plan}"' in body) == (True, True)
 
     assert (await site.form(plan, f"{plan}/reject", why="no", checksum="other")).status_code == 409
     checksum = re.findall(r'name="checksum" value="(\w+)"', (await site.browser.get(plan)).text)[0]
     assert (await site.form(plan, f"{plan}/reject", why="no", checksum=checksum)).status_code == 303
     assert "Rejected by person-2." in (await site.browser.get(plan)).text
-    assert f'href="{plan}"' not in (await site.browser.get("/trusts/991/guards")).text
+    assert f'href="{plan}"' not in (await site.browser.get("/trusts/991/approvals")).text
 
 
 async def test_large_discard_needs_approval_by_a_different_person(site: ConsoleRig) -> None:

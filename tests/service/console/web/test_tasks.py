@@ -18,7 +18,7 @@ async def test_tasks_are_listed_downloaded_and_set_aside_alone(module_database, 
         site.responses |= RESPONSES
         await site.sign_in("learning manager")
         body = (await site.browser.get(PAGE)).text
-        for text in ("All (4)", "=&lt;b&gt;Ada", 'compliance/months">Decide', 'guards">Decide'):
+        for text in ("All (4)", "=&lt;b&gt;Ada", 'compliance/months">Decide', 'approvals">Decide'):
             assert text in body
         assert not re.search(r'href="[^"]*900000', body)
         _, row = (await site.browser.get(f"{PAGE}/download?owner=hr")).text.splitlines()

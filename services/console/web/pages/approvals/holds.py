@@ -39,7 +39,7 @@ def find_hold_url(context: PageRequest, hold: approvals.Hold) -> str:
     """Return the page on which a hold is decided."""
     if hold.kind == "go-live":
         return context.path(hold.page, apply=hold.id.removeprefix("go-live-"))
-    return context.path(*hold.page.split("/")) if hold.page else context.path("guards", "holds", hold.id)
+    return context.path(*hold.page.split("/")) if hold.page else context.path("approvals", "holds", hold.id)
 
 
 async def show_hold(
@@ -92,7 +92,7 @@ async def decide(context: PageRequest) -> Response:
     """Approve or reject changes that the user was shown."""
     if problem := await _send_decisions(context, _find_routes(context)):
         return await show_hold(context, *problem)
-    return RedirectResponse(context.path("guards", done="hold"), 303)
+    return RedirectResponse(context.path("approvals", done="hold"), 303)
 
 
 async def _send_decisions(context: PageRequest, routes: approvals.HoldRoutes) -> Problem | None:
@@ -163,7 +163,7 @@ def _read_choices(context: PageRequest) -> dict[str, str]:
     return {name: value for name, value in context.form.items() if name.startswith(_ROW_FIELD)}
 
 
-_PATH: Final = "/trusts/{vpd}/guards/holds/{hold}"
+_PATH: Final = "/trusts/{vpd}/approvals/holds/{hold}"
 PAGES: Final = {
     ("GET", _PATH): Page(show_hold, Right.SEE),
     ("GET", f"{_PATH}/download"): Page(download, Right.PERSON),

@@ -45,4 +45,4 @@ async def show_approvals(context: PageRequest) -> Response:
     )
 
 
-PAGES: Final = {("GET", "/trusts/{vpd}/guards"): Page(show_approvals, Right.SEE)}
+PAGES: Final = {("GET", "/trusts/{vpd}/approvals"): Page(show_approvals, Right.SEE)}

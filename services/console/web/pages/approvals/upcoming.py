@@ -26,7 +26,7 @@ SUCCESS_MESSAGES: Final = {
 async def decide_day(context: PageRequest) -> Response:
     """Approve the suspensions that the user was shown, or take the day's approval back."""
     day, decision = _read_day(context), form_field(context, "decision")
-    done_url = context.path("guards", "upcoming", day.isoformat(), done=decision)
+    done_url = context.path("approvals", "upcoming", day.isoformat(), done=decision)
     if decision == "revoke":
         return await submit_action(context, suspensions.REVOKE_UPCOMING, "upcoming-why", show_day, done_url, day=day)
     if decision != "approve":
@@ -66,7 +66,7 @@ def _read_day(context: PageRequest) -> date:
         raise PageError(404, "The address does not have a valid date. Choose a day on the approvals page.") from None
 
 
-_PATH: Final = "/trusts/{vpd}/guards/upcoming/{day}"
+_PATH: Final = "/trusts/{vpd}/approvals/upcoming/{day}"
 PAGES: Final = {
     ("GET", _PATH): Page(show_day, Right.SEE),
     ("POST", _PATH): Page(decide_day, approvals.APPROVE_HOLD.right),

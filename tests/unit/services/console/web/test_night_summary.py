@@ -141,9 +141,9 @@ def test_resent_completions_count_as_overdue_at_most_once() -> None:
 @pytest.mark.parametrize(
     ("kind", "key", "page"),
     [
-        (IssueKind.ESR_COMPLETIONS, "sent", "guards"),
-        (IssueKind.ESR_WITHDRAWALS, "sent", "guards"),
-        (IssueKind.LMS_COMPLETIONS, "accounts", "guards"),
+        (IssueKind.ESR_COMPLETIONS, "sent", "approvals"),
+        (IssueKind.ESR_WITHDRAWALS, "sent", "approvals"),
+        (IssueKind.LMS_COMPLETIONS, "accounts", "approvals"),
         (IssueKind.DUPLICATES, "accounts", "duplicates"),
     ],
 )
@@ -183,6 +183,6 @@ def test_section_links_to_the_page_that_resolves_it() -> None:
     pending_matches = [{"person_id": "1"}]
     issues = [Issue("999", IssueKind.SUSPENSIONS, 9), Issue("999", IssueKind.MATCHES, 1)]
     assert sections()["sent"].page == "completions"
-    assert sections(guards=held, matches=pending_matches, issues=issues)["accounts"].page == "guards"
+    assert sections(guards=held, matches=pending_matches, issues=issues)["accounts"].page == "approvals"
     assert sections(matches=pending_matches, issues=issues[1:])["accounts"].page == "matches"
     assert sections()["accounts"].page == ""

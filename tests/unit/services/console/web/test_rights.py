@@ -59,7 +59,7 @@ def test_write_routes_need_more_than_view_rights() -> None:
         "completions/people/{person}",
         "matches",
         "reconciliation",
-        "guards/holds/{hold}/more",
+        "approvals/holds/{hold}/more",
     )
     read_only = {("POST", f"/trusts/{{vpd}}/{path}") for path in searches}
     for (method, path), right in {**API, **RIGHTS}.items():
