@@ -40,7 +40,7 @@ class HoldKind(StrEnum):
     @property
     def page(self) -> str:
         """The hold's page in the console."""
-        return f"guards/holds/{self}"
+        return f"approvals/holds/{self}"
 
     SUSPENSIONS = ("suspensions", "The accounts are suspended.", "The accounts and their jobs stay open.")
     UPCOMING_SUSPENSIONS = (

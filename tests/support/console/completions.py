@@ -44,7 +44,7 @@ HISTORY: dict[str, Any] = {
 WAITING: dict[str, Any] = HISTORY | {
     "key": "lms-18", "items": [], "differences": [], "withheld": None,
     "now": {"verdict": "not-yet", "state": "held", "text": "Sending it to ESR is on hold.",
-            "page": "guards/holds/esr-completions", "actions": ["withdraw"]},
+            "page": "approvals/holds/esr-completions", "actions": ["withdraw"]},
 }  # fmt: skip
 NIGHT = {"day": "2026-03-03", "files": 1, "sent": 5, "confirmed": 1, "refused": 1, "open": 3, "overdue": 2, "named": []}
 REFUSED = {

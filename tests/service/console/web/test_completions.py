@@ -181,7 +181,7 @@ async def test_overdue_items_use_the_overdue_filter(site: ConsoleRig) -> None:
 
 async def test_completion_on_hold_links_to_its_hold(site: ConsoleRig) -> None:
     body = await get_page(site, f"{COMPLETIONS_PAGE}/people/20001234")
-    assert 'href="/trusts/991/guards/holds/esr-completions"' in text_around(body, "Sending it to ESR is on hold.")
+    assert 'href="/trusts/991/approvals/holds/esr-completions"' in text_around(body, "Sending it to ESR is on hold.")
 
 
 # --- actions ---

@@ -3,8 +3,8 @@
 import sqlalchemy as sa
 from alembic import op
 
-revision = "outbound_0064"
-down_revision = "outbound_0063"
+revision = "outbound_0065"
+down_revision = "outbound_0064"
 branch_labels = None
 depends_on = None
 
