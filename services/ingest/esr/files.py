@@ -1,6 +1,6 @@
 """Record source for ESR files, parsed according to the trust's profile."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from services.ingest.domain import is_correction
@@ -8,7 +8,7 @@ from services.ingest.source import FileCheckResult, FileOffset, PersonMention, S
 from shared.accounting import Fate
 from shared.common.counts import format_count
 from shared.errors import FileRefusedError
-from shared.esr.faults import Fault, RecordCode
+from shared.esr.faults import Fault, FileCode, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.reader import Position, Record, has_summary_header, read_records
 from shared.esr.specification.layout import NO_DATE, Kind
@@ -49,7 +49,7 @@ class EsrFileSource:
     def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         """Check the structure of the whole file."""
         result = check_structure(path, self._profile, name=name, vpd=vpd, flow="esr_to_lms")
-        if result.name is None or result.kind is None:
+        if result.name is None or result.kind is None or self._is_stray(name, result.faults, vpd):
             return FileCheckResult("", "", "", 0, 0, 0, result.faults)
         header = None if result.name.date == NO_DATE else result.header
         return FileCheckResult(
@@ -64,6 +64,13 @@ class EsrFileSource:
             current_run=header.current_run if header else None,
             warnings=self._list_unknown_types(result.kind, result.records_by_type),
         )
+
+    def _is_stray(self, name: str, faults: Sequence[Fault], vpd: str) -> bool:
+        """Whether a file is another trust's, or goes the other way. Its number then says nothing about this feed."""
+        codes = {fault.code for fault in faults}
+        if named_vpd := self._profile.parse_file_name(name).vpd:
+            return named_vpd != vpd or FileCode.F011 in codes
+        return bool(codes & {FileCode.F004, FileCode.F011})
 
     def _list_unknown_types(self, kind: Kind, counts: Mapping[str, int]) -> tuple[Fault, ...]:
         known = {self._profile.records[layout].code for layout in kind.records} | self._profile.ignored_types

@@ -284,14 +284,9 @@ def _count_results(record_details: Iterator[tuple[RecordResult, dict[str, str]]]
 def confirmation_kind(profile: Profile, kind: str) -> Kind | None:
     """Return the kind of file that confirms files of ``kind``, or None if no confirmation is expected.
 
-    A file of unknown kind is confirmed like the feed, if the profile has only one kind of confirmation.
+    ESR did not send this trust a file of unknown kind, so it waits for no answer to one.
     """
-    if profile.find_usable_kind("receipts") is None:
-        return None
     known = profile.kinds.get(kind)
-    if known is not None:
-        candidates = {known.confirmed_by} if known.flow == "esr_to_lms" else set()
-    else:
-        candidates = {file_kind.code for file_kind in profile.kinds.values() if file_kind.role == "receipts"}
-    codes = [code for code in candidates if code]
-    return profile.kinds[codes[0]] if len(codes) == 1 else None
+    if known is None or known.flow != "esr_to_lms" or profile.find_usable_kind("receipts") is None:
+        return None
+    return profile.kinds[known.confirmed_by] if known.confirmed_by else None
