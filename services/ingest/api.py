@@ -10,7 +10,6 @@ from pydantic import ValidationError
 from services.ingest import listing
 from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival import calendar_monitor
-from services.ingest.checking import roster
 from services.ingest.to_esr.full_file_requests import FullFileRequester, list_requests
 from shared.contracts.base import Reason
 from shared.contracts.feeds import ingest as contract
@@ -95,12 +94,6 @@ def _add_file_actions(router: APIRouter, work: UnitOfWorkFactory, archive_path: 
 
 def _add_feed(router: APIRouter, reader: TrustReader, requests: FullFileRequester) -> None:
     # These lists are JSON because `esrbridge status` prints them too, and starts faster without the contract.
-    @handle(router, contract.LIST_ABSENT_PEOPLE)
-    async def list_absent_people(vpd: Vpd) -> list[contract.AbsentPerson]:
-        """List people who were missing from a full file and have not appeared in a later file."""
-        async with reader.trust(vpd) as connection:
-            return contract.LIST_ABSENT_PEOPLE.parse(await roster.list_absent(connection, vpd))
-
     @handle(router, contract.LIST_ALARMS)
     async def list_alarms(vpd: Vpd) -> list[contract.CalendarAlarm]:
         """List file calendar alarms."""

@@ -11,6 +11,7 @@ import pytest
 
 from esrbridge.folder import archive_of
 from services.ingest.arrival.archive import Archive
+from services.ingest.checking import roster
 from services.ingest.to_esr import confirmation_writer as answers_module
 from services.ingest.to_esr import full_file_requests, store
 from services.ingest.to_esr.full_file_requests import FileActionError, FullFileRequester
@@ -87,16 +88,27 @@ async def test_quarantined_file_is_confirmed_with_fail_and_its_code_each_time(tr
     cut_short = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES).rpartition(b"TRL")[0])
     stray = trust.put("notes of the meeting.txt", b"nothing ESR wrote")
     report = await trust.run_night()
-    os.utime(stray, (stray.stat().st_atime, stray.stat().st_mtime + 60))
+    for path in (cut_short, stray):
+        os.utime(path, (path.stat().st_atime, path.stat().st_mtime + 60))
     await trust.run_night()
 
     assert file_status(report, cut_short.name) == ("quarantined", "F025")
     assert file_status(report, stray.name) == ("quarantined", "F001")
     _, *confirmations = trust.sent("CTC")
-    assert sorted((summary[:9], trailer) for _, summary, trailer in confirmations) == [
-        (["CFH", path.name, "FAIL", "0", "0", "0", "0", "ERROR", code], ["TRL", "1"])
-        for path, code in ((cut_short, "F005"), (stray, "F001"), (stray, "F001"))
-    ]
+    failure = (["CFH", cut_short.name, "FAIL", "0", "0", "0", "0", "ERROR", "F005"], ["TRL", "1"])
+    assert [(summary[:9], trailer) for _, summary, trailer in confirmations] == [failure, failure]
+
+
+async def test_discarding_another_trusts_file_changes_nothing(staffed: Trust) -> None:
+    day = DAY + timedelta(days=1)
+    stray = staffed.put(feed.name("998", day, 2), feed.feed("998", day, 2, feed.staff([2002]))).name
+    await staffed.run_night()
+    await perform_file_action(staffed, "discard", stray)
+    report = await staffed.run_night()
+    assert (report["exit"], len(staffed.sent("CTC"))) == (0, 1)
+
+    third = put(staffed, day + timedelta(days=1), 3, [2003])
+    assert file_status(await staffed.run_night(), third) == ("held", "F006")  # its own second file is still missing
 
 
 async def test_repeated_file_is_ignored_reported_and_confirmed_as_duplicate(trust: Trust) -> None:
@@ -223,6 +235,10 @@ async def test_full_file_missing_too_many_people_is_held_for_an_operator(staffed
 
     assert file_status(report, name) == ("held", "F018")
     assert (report["exit"], report["absent"]) == (1, [])
+    async with staffed.bridge.components["ingest"].work.reading() as connection:
+        held = await roster.find_held_file(connection, staffed.vpd, name, "")
+        missing = await roster.list_missing(connection, staffed.vpd, held.sha256, ())
+    assert [person["person_id"] for person in missing] == [str(number) for number in STAFF[-6:]]
 
     await perform_file_action(staffed, "release", name, "a ward moved to the neighbouring trust")
     report = await staffed.run_night()

@@ -15,12 +15,14 @@ from sqlalchemy import delete, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import AbsenceCount, StreamFile
-from services.ingest.schema import MENTIONS, ROSTER
+from services.ingest.schema import FILES, MENTIONS, ROSTER
 from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import has_rows
+from shared.esr.faults import FileCode
 
 if TYPE_CHECKING:
     from services.ingest.source import PersonMention
+    from services.ingest.store import AnyRow
 
 CHUNK_SIZE: Final = 5_000
 
@@ -50,6 +52,21 @@ async def count_absent(
     """Count the stored people that a full file omits, except those who were last in a file of ``other_kinds``."""
     row = (await connection.execute(_ABSENCE, {"vpd": vpd, "sha256": sha256, "other_kinds": list(other_kinds)})).one()
     return AbsenceCount(row.absent, row.held)
+
+
+async def find_held_file(connection: AsyncConnection, vpd: str, name: str, sha256: str) -> AnyRow | None:
+    """Return the full file that is held for omitting too many people. ``sha256`` may be a prefix, or empty."""
+    is_named = (FILES.c.vpd == vpd) & (FILES.c.name == name) & FILES.c.sha256.startswith(sha256)
+    query = select(FILES).where(is_named, FILES.c.status == "held", FILES.c.code == FileCode.F018)
+    return (await connection.execute(query.order_by(FILES.c.received_at.desc()))).first()
+
+
+async def list_missing(
+    connection: AsyncConnection, vpd: str, sha256: str, other_kinds: Sequence[str]
+) -> list[dict[str, str]]:
+    """Return the people whom ``count_absent`` counts."""
+    rows = await connection.execute(_MISSING, {"vpd": vpd, "sha256": sha256, "other_kinds": list(other_kinds)})
+    return [{"person_id": row.person_id, "last_file": row.file} for row in rows]
 
 
 async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile, other_kinds: Sequence[str] = ()) -> int:
@@ -90,11 +107,13 @@ _IS_EXPECTED: Final = (
 # Mentions are short-lived, so the planner may think the table is empty or small. These statements force a lookup by the
 # full key.
 
-_ABSENCE: Final = text(
-    "SELECT count(*) AS held, count(*) FILTER (WHERE m.said IS NULL) AS absent FROM ingest.roster r LEFT JOIN LATERAL ("  # noqa: S608
+_EXPECTED: Final = (
+    "FROM ingest.roster r LEFT JOIN LATERAL ("  # noqa: S608
     "SELECT true AS said FROM ingest.mentions WHERE (vpd, sha256, person_id) = (r.vpd, :sha256, r.person_id) "
     f"AND NOT gone LIMIT 1) m ON true WHERE {_IS_EXPECTED}"
 )
+_ABSENCE: Final = text(f"SELECT count(*) AS held, count(*) FILTER (WHERE m.said IS NULL) AS absent {_EXPECTED}")
+_MISSING: Final = text(f"SELECT r.person_id, r.file {_EXPECTED} AND m.said IS NULL ORDER BY r.person_id")
 
 _MERGE: Final = text("""
 WITH mentioned AS (

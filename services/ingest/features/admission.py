@@ -84,12 +84,14 @@ def _explain_hold(code: str) -> dict[str, str]:
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.ingest.api import make_router
+    from services.ingest.checking.roster_api import add_roster_routes
     from services.ingest.checking.sense_api import add_sense_routes
     from services.ingest.file_holds import add_hold_routes
 
     archive = context.share(build_archive)
     router.routes += make_router(context.reader, context.work, context.share(build_requester), archive.path).routes
     add_hold_routes(router, context.reader, context.work, archive.path)
+    add_roster_routes(router, context.reader, context.share(build_policies))
     add_sense_routes(router, context.reader, archive, context.share(load_usable_profiles))
 
 

@@ -93,7 +93,7 @@ class FileSummary(ResponseModel):
     received_at: Timestamp
     kind: str
     """A kind in the ESR profile, ``completions`` or ``certifications`` from the LMS, or ``non_staff``."""
-    status: str
+    status: FileStatus
     """How far the file has been processed.
 
     ``ready``, ``splitting``, ``split``: in progress. ``complete``: every line has an outcome. ``checked``: valid, and
@@ -174,6 +174,19 @@ class AbsentPerson(ResponseModel):
 
     person_id: str
     absent_from: str
+    last_file: str
+
+
+class MissingQuery(RequestModel):
+    """Use ``sha256``, or a prefix of it, to distinguish files with the same name."""
+
+    sha256: str = Field(default="", pattern=r"^[0-9a-f]{0,64}$")
+
+
+class MissingPerson(ResponseModel):
+    """A person whom a held full file leaves out, and the last file that had them."""
+
+    person_id: str
     last_file: str
 
 
@@ -287,6 +300,9 @@ _FILE: Final = f"{TRUST}/files/{{name}}"
 LIST_FILES: Final = Operation("ingest", "GET", f"{TRUST}/files", FileQuery, list[FileSummary], right=Right.SEE)
 GET_FILE: Final = Operation("ingest", "GET", _FILE, NoParameters, list[FileDetail], right=Right.SEE)
 GET_LINE: Final = Operation("ingest", "GET", f"{_FILE}/lines/{{line}}", NoParameters, LineOutcome, right=Right.SEE)
+LIST_MISSING_PEOPLE: Final = Operation(
+    "ingest", "GET", f"{_FILE}/missing", MissingQuery, list[MissingPerson], right=Right.PERSON
+)
 DISCARD_FILE: Final = Operation(
     "ingest",
     "POST",
@@ -426,6 +442,13 @@ COMMANDS: Final = (
             {"Person": "{person_id}", "Missing from": "{absent_from}", "Last seen in": "{last_file}"},
             empty="Nobody is missing from a full file.",
         ),
+    ),
+    Command(
+        "files missing",
+        LIST_MISSING_PEOPLE,
+        "List the people whom a full file leaves out, while it is held for that reason (F018).",
+        (_NAME,),
+        text=Table({"Person": "{person_id}", "Last seen in": "{last_file}"}, empty="Nobody is missing from it."),
     ),
     Command(
         "files alarms",

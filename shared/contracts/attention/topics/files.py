@@ -113,8 +113,9 @@ FILE_HELD: Final = Declaration(
     * **F024:** the profile has changed, and this is [a correction](connecting/your-esr.md#correct-a-profile) of what
       the earlier one misread. No file waits behind it. Check what it changes, and release it if the profile is right
       now.
-    * **F018:** a full file leaves out too many people. Ask ESR or HR whether it is complete. If so, release it:
-      those people then become leavers. If not, discard it and request another.
+    * **F018:** a full file leaves out too many people. `esrbridge files missing` and the file's page list them. Ask
+      ESR or HR whether it is complete. If so, release it: those people then become leavers. If not, discard it and
+      request another.
 
     ```sh
     esrbridge approvals show TARGET file-NAME
