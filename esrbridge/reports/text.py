@@ -230,6 +230,8 @@ def _print_warnings(trust: dict[str, Any], screen: Console) -> None:
 def _files_table(trust: dict[str, Any]) -> Table:
     all_accounted = all(file["adds_up"] for file in trust["files"] if file["accounted"])
     title = "Every line accounted for" if all_accounted else "Some lines are still being processed"
+    if any(file["status"] == "held" for file in trust["files"]):
+        title = "Some files are on hold"
     # Without a frame, the usual outcomes fit beside a full file name in 80 columns.
     table = Table(title=title, title_justify="left", box=SIMPLE_HEAD, show_edge=False, padding=(0, 1, 0, 0))
     widest = max((len(file["name"]) for file in trust["files"]), default=0)

@@ -4,7 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final
+from enum import Enum, auto
+from typing import Final, assert_never
 
 from shared.contracts.completions.confirmations import NightTotals
 from shared.contracts.feeds.ingest import FileSummary
@@ -15,7 +16,34 @@ FILE_PERIOD: Final = timedelta(days=1)
 SENT_PERIOD: Final = timedelta(days=7)
 """How far back to look for the last day on which completions were sent."""
 
-_NEVER_APPLIED: Final = ("quarantined", "refused", "discarded")
+
+class Standing(Enum):
+    """What a file's status means for its lines."""
+
+    IN_PROGRESS = auto()
+    ON_HOLD = auto()
+    APPLIED = auto()
+    NOT_APPLIED = auto()
+
+
+def get_standing(file: FileSummary) -> Standing:
+    """Return where a file's lines stand."""
+    match file.status:
+        case "received" | "checked" | "ready" | "splitting" | "split":
+            return Standing.IN_PROGRESS
+        case "held":
+            return Standing.ON_HOLD
+        case "complete":
+            return Standing.APPLIED
+        case "quarantined" | "refused" | "discarded":
+            return Standing.NOT_APPLIED
+        case _:
+            assert_never(file.status)
+
+
+def select_files(files: Iterable[FileSummary], standing: Standing) -> list[FileSummary]:
+    """Return the files that have a standing."""
+    return [file for file in files if get_standing(file) is standing]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +65,7 @@ def count_recent_files(files: Iterable[FileSummary], now: datetime) -> FileStats
     return FileStats(
         files=len(recent),
         complete=sum(file.status == "complete" for file in recent),
-        records=sum(file.records for file in recent if file.status not in _NEVER_APPLIED),
+        records=sum(file.records for file in recent if get_standing(file) is not Standing.NOT_APPLIED),
         by_result=by_result,
     )
 

@@ -2,7 +2,8 @@
 
 A section is *act* only if an issue needs attention, according to the same list that feeds notifications and metrics. It
 is *wait* while work continues automatically, and *good* if there is nothing to do. A section whose data cannot be read
-is also *act*, because its state is unknown. One that has tasks and no incident is *task*.
+is also *act*, because its state is unknown. One that has tasks and no incident is *task*. One in
+which something went wrong, and somebody has already dealt with or acknowledged it, is *see*.
 """
 
 import re
@@ -13,20 +14,30 @@ from datetime import date, datetime
 from typing import Final, Literal
 
 from services.console.issues.acknowledgements import Acknowledgement
-from services.console.night_figures import SENT_PERIOD, FileStats, count_recent_files, select_last_sent
+from services.console.night_figures import (
+    FILE_PERIOD,
+    SENT_PERIOD,
+    Standing,
+    count_recent_files,
+    get_standing,
+    select_files,
+    select_last_sent,
+)
 from services.console.web import formatting
-from shared.common.clock import LONDON
+from services.console.web.pages.files.statuses import STATUS_STYLES
+from shared.common.clock import LONDON, format_day
+from shared.common.counts import format_count
 from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.completions.confirmations import NightTotals, RefusalGroup
 from shared.contracts.feeds.ingest import FileSummary
 from shared.contracts.lms.accounts import GuardDay, LmsStatus, OpenMatch
 
-State = Literal["act", "task", "wait", "good"]
+State = Literal["act", "task", "see", "wait", "good"]
 
-RUNNING_STATUSES: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
+MAX_FILE_NOTES: Final = 10
 _DATE: Final = re.compile(r"(?<!\d)(20\d{6})(?!\d)")
-_RANK: Final[dict[State, int]] = {"act": 0, "task": 1, "wait": 2, "good": 3}
+_RANK: Final[dict[State, int]] = {"act": 0, "task": 1, "see": 2, "wait": 3, "good": 4}
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +104,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
     """Return the sections of a trust's nightly summary, in display order."""
     today = data.now.astimezone(LONDON).date()
     parts = [
-        *_summarise_arrivals(data, today),
+        *_summarise_arrivals(data),
         _summarise_sent(data),
         summarise_steps(data.of("steps"), data.unread),
         summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
@@ -117,6 +128,9 @@ def _mark_routine(part: SummarySection, data: NightData) -> SummarySection:
         return replace(part, state="task")
     if part.key == "files" and data.files == []:
         return replace(part, state="wait")
+    acknowledged = {item.what: None for item in data.acknowledged if item.what.declaration.section == part.key}
+    if acknowledged and part.state == "good":  # the issue is out of the list, but it has not ended
+        return replace(part, state="see", sentence=f"Acknowledged: {'; '.join(what.meaning for what in acknowledged)}.")
     return part
 
 
@@ -149,23 +163,28 @@ def file_cursor(file: FileSummary) -> str:
     return f"{file.received_at.isoformat()}~{file.name}~{file.sha256}"
 
 
-def latest_files(files: Sequence[FileSummary], today: date) -> list[FileSummary]:
-    """Return the files of the latest date up to today, plus any that are in progress or held."""
-    days = [day for day in _list_days(files) if day <= today]
-    newest = max(days, default=today)
-    return [
-        file for file in files if date_in_file_name(file.name) == newest or file.status in RUNNING_STATUSES | {"held"}
-    ]
+def latest_files(files: Sequence[FileSummary], now: datetime) -> list[FileSummary]:
+    """Return the night's files: those of the latest date up to today, and any that are unsettled or newly failed."""
+    today = now.astimezone(LONDON).date()
+    newest = max((day for day in _list_days(files) if day <= today), default=today)
+
+    def is_of_the_night(file: FileSummary) -> bool:
+        if date_in_file_name(file.name) == newest:
+            return True
+        if get_standing(file) is Standing.NOT_APPLIED:
+            return file.received_at > now - FILE_PERIOD
+        return get_standing(file) is not Standing.APPLIED
+
+    return list(filter(is_of_the_night, files))
 
 
-def _summarise_arrivals(data: NightData, today: date) -> list[SummarySection]:
+def _summarise_arrivals(data: NightData) -> list[SummarySection]:
     if data.files is None:
         return [
             _unavailable_section("files", "Files from ESR and the LMS", "ingest"),
             _unavailable_section("accounted", "Lines received", "ingest"),
         ]
-    recent = count_recent_files(data.files, data.now)
-    return [summarise_files(data.files, recent, data.of("files"), today), summarise_lines(data.files, recent, today)]
+    return [summarise_files(data.files, data.of("files"), data.now), summarise_lines(data.files, data.now)]
 
 
 def _summarise_repairs(data: NightData) -> list[SummarySection]:
@@ -195,45 +214,64 @@ def _list_days(files: Sequence[FileSummary]) -> list[date]:
     return [day for day in days if day]
 
 
-def summarise_files(
-    files: Sequence[FileSummary], recent: FileStats, issues: Sequence[Issue], today: date
-) -> SummarySection:
-    """Summarise whether the files arrived."""
+def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], now: datetime) -> SummarySection:
+    """Summarise whether the files arrived, and what became of them."""
     title = "Files from ESR and the LMS"
     if not files:
         return SummarySection("files", title, "act", "No files have been received for this trust yet.", page="files")
-    tonight = latest_files(files, today)
-    running = _list_progress([file for file in tonight if file.status in RUNNING_STATUSES])
-    held = [file for file in tonight if file.status == "held"]
-    notes = [f"{formatting.format_file_name(file.name)} is on hold ({file.code})." for file in held]
+    tonight = latest_files(files, now)
+    running = _list_progress(select_files(tonight, Standing.IN_PROGRESS))
+    held = select_files(tonight, Standing.ON_HOLD)
+    unapplied = select_files(tonight, Standing.NOT_APPLIED)
+    notes = [_describe_stopped_file(file) for file in (*held, *unapplied)[:MAX_FILE_NOTES]]
+    recent = count_recent_files(files, now)
     facts = [("Files in the last 24 hours", recent.files), ("In progress", len(running)), ("On hold", len(held))]
+    section = SummarySection("files", title, "wait", "Files are being processed.", facts, "files", running, notes)
     if issues:
-        return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
-    if running or held:
-        return SummarySection("files", title, "wait", "Files are being processed.", facts, "files", running, notes)
-    newest = max(_list_days(files), default=None)
-    last = f"The latest is dated {newest.day} {newest:%B %Y}." if newest else "None of the file names include a date."
-    return SummarySection("files", title, "good", f"All files received were accepted. {last}", facts, "files")
+        return replace(section, state="act", sentence=describe_issues(issues))
+    if held:
+        return replace(section, sentence=f"{format_count(len(held), 'file is', 'files are')} on hold.")
+    if running:
+        return section
+    newest = max(_list_days(select_files(files, Standing.APPLIED)), default=None)
+    last = f" The latest applied is dated {format_day(newest)}." if newest else ""
+    if unapplied:
+        sentence = f"{format_count(len(unapplied), 'file was', 'files were')} not applied.{last}"
+        return replace(section, state="see" if _list_missed(tonight) else "good", sentence=sentence)
+    return replace(section, state="good", sentence=f"All of the night's files were accepted.{last}")
 
 
-def summarise_lines(files: Sequence[FileSummary], recent: FileStats, today: date) -> SummarySection:
-    """Summarise whether every line has a result."""
-    title = "Lines received"
-    tonight = [file for file in latest_files(files, today) if file.accounted]
-    if not tonight:
-        return SummarySection(
-            "accounted", title, "wait", "None of the latest day's files have been applied yet.", page="files"
-        )
-    records = sum(file.records for file in tonight)
-    settled = sum(count_finished_lines(file) for file in tonight)
+def _describe_stopped_file(file: FileSummary) -> str:
+    verb = "is" if get_standing(file) is Standing.ON_HOLD else "was"
+    status = STATUS_STYLES[file.status][1].lower()
+    code = f" ({file.code})" if file.code else ""
+    return f"{formatting.format_file_name(file.name)} {verb} {status}{code}."
+
+
+def _list_missed(files: Sequence[FileSummary]) -> list[FileSummary]:
+    """Return the files whose lines are missing. A stray file, of no known kind, has none that were expected."""
+    taken = {file.name for file in files if get_standing(file) is not Standing.NOT_APPLIED}
+    return [file for file in select_files(files, Standing.NOT_APPLIED) if file.kind and file.name not in taken]
+
+
+def summarise_lines(files: Sequence[FileSummary], now: datetime) -> SummarySection:
+    """Summarise whether every line of the night's files has a result."""
+    tonight = latest_files(files, now)
+    recent = count_recent_files(files, now)
     names = [(formatting.result_label(group), number) for group, number in recent.by_result.items() if number]
     facts: list[tuple[str, int | str]] = [("Lines in the last 24 hours", recent.records), *names]
-    if all(file.adds_up for file in tonight):
-        return SummarySection("accounted", title, "good", "Every line is accounted for.", facts, "files")
-    rest = records - settled
-    return SummarySection(
-        "accounted", title, "wait", f"Processing continues. Lines with no outcome yet: {rest:,}.", facts, "files"
-    )
+    section = SummarySection("accounted", "Lines received", "wait", "", facts, "files")
+    if held := select_files(tonight, Standing.ON_HOLD):
+        lines = format_count(sum(file.records for file in held), "line")
+        return replace(section, sentence=f"On hold, with no outcome yet: {lines} in {format_count(len(held), 'file')}.")
+    if running := select_files(tonight, Standing.IN_PROGRESS):
+        rest = sum(file.records - count_finished_lines(file) for file in running)
+        return replace(section, sentence=f"Processing continues. Lines with no outcome yet: {rest:,}.")
+    if missed := _list_missed(tonight):
+        return replace(section, state="see", sentence=f"No line of {format_count(len(missed), 'file')} was applied.")
+    if not select_files(files, Standing.APPLIED):
+        return replace(section, sentence="No file has been applied yet.")
+    return replace(section, state="good", sentence="Every line is accounted for.")
 
 
 def summarise_completions(

@@ -1,10 +1,11 @@
 """The summary of last night's run, built from the services' responses."""
 
 from datetime import date, datetime, timedelta
-from typing import Any, get_type_hints
+from typing import Any, get_args, get_type_hints
 
 import pytest
 
+from services.console.issues.acknowledgements import Acknowledgement
 from services.console.web import formatting
 from services.console.web.pages.overview.night_summary import (
     NightData,
@@ -16,6 +17,7 @@ from services.console.web.pages.overview.night_summary import (
 from shared.common.clock import LONDON
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.choices import FileStatus
 from tests.support.responses import build_model
 
 TODAY = date(2026, 3, 4)
@@ -186,3 +188,34 @@ def test_section_links_to_the_page_that_resolves_it() -> None:
     assert sections(guards=held, matches=pending_matches, issues=issues)["accounts"].page == "approvals"
     assert sections(matches=pending_matches, issues=issues[1:])["accounts"].page == "matches"
     assert sections()["accounts"].page == ""
+
+
+YESTERDAYS = "CS_999_CST_CSC_20260303_00000002.DAT"
+
+
+@pytest.mark.parametrize("status", get_args(FileStatus))
+@pytest.mark.parametrize("name", ["CS_999_CST_CSC_20260304_00000003.DAT", "completions.csv"])
+def test_the_night_is_called_whole_only_if_its_newest_file_was_applied(status: str, name: str) -> None:
+    by_key = sections(files=[file(name, status, kind="CSC"), file(YESTERDAYS)])
+    claims = ("were accepted" in by_key["files"].sentence, "Every line" in by_key["accounted"].sentence)
+    assert claims == (status == "complete",) * 2
+    assert (by_key["files"].state == "good") is (status == "complete")
+
+
+def test_a_discarded_file_is_named_and_does_not_count_as_the_latest() -> None:
+    section = sections(files=[file(status="discarded", code="F018", kind="CSF"), file(YESTERDAYS)])["files"]
+    assert section.sentence == "1 file was not applied. The latest applied is dated 3 March 2026."
+    assert section.notes == ["CS_999_CST_CSC_20260304_00000003.DAT was discarded (F018)."]
+
+
+@pytest.mark.parametrize(
+    "failed", [file("notes.txt", "discarded", kind=""), file(status="quarantined", kind="CSC")], ids=["stray", "resent"]
+)
+def test_a_stray_or_corrected_file_leaves_no_lines_missing(failed: dict[str, Any]) -> None:
+    by_key = sections(files=[failed, file()])
+    assert (by_key["files"].state, by_key["accounted"].sentence) == ("good", "Every line is accounted for.")
+
+
+def test_an_acknowledged_issue_is_not_reported_as_ended() -> None:
+    late = Acknowledgement("999", IssueKind.STEP_LATE, "", 1, None, "ann", "known", NOW)
+    assert sections(acknowledged=[late])["steps"].sentence == f"Acknowledged: {IssueKind.STEP_LATE.meaning}."
