@@ -25,6 +25,8 @@ Result = TypeVar("Result")
 Connect = Callable[[str], httpx2.AsyncClient]
 """Returns the HTTP client for the service with that name."""
 
+INVALID_FIELDS: Final = "Check these fields"
+
 _REFUSAL_STATUSES: Final = frozenset({400, 409, 413, 422})
 _PROXY_STATUSES: Final = frozenset({502, 504})
 _ERROR_CODE: Final = re.compile(r"^[A-Z_]+: ")
@@ -187,6 +189,6 @@ def _describe_refusal(detail: object) -> str:
     """Return the service's reason for a rejection. Invalid fields are named, but their values are omitted."""
     if isinstance(detail, list):
         names = [str(error["loc"][-1]) for error in detail if isinstance(error, dict) and error.get("loc")]
-        return f"Check these fields: {', '.join(names) or 'all'}."
+        return f"{INVALID_FIELDS}: {', '.join(names) or 'all'}."
     reason = _ERROR_CODE.sub("", detail) if isinstance(detail, str) else ""
     return reason[:1].upper() + reason[1:] or _NO_REASON

@@ -31,7 +31,7 @@ STILL_ACTIVE: Final = (
 )
 ALWAYS_REMAINS: Final = (
     "The person ID, the day and a few check digits, to ignore their records and to recognise them if they come back.",
-    "Audit entries, under a keyed hash and without the reasons that operators typed, until retention.audit_days.",
+    "Audit entries, under a keyed hash and without the reasons that operators typed, until they expire.",
     "Their records in ESR and their account and training in the LMS. Nothing is withdrawn; erase them there too.",
     "In the LMS plugin, the account's link and change feed, until up to 30 days after the account is deleted there.",
     "Backups, until the host deletes them. If one is restored, the bridge erases the person again from erasures.txt.",

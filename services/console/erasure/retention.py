@@ -124,7 +124,7 @@ class Retention:
         if trust is None:
             raise DecisionError("the bridge does not serve this trust")
         if not answer.is_given:
-            raise DecisionError("give --leavers-days or --keep-leavers")
+            raise DecisionError("say how long leavers are kept. Give --leavers-days or --keep-leavers")
         async with self._work.engine.begin() as connection:
             await leaver_periods.save(connection, trust, answer.leavers_days, answer.who, answer.why)
 

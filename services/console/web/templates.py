@@ -6,6 +6,7 @@ from typing import Final
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from services.console.web import formatting
+from services.console.web.error_wording import reword_error
 from services.console.web.manual import link_citations
 from services.console.web.outcome_figures import list_bars, summarise_outcome
 from shared.common.person_numbers import refer_to
@@ -23,7 +24,7 @@ def create_environment() -> Environment:
     loader = FileSystemLoader(WEB_DIR / "pages")
     environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     environment.lstrip_blocks = True
-    environment.filters |= formatting.FILTERS | {"linked": link_citations, "refer_to": refer_to}
+    environment.filters |= formatting.FILTERS | {"linked": link_citations, "refer_to": refer_to, "error": reword_error}
     environment.globals |= {"Right": Right, "describe_missing": describe_missing, "HOW_TO_SUPPLY": HOW_TO_SUPPLY}
     environment.globals |= {"IssueKind": IssueKind, "describe_item": describe_item, "describe_totals": describe_totals}
     environment.globals |= {

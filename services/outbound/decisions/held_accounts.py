@@ -76,5 +76,5 @@ def _check_merge(match: StoredMatch, subject: MatchSubject, lms_id: str, holder:
     if not (is_offered and may_coexist) or list_to_confirm(compare_records(*records)):
         raise DecisionError(
             f"this account is linked to person {holder.person_id}. Undo that link first if it is wrong. If the two "
-            "records are one person, join them with 'esrbridge people same' instead"
+            "records are one person, join them instead ('esrbridge people same')"
         )

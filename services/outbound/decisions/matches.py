@@ -362,8 +362,8 @@ async def _apply_to_group(
     person = msgspec.convert(holder.person, Person)
     if person.same_as and person.same_as != msgspec.convert(holder.own_person, Person).same_as:
         raise DecisionError(
-            f"this may be the same person as {person.same_as}. Decide that first, with 'esrbridge people same' or "
-            "'esrbridge people different'"
+            f"this may be the same person as {person.same_as}. Decide that first ('esrbridge people same' or "
+            "'esrbridge people different')"
         )
     for other_key, row in rows.items():
         if lms_id and (row.vpd, row.holder, row.lms_id) == (vpd, holder_key, lms_id) and other_key != holder_key:
@@ -391,5 +391,5 @@ async def refuse_neighbours_accounts(
         raise DecisionError(
             f"account {owner.lms_id} belongs to trust {owner.vpd}, so it cannot be linked to person "
             f"{chosen[owner.lms_id]}. If one person works for both trusts, the trusts need a 'shared-site' agreement, "
-            "and the two records are then joined with 'esrbridge people same'"
+            "and the two records are then joined ('esrbridge people same')"
         )

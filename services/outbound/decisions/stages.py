@@ -76,7 +76,7 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
             reviewed = await plan_store.get_reviewed(connection, vpd)
         if reviewed is None or reviewed.state not in SHOWN_STATES:
             missing = f"there is no plan {request.plan} to approve" if request.plan else "there is no plan yet"
-            raise DecisionError(f"{missing}. Run 'esrbridge go-live plan' and review it first")
+            raise DecisionError(f"{missing}. Make a plan ('esrbridge go-live plan') and review it first")
         approval = Approval(request.stage, reviewed.number, organisation)
         details = {"stage": request.stage, "organisation": organisation, "plan": reviewed.number}
         people = await plan_store.list_people(connection, vpd, reviewed.number, request.stage, scope)

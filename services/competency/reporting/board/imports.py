@@ -114,7 +114,7 @@ def resolve_headings(headings: Collection[str], requirements: Requirements) -> t
         if key is None:
             errors.append(
                 f"the heading {heading!r} is not 'Overall' or a subject of this trust. Name it as "
-                "'esrbridge reports compliance --by level' or the template does, or remove it"
+                "the template does (or 'esrbridge reports compliance --by level'), or remove it"
             )
         else:
             keys[heading] = key

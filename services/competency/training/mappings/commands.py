@@ -356,7 +356,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         if not active.unconfirmed or await self.versions.get_draft(uow.connection, vpd):
             return
         if status.version == BRIDGE_YAML:  # a version of its own would end the use of that file
-            raise DecisionError("the mappings come from bridge.yaml. Give the mapping 'confirmed: true' there")
+            raise DecisionError("the mappings are in the settings. Give this one 'confirmed: true' in bridge.yaml")
         await self._write_draft(uow, vpd, status, active.mapping_set, who, why)
 
     async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveVersion) -> int:
