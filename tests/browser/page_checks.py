@@ -34,6 +34,12 @@ _FIND_VIOLATIONS: Final = """async tags => {
     const results = await axe.run(document, {runOnly: {type: "tag", values: tags}, resultTypes: ["violations"]});
     return results.violations;
 }"""
+# A wide table may scroll sideways, but nobody looks there for what they can do.
+_FIND_HIDDEN_ACTIONS: Final = """() => [...document.querySelectorAll("main :is(a[href], button, input, select)")]
+    .filter(control => !control.closest(".app-matrix, .app-manual") && control.checkVisibility())
+    .filter(control => control.getBoundingClientRect().left + 24 > innerWidth)
+    .filter(control => control.tagName !== "A" || control.closest("td:last-child, .nhsuk-button"))
+    .map(control => control.outerHTML.slice(0, 200))"""
 _IDLE_TABS: Final[dict[tuple[Browser, str, bool], Page]] = {}
 
 
@@ -70,6 +76,7 @@ class PageChecker:
                 assert (name, self.violations()) == (name, [])
             scroll_width = self.page.evaluate("document.documentElement.scrollWidth")
             assert (name, device, scroll_width <= size["width"]) == (name, device, True)
+            assert (name, device, self.page.evaluate(_FIND_HIDDEN_ACTIONS)) == (name, device, [])
         self._resize(DESKTOP)
         assert (name, self.errors) == (name, [])
         # A page of the manual must be a link. The template's filter `linked` makes it one.

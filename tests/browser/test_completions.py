@@ -27,7 +27,6 @@ def busy(console: RunningConsole) -> RunningConsole:
     ("name", "path"),
     [
         ("completions", COMPLETIONS_PAGE),
-        ("completions-done", f"{COMPLETIONS_PAGE}?done=write"),
         ("completion-items", f"{COMPLETIONS_PAGE}/items"),
         ("completion-items-code", f"{COMPLETIONS_PAGE}/items?state=rejected&code=B201"),
         ("completion-refused", f"{COMPLETIONS_PAGE}/refused"),

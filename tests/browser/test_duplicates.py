@@ -19,7 +19,7 @@ def suspecting(console: RunningConsole) -> RunningConsole:
 def test_empty_and_paginated_duplicates_list(browser: Browser, axe: str, console: RunningConsole) -> None:
     check_page(browser, axe, console, PAGE, "duplicates-none", "operator")
     console.site.responses["people/duplicates"] = [PAIR | {"person_id": f"{number:07}"} for number in range(51)]
-    check_page(browser, axe, console, f"{PAGE}?done=same", "duplicates-many", "operator")
+    check_page(browser, axe, console, PAGE, "duplicates-many", "operator")
 
 
 def test_duplicates_and_their_forms(browser: Browser, axe: str, suspecting: RunningConsole) -> None:

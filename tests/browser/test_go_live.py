@@ -113,7 +113,7 @@ def apply_stage(page, stage, ward="Everyone"):
     page.get_by_role("button", name="Apply stage").click()
     page.wait_for_url("**check=*")
     wait_until_settled(page)
-    expect(page.get_by_role("main")).to_contain_text("The stage is approved.")
+    expect(page.locator("[data-result]")).to_contain_text(re.compile("Approved: |Every stage is approved"))
     expect(page.locator(f"section[aria-labelledby=stage-{stage}]")).to_contain_text(f"for {ward}", ignore_case=True)
 
 

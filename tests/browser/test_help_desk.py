@@ -28,6 +28,10 @@ def test_a_surname_leads_to_the_reason_in_three_clicks(
         expect(page.get_by_text("A record of this training arrived, but could not be loaded")).to_be_in_viewport()
         checker.check("person")
         assert "failedrow" not in (page.url + page.title()).casefold()
+        page.go_back()
+        expect(page.get_by_text("1 person found")).to_be_visible()
+        assert "failedrow" not in page.url.casefold()
+        page.go_forward()
 
         page.get_by_role("link", name="View the failed record").click()
         expect(page.get_by_role("button", name="Save and replay")).to_be_visible()

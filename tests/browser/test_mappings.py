@@ -29,7 +29,6 @@ def mapped(console: RunningConsole) -> RunningConsole:
     ("name", "path"),
     [
         ("mappings", MAPPINGS_PAGE),
-        ("mappings-done", f"{MAPPINGS_PAGE}?done=undo"),
         ("mapping-draft", DRAFT),
         ("mapping-line", LINE),
         ("mapping-line-new", f"{DRAFT}/lines/new?competence_id=3100002"),

@@ -21,7 +21,7 @@ def test_matches_page_when_empty_and_with_decisions_unavailable(
 ) -> None:
     check_page(browser, axe, console, PAGE, "matches-none", "learning manager")
     console.site.responses["outbound/decisions"] = 503
-    check_page(browser, axe, console, f"{PAGE}?done=new", "matches-done", "learning manager")
+    check_page(browser, axe, console, PAGE, "matches-done", "learning manager")
 
 
 def test_matches_and_their_forms(browser: Browser, axe: str, matches_console: RunningConsole) -> None:

@@ -124,7 +124,6 @@ def test_error_pages(browser: Browser, axe: str, console: RunningConsole) -> Non
         ("letters-none", "/trusts/991/dead-letters?state=discarded"),
         ("letters-wrong", "/trusts/991/dead-letters?line=x"),
         ("letter", "/trusts/991/dead-letters/letter-1"),
-        ("letter-done", "/trusts/991/dead-letters/letter-1?done=note"),
         ("settings", "/trusts/991/settings"),
         ("manual", "/manual/quick-start.md"),
     ],

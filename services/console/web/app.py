@@ -10,10 +10,11 @@ from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
-from starlette.routing import Mount, Route, compile_path
+from starlette.routing import Match, Mount, Route, compile_path
 from starlette.staticfiles import StaticFiles
+from starlette.types import Scope
 
-from services.console.web.context import ConsoleContext, Page, PageRequest, endpoint, error_page
+from services.console.web.context import SEARCH_PARAMETER, ConsoleContext, Page, PageRequest, endpoint, error_page
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages.accounts import lms, matches, reconciliation
 from services.console.web.pages.approvals import holds, listing, upcoming
@@ -56,10 +57,21 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
 """Every page, by method and path."""
 
 
+class _SearchRoute(Route):
+    """The results of a search, which share their path with its form."""
+
+    def matches(self, scope: Scope) -> tuple[Match, Scope]:
+        has_search = scope.get("query_string", b"").startswith(f"{SEARCH_PARAMETER}=".encode())
+        return super().matches(scope) if has_search else (Match.NONE, {})
+
+
 def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
     """Return the application."""
     rights = [(compile_path(path)[0], page.right) for (method, path), page in PAGES.items() if method == "GET"]
     routes: list[Route | Mount] = [
+        _SearchRoute(path, endpoint(site, path, page, rights)) for (_, path), page in PAGES.items() if page.is_search
+    ]
+    routes += [
         Route(path, endpoint(site, path, page, rights), methods=[method]) for (method, path), page in PAGES.items()
     ]
     routes.append(Mount("/static", StaticFiles(directory=WEB_DIR / "static")))

@@ -16,13 +16,14 @@ from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from services.console.attention import SettingsErrors, create_issue_check
 from services.console.issues.collection import AttentionReport, collect_issues
-from services.console.web import navigation, uploads
+from services.console.web import navigation, sealing, uploads
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller, OpenAccess
 from services.console.web.access.sessions import Session, SessionStore, hash_secret
 from services.console.web.auditing import audit_page
+from services.console.web.refill import refill_form
 from services.console.web.templates import create_environment
 from shared.audit.scope import AuditScope, declare_view, get_scope, name_route
 from shared.common.clock import Clock
@@ -38,6 +39,11 @@ from shared.network.service_client import ServiceClient
 
 MAX_FORM_BYTES: Final = 64 * 1024
 MAX_FORM_FIELDS: Final = 1000
+SEARCH_PARAMETER: Final = "search"
+MAX_TOKEN_LENGTH: Final = 2000
+"""A proxy may refuse a longer address."""
+DONE_SECONDS: Final = 60
+"""How long the news of an action waits for the page that it leads to."""
 
 _HREF: Final = re.compile(r' href="(?P<path>/trusts/[^"?#]*)[^"]*"')
 
@@ -253,8 +259,43 @@ class PageRequest:
             self.fresh = secrets.token_urlsafe(24)
         return hash_secret(f"form {cookie or self.fresh}")
 
+    @property
+    def session_cookie(self) -> str:
+        """The secret by which the browser proves its session."""
+        return self.request.cookies.get(self.site.cookie_name("session"), "")
+
+    @property
+    def is_poll(self) -> bool:
+        """Whether a page is updating itself, without any action of the user's."""
+        return "HX-Request" in self.request.headers
+
+    @property
+    def form_url(self) -> str:
+        """The address of the trust's page from which a form was posted, or an empty string."""
+        page = urlsplit(self.request.headers.get("referer", ""))
+        is_own = page.netloc == self.request.headers.get("host", "") and page.path.startswith("/trusts/")
+        return _add_query(page.path, page.query) if is_own and self.request.method == "POST" else ""
+
+    def done(self, sentence: str, *parts: str, **params: str) -> Response:
+        """Redirect to one of this trust's pages, which says once that an action has succeeded.
+
+        The sentence is not in the address, which can be opened again when it is no longer true.
+        """
+        response = RedirectResponse(self.path(*parts, **params), 303)
+        token = sealing.seal(self.session_cookie, f"done {self.path(*parts)}", {"sentence": sentence})
+        self.site.set_cookie(response, "done", token, DONE_SECONDS)
+        return response
+
+    def _read_done(self) -> str:
+        token = self.request.cookies.get(self.site.cookie_name("done"), "")
+        if not token or self.is_poll or self.form:
+            return ""
+        purpose = f"done {quote(self.request.scope['path'])}"
+        return sealing.unseal(self.session_cookie, purpose, token).get("sentence", "")
+
     def page(self, template: str, status: int = 200, **variables: Any) -> Response:  # noqa: ANN401 - for a template
         """Render a page."""
+        done = self._read_done()
         frame = {
             "context": self,
             "signed_in": self.session.caller if self.session else None,
@@ -262,11 +303,15 @@ class PageRequest:
             "trusts": self._trusts(),
             "here": self.request.url.path,
             "demo": self.site.is_fictional,
+            "done": done if status == HTTPStatus.OK else "",
         }
-        if isinstance(variables.get("problem"), tuple):  # the macro `why` puts the typed reason back
-            variables["problem"] = (*variables["problem"], self.form.get("why", ""))
         html = self.site.templates.get_template(template).render(**frame | variables)
+        if status >= HTTPStatus.BAD_REQUEST:
+            entered = self.form or self.request.query_params
+            html = refill_form(html, "post" if self.form else "get", self.request.scope["path"], entered)
         response = HTMLResponse(self._remove_closed_links(html), status)
+        if done:
+            self.site.delete_cookie(response, "done")
         if self.fresh:
             self.site.set_cookie(response, "form", self.fresh)
         return response
@@ -285,6 +330,8 @@ class Page:
 
     handler: PageHandler
     right: Right | OpenAccess
+    is_search: bool = False
+    """Whether the form only finds something. Its results then get an address, so that Back returns to them."""
 
 
 def endpoint(
@@ -300,7 +347,7 @@ def endpoint(
         )
         context = PageRequest(site, request, session, right=page.right, link_rights=link_rights, name=name_route(path))
         if session is None and page.right is not OpenAccess.PUBLIC:
-            return _redirect_to_sign_in(request)
+            return _redirect_to_sign_in(context)
         who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
         scope = AuditScope(context.vpd, who, f"viewed {context.name}")
         with use_actor(Actor(SIGN_IN, who, display_name)):
@@ -315,11 +362,25 @@ async def _render(context: PageRequest, page: Page) -> Response:
         if context.request.method == "POST":
             context.form, context.files = await _read_form(context.request)
             _check_csrf(context)
+        if page.is_search and (redirect := _carry_search(context)):
+            return redirect
         with use_counts_only(context.is_counts_only):
             return await page.handler(context)
     except PageError as error:
         get_scope().responses.clear()
         return error_page(context, error.status, error.sentence)
+
+
+def _carry_search(context: PageRequest) -> Response | None:
+    """Redirect a posted search to an address that has it sealed, or read the search from such an address."""
+    path = quote(context.request.scope["path"])
+    if context.request.method == "POST":
+        search = {name: value for name, value in context.form.items() if name != "csrf"}
+        token = sealing.seal(context.session_cookie, path, search)
+        return RedirectResponse(f"{path}?{SEARCH_PARAMETER}={token}", 303) if len(token) < MAX_TOKEN_LENGTH else None
+    search = sealing.unseal(context.session_cookie, path, context.request.query_params[SEARCH_PARAMETER])
+    context.form = search | {"csrf": context.csrf}
+    return None if search else RedirectResponse(path, 303)
 
 
 def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> None:
@@ -332,17 +393,15 @@ def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> No
     context.require(required_right)
 
 
-def _redirect_to_sign_in(request: Request) -> Response:
-    if request.method != "GET":
-        # Return to the form's page, where our script restores what the user typed.
-        page = urlsplit(request.headers.get("referer", ""))
-        if page.netloc != request.headers.get("host", "") or not page.path.startswith("/trusts/"):
-            return RedirectResponse("/sign-in", 303)
-        path = _add_query(page.path, page.query) + "#typed"
-        return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
-    path = _add_query(request.url.path, request.url.query)
-    if "HX-Request" in request.headers:
+def _redirect_to_sign_in(context: PageRequest) -> Response:
+    if context.is_poll:
         return Response(status_code=401, headers={"HX-Redirect": "/sign-in"})
+    if context.form_url:  # there, our script restores what the user typed
+        path = f"{context.form_url}#typed"
+    elif context.request.method == "GET":
+        path = _add_query(context.request.url.path, context.request.url.query)
+    else:
+        return RedirectResponse("/sign-in", 303)
     return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Collection
 from dataclasses import replace
 from typing import Any, Final, ParamSpec, TypeVar
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.tasks.labels import fetch_staff_labels
 from services.console.web.context import PageError, PageRequest
@@ -72,9 +72,9 @@ async def fetch_people(context: PageRequest, person_ids: Collection[str]) -> dic
 
 
 async def submit_action(
-    context: PageRequest, operation: AnyOperation, field: str, render: Render, done_url: str, /, **fields: object
+    context: PageRequest, operation: AnyOperation, field: str, render: Render, done: Response, /, **fields: object
 ) -> Response:
-    """Send a form's action with its reason, and redirect. Otherwise show the page with the problem at ``field``.
+    """Send a form's action with its reason, and return ``done``. Otherwise show the page with the problem at ``field``.
 
     The trust's VPD is put before any path values of ``operation``.
     """
@@ -86,7 +86,7 @@ async def submit_action(
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:
         return await render(context, 409, (field, error.sentence))
-    return RedirectResponse(done_url, 303)
+    return done
 
 
 async def call_action(

@@ -6,7 +6,10 @@ import "/static/updates.js";
 document.body.classList.add("js-enabled", "nhsuk-frontend-supported");
 initAll();
 
-// If the session expires while a form is being filled in, the user signs in again and returns to the page at "#typed".
+// The answer to a form takes the form's address in the history, so that Back and Refresh never send it again.
+if (document.body.dataset.formUrl) history.replaceState(null, "", document.body.dataset.formUrl);
+
+// If the session has expired or a service is down when a form is sent, the user returns to its page at "#typed".
 const STORAGE_KEY = "typed";
 const currentUser = () => document.querySelector(".nhsuk-header__account-item")?.textContent.trim() ?? "";
 
@@ -29,12 +32,12 @@ function restoreForm({ to, fields }) {
   const note = document.createElement("p");
   note.className = "nhsuk-inset-text";
   note.tabIndex = -1;
-  note.textContent = "You were signed out. We saved what you entered. Check it, then submit the form again.";
+  note.textContent = "We saved what you entered. Check it, then submit the form again.";
   form.prepend(note);
   note.focus();
 }
 
-if (currentUser()) {
+if (currentUser() && !document.getElementById("back-to-form")) {
   const saved = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
   sessionStorage.removeItem(STORAGE_KEY);
   if (saved && saved.user === currentUser() && location.hash === "#typed") restoreForm(saved);

@@ -10,6 +10,8 @@ document.body.append(announcer);
 
 const readText = (selector) => document.querySelector(selector)?.textContent.trim() ?? "";
 const identify = (control) => `${control.tagName} ${control.getAttribute("href") ?? control.textContent}`;
+// Replacing a form would lose what was typed, and could change what the user is about to approve.
+const isFormInUse = (region) => region.querySelector("form[data-edited], form:focus-within");
 
 let lastResponse = "";
 let before = null;
@@ -17,10 +19,13 @@ let before = null;
 document.addEventListener("input", ({ target }) => target.form?.setAttribute("data-edited", ""));
 
 document.addEventListener("htmx:beforeSwap", ({ detail }) => {
+  // The result can change anything on the page, such as the actions that it offers.
+  const hasResult = detail.shouldSwap && !detail.serverResponse.includes(" hx-get=");
+  const main = document.getElementById("maincontent");
+  if (hasResult) document.getElementById("done")?.remove();
+  if (hasResult && !isFormInUse(main)) Object.assign(detail, { target: main, selectOverride: "#maincontent" });
   const region = detail.target;
-  // Replacing a form would lose what was typed, and could change what the user is about to approve.
-  const isFormInUse = region.querySelector("form[data-edited], form:focus-within");
-  if (isFormInUse || detail.serverResponse === lastResponse) detail.shouldSwap = false;
+  if (isFormInUse(region) || detail.serverResponse === lastResponse) detail.shouldSwap = false;
   if (!detail.shouldSwap) return;
   lastResponse = detail.serverResponse;
   before = {

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from html import unescape
 from typing import Any
 from urllib.parse import parse_qsl
 
@@ -23,7 +24,7 @@ from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
 from services.console.web.app import create_pages_app
-from services.console.web.context import ConsoleContext
+from services.console.web.context import SEARCH_PARAMETER, ConsoleContext
 from services.console.web.headers import SecurityHeaders
 from shared import records
 from shared.audit.entry import describe_action
@@ -45,6 +46,7 @@ ADDRESS = "https://console.example"
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
 FILE = "CS_991_CST_CSC_20260304_00000003.DAT"
 FIELDS = {"person_id": "1000001", "last_name": "Placeholder", "date_from": "not a date"}
+_DONE = re.compile(r'nhsuk-notification-banner__heading">(.*?)</p>', re.DOTALL)
 _CSRF = re.compile(r'name="csrf" value="([^"]+)"')
 
 HEALTHY_RESPONSES: dict[str, Any] = {
@@ -225,8 +227,16 @@ class ConsoleRig:
         self.browser.cookies.set(self.site.cookie_name("session"), await self.site.sessions.open(caller))
 
     async def form(self, page: str, to: str, **fields: str) -> httpx2.Response:
-        """Submit a form with the CSRF token from ``page``."""
-        return await self.browser.post(to, data={"csrf": await self.csrf(page), **fields})
+        """Submit a form with the CSRF token from ``page``. For a search, return its results."""
+        response = await self.browser.post(to, data={"csrf": await self.csrf(page), **fields})
+        location = response.headers.get("location", "")
+        return await self.browser.get(location) if f"?{SEARCH_PARAMETER}=" in location else response
+
+    async def read_done(self, response: httpx2.Response) -> str:
+        """Follow an action's redirect, and return what the page says was done."""
+        page = await self.browser.get(response.headers["location"])
+        match = _DONE.search(page.text)
+        return unescape(match[1]) if match else ""
 
     async def form_without_page(self, to: str, **fields: str) -> httpx2.Response:
         """Submit a form with an invalid CSRF token."""

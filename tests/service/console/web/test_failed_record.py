@@ -51,6 +51,9 @@ async def test_operator_sees_name_subject_and_wrong_value_and_it_is_audited_once
     await site.add_dead_letter(kind="competency_element.upsert", fields=TRAINING)
 
     text = await read_page(site, "operator", who="sees")
+    await site.form(
+        "/trusts/991/full-file", f"{PAGE}/edit", column="date_from", value="28/02/2026", then="replay", why="typo"
+    )
     await site.browser.get(PAGE, headers={"HX-Request": "true"})
 
     for expected in (

@@ -178,7 +178,7 @@ async def test_local_competence_is_sent_to_esr_without_editing_yaml(site):
 async def test_adding_editing_or_removing_a_mapping_keeps_the_others(site: ConsoleRig) -> None:
     seen = await seen_hash(site, f"{DRAFT}/lines/new")
     response = await site.form(LINE, f"{DRAFT}/lines/new", **FORM, why="agreed", seen=seen)
-    assert (response.status_code, response.headers["location"]) == (303, f"{DRAFT}?done=draft")
+    assert (response.status_code, response.headers["location"]) == (303, DRAFT)
     added = {"competence_id": "3100003", "certification": "SGA2"}
     assert posted_draft(site) == CONTENT | {"mappings": [FIRE, SGA, added]}
     await site.form(LINE, LINE, **FORM, why="agreed", seen=seen)
@@ -225,7 +225,7 @@ async def test_yaml_upload_becomes_the_draft_or_shows_its_errors(site: ConsoleRi
     written = (
         b"\xef\xbb\xbfmappings:\r\n- competence: NHS|CSTF|Fire Safety - 2 Years|\r\n  certification: F\xc3\xa9\r\n"
     )
-    assert (await upload(written)).headers["location"] == f"{DRAFT}?done=draft"
+    assert (await upload(written)).headers["location"] == DRAFT
     assert posted_draft(site) == {"mappings": [FIRE | {"certification": "Fé"}]}
     assert (await upload(b"", "mappings:\r\n- {competence_id: '1', certification: X}\r\n")).status_code == 303
     assert posted_draft(site) == {"mappings": [{"competence_id": "1", "certification": "X"}]}
@@ -326,7 +326,7 @@ async def test_viewed_draft_is_applied_today_or_on_a_given_date(site: ConsoleRig
     seen = await seen_hash(site, DRAFT)
     for day, expected_day in (("", None), ("2026-04-01", "2026-04-01"), ("1/4/2026", "2026-04-01")):
         response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why="agreed", seen=seen, day=day)
-        assert response.headers["location"] == f"{MAPPINGS_PAGE}?done=apply"
+        assert response.headers["location"] == MAPPINGS_PAGE
         payload = {"who": "person-1", "why": "agreed", "day": expected_day, "checksum": "c1"}
         assert site.posted[-1] == ("competency/mappings/apply", payload)
     post_count = len(site.posted)
@@ -339,7 +339,7 @@ async def test_viewed_draft_is_applied_today_or_on_a_given_date(site: ConsoleRig
 async def test_undo_needs_a_reason_and_can_cancel_a_scheduled_version(site: ConsoleRig) -> None:
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="wrong", seen="3")).headers[
         "location"
-    ] == f"{MAPPINGS_PAGE}?done=undo"
+    ] == MAPPINGS_PAGE
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="", seen="3")).status_code == 422
     assert site.posted == [("competency/mappings/undo", {"who": "person-1", "why": "wrong", "checksum": "3"})]
     site.responses["competency/mappings"] = OVERVIEW | {"later": {"version": 4, "from": "2026-04-01"}}
@@ -398,14 +398,14 @@ async def test_draft_lifecycle_against_the_real_service(serve: Serve, site: Cons
         assert (refused.status_code, "The draft has errors (1)" in refused.text) == (409, True)
         await site.form(DRAFT, f"{LINE}/remove", why="it is there twice", seen=seen)
         applied = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why="agreed", seen=await seen_hash(site, DRAFT))
-        assert applied.headers["location"] == f"{MAPPINGS_PAGE}?done=apply"
+        assert applied.headers["location"] == MAPPINGS_PAGE
         body = await get_page(site, MAPPINGS_PAGE)
         assert ("person-1 applied" in body, "Active mappings: version 1" in body) == (True, True)
         await get_page(site, f"{MAPPINGS_PAGE}/versions/1")
         undone = await site.form(
             MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="a test", seen=await seen_hash(site, MAPPINGS_PAGE)
         )
-        assert undone.headers["location"] == f"{MAPPINGS_PAGE}?done=undo"
+        assert undone.headers["location"] == MAPPINGS_PAGE
         assert "person-1 rolled back" in await get_page(site, MAPPINGS_PAGE)
 
 

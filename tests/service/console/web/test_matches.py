@@ -70,11 +70,11 @@ async def test_link_or_new_account_is_decided_as_the_signed_in_user(site: Consol
     page = await find_link(site)
     for decision, expected in (("link:18", ("link", "18")), ("new", ("new", ""))):
         response = await site.form(page, f"{page}/decide", decision=decision, why="asked them")
-        assert (response.status_code, response.headers["location"]) == (303, f"{PAGE}?done={expected[0]}")
+        assert (response.status_code, response.headers["location"]) == (303, PAGE)
         path, body = site.posted[-1]
         assert path == f"outbound/matches/{PERSON}/decision"
         assert body == {"who": "person-1", "decision": expected[0], "why": "asked them", "lms_id": expected[1]}
-    assert "The account has been linked." in await get_page(site, f"{PAGE}?done=link")
+    assert "The account has been linked." in await get_page(site, PAGE)
 
 
 async def test_contradiction_is_shown_with_a_box_that_confirms_only_that_account(site: ConsoleRig) -> None:
@@ -120,7 +120,7 @@ async def test_link_can_be_undone_once_and_only_while_active(site: ConsoleRig) -
     assert "Unlink the account for person 9000002" in await get_page(site, page)
     assert (await site.form(page, page, why="")).status_code == 422
     response = await site.form(page, page, why="it was her twin")
-    assert response.headers["location"] == f"{PAGE}?done=undo"
+    assert response.headers["location"] == PAGE
     fields = {"who": "person-1", "decision": "undo", "why": "it was her twin", "lms_id": ""}
     assert site.posted == [("outbound/matches/9000002/decision", fields)]
     site.responses["POST outbound/matches/9000002/decision"] = "no account is linked to this person"
@@ -148,7 +148,7 @@ async def test_old_link_can_be_reached_by_paging_and_undone(site: ConsoleRig) ->
     assert ("9000007" in second, "Older decisions" in second, "Latest decisions" in second) == (True, False, True)
     (page,) = [part.partition('"')[0] for part in second.split('href="')[1:] if "/undo" in part.partition('"')[0]]
     response = await site.form(page, page.partition("?")[0], n="7", why="it was her twin")
-    assert response.headers["location"] == f"{PAGE}?done=undo"
+    assert response.headers["location"] == PAGE
     assert site.posted[-1][0] == "outbound/matches/9000007/decision"
     await get_page(site, f"{PAGE}?after=x", 404)
 

@@ -173,7 +173,7 @@ async def test_file_page_folds_errors_after_the_first_ten(site: ConsoleRig) -> N
     assert (shown.count(": R103"), folded.count(": R103")) == (10, 90)
 
 
-async def test_file_page_refreshes_while_processing_unless_it_has_a_form(site: ConsoleRig) -> None:
+async def test_file_page_refreshes_while_any_delivery_is_processed(site: ConsoleRig) -> None:
     (file,) = site.responses["ingest/files"]
     in_progress = file | {"status": "received", "accounted": {}, "offers": [], "confirmations": []}
     url = f"/trusts/991/files/{FILE}"
@@ -181,7 +181,7 @@ async def test_file_page_refreshes_while_processing_unless_it_has_a_form(site: C
         ([in_progress], True),
         ([in_progress | {"status": "held", "code": "F006", "offers": ["release"], "released": True}], True),
         ([in_progress | {"status": "complete"}], False),
-        ([in_progress, in_progress | {"status": "held", "code": "F006", "offers": ["release", "discard"]}], False),
+        ([in_progress, in_progress | {"status": "held", "code": "F006", "offers": ["release", "discard"]}], True),
     ):
         site.responses[f"ingest/files/{FILE}"] = arrivals
         assert ('hx-trigger="every 5s"' in await get_text(site, url)) is refreshes
@@ -314,11 +314,11 @@ async def test_dead_letter_is_edited_and_replayed_with_history_shown(site: Conso
         edits="0",
         then="keep",
     )
-    assert edited.headers["location"] == f"{LETTER_PAGE}?done=edit"
+    assert edited.headers["location"] == LETTER_PAGE
     replayed = await site.form(LETTER_PAGE, f"{LETTER_PAGE}/replay", why="mended")
-    assert replayed.headers["location"] == f"{LETTER_PAGE}?done=replay"
+    assert replayed.headers["location"] == LETTER_PAGE
     assert await letter_state(site) == "replayed"
-    body = await get_text(site, f"{LETTER_PAGE}?done=replay")
+    body = await get_text(site, LETTER_PAGE)
     assert "person-1: edit (date_from). typing error" in body
     assert "2026-02-28" not in body
     assert "The outcome is not known yet" in body

@@ -75,15 +75,18 @@ async def test_page_explains_a_stale_plan(site):
     assert "approved nothing" not in await get_page(site, PAGE)
 
 
-async def test_applying_says_done_only_once_the_stage_is_approved(site):
+async def test_a_request_to_apply_is_reported_only_while_that_is_true(site):
     for check, expected in (
         ({"state": "matched", "finished_at": None}, "Nothing is approved yet"),
         ({"state": "incomplete"}, "approved nothing"),
-        ({"state": "approved"}, "The stage is approved"),
+        ({"state": "approved"}, "Nothing is written for a stage"),  # it has been rolled back since
     ):
-        site.responses["outbound/plans/8"] = PLAN | check
+        site.responses["outbound/plans/8"] = PLAN | {"number": 8} | check
         body = await get_page(site, f"{PAGE}?check=8")
-        assert (expected in body, "Done" in body) == (True, check["state"] == "approved")
+        assert (expected in body, "Done" in body) == (True, False)
+    site.responses["outbound/plans/8"] = PLAN | {"number": 8, "state": "stale"}
+    site.responses["outbound/plan"] = RESPONSES["outbound/plan"] | {"newest_plan": 9}
+    assert "approved nothing" not in await get_page(site, f"{PAGE}?check=8")
 
 
 async def test_an_outdated_plan_is_replaced_before_it_can_be_applied(site):

@@ -40,7 +40,7 @@ async def test_release_warns_of_data_loss_and_offers_a_full_file(site: ConsoleRi
     assert "data in the missing file will be lost until ESR sends it again" in body
     assert 'href="/trusts/991/full-file"' in body
     response = await site.form("/trusts/991/full-file", "/trusts/991/full-file", why="file 4 is gone at ESR")
-    assert response.headers["location"] == "/trusts/991/full-file?done=yes"
+    assert response.headers["location"] == "/trusts/991/full-file"
     assert site.posted == [("ingest/snapshot-requests", {"why": "file 4 is gone at ESR", "who": "person-1"})]
 
 
@@ -107,7 +107,7 @@ async def test_upload_is_forwarded_unchanged_with_its_name(site: ConsoleRig) -> 
             url, data={"csrf": csrf, "origin": "esr", "why": "by mail"} | fields, files=files
         )
 
-    assert (await upload(content)).headers["location"] == f"/trusts/991/files/{FILE}?done=hand-in"
+    assert (await upload(content)).headers["location"] == f"/trusts/991/files/{FILE}"
     assert site.uploads == [(FILE, "esr", content)]
     for fields in ({"why": ""}, {"origin": "elsewhere"}):
         assert (await upload(content, **fields)).status_code == 422

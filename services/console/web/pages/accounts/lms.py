@@ -22,7 +22,7 @@ SUCCESS_MESSAGE: Final = "The LMS connection is being retried. This page shows t
 
 async def retry(context: PageRequest) -> Response:
     """Retry the LMS now, for example after its administrators have fixed a problem."""
-    return await submit_action(context, accounts.RETRY_LMS, "why", show, context.path("lms", done="yes"))
+    return await submit_action(context, accounts.RETRY_LMS, "why", show, context.done(SUCCESS_MESSAGE, "lms"))
 
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
@@ -31,7 +31,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
         fetch_optional(context, outbound.GET_SUMMARY.at(context.vpd)),
     )
-    variables: dict[str, object] = {"problem": problem, "done": SUCCESS_MESSAGE if context.query_param("done") else ""}
+    variables: dict[str, object] = {"problem": problem}
     variables["secrets"] = secret_file_paths(context.trust) if context.may(Right.SETTINGS) else []
     totals = (counts.accounts, counts.certification, counts.evidence) if counts else ()
     refused = sum(by_state.get("refused", 0) for by_state in totals)

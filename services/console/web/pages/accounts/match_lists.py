@@ -3,7 +3,7 @@
 import asyncio
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web import uploads
 from services.console.web.context import Page, PageError, PageRequest
@@ -16,7 +16,11 @@ from services.console.web.page_helpers import (
     form_reason,
     read_confirmation,
 )
-from services.console.web.pages.accounts.questions import PREVIOUS_ACCOUNT_CHOICES, read_previous_account
+from services.console.web.pages.accounts.questions import (
+    PREVIOUS_ACCOUNT_CHOICES,
+    SUCCESS_MESSAGES,
+    read_previous_account,
+)
 from services.console.web.person_choice import PERSON_REQUIRED_MESSAGE, choose_person
 from shared.audit.scope import declare_view
 from shared.common.person_numbers import refer_to
@@ -64,7 +68,7 @@ async def upload(context: PageRequest) -> Response:
         return _render_spreadsheet(context, 422, ("file", error.sentence))
     except RefusedError as error:
         return _render_spreadsheet(context, 409, ("file", error.sentence))
-    return RedirectResponse(context.path("matches", done="several"), 303)
+    return context.done(SUCCESS_MESSAGES["several"], "matches")
 
 
 async def list_unmatched(context: PageRequest) -> Response:
@@ -97,7 +101,7 @@ async def link_any(context: PageRequest) -> Response:
         )
     except RefusedError as error:
         return await _render_unmatched(context, 409, ("person", error.sentence))
-    return RedirectResponse(context.path("matches", done="link"), 303)
+    return context.done(SUCCESS_MESSAGES["link"], "matches")
 
 
 async def _download(context: PageRequest, *, reveal: bool) -> Response:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
@@ -21,6 +21,7 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.accounts import match_lists
 from services.console.web.pages.accounts.questions import (
     PREVIOUS_ACCOUNT_CHOICES,
+    SUCCESS_MESSAGES,
     Question,
     fetch_questions,
     read_previous_account,
@@ -35,14 +36,6 @@ from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 
 MASK: Final = "***"
-SUCCESS_MESSAGES: Final = {
-    "link": "The account has been linked. It will keep its learning records.",
-    "several": "The decisions have been saved.",
-    "new": "None of the accounts were linked. A new account will be created, unless this person has one.",
-    "undo": (
-        "The link has been undone. What it caused will be reversed, and the person will need to be matched again."
-    ),
-}
 PAGE_SIZE: Final = 50
 MAX_DECISION_NUMBER: Final = 2**63 - 2
 
@@ -109,7 +102,7 @@ async def decide_several(context: PageRequest) -> Response:
         decided = await _fetch_decisions(context, limit=PAGE_SIZE)
         return await _render_list(context, status, decided=decided, problem=problem)
 
-    return await submit_answers(context, show_again, context.path("matches", done="several"))
+    return await submit_answers(context, show_again, context.done(SUCCESS_MESSAGES["several"], "matches"))
 
 
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -125,7 +118,6 @@ async def _render_list(context: PageRequest, status: int = 200, **extra: Any) ->
         total=len(questions),
         first=first,
         questions=questions[first : first + PAGE_SIZE],
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
         **variables,
     )
 
@@ -203,7 +195,7 @@ async def _submit_decision(
             return context.page("accounts/match_undo.html", 409, trust=context.trust, link=linked, problem=problem)
         return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
     is_undone = verdict == "new" and match is not None and match.reason == "doubtful-link"
-    return RedirectResponse(context.path("matches", done="undo" if is_undone else verdict), 303)
+    return context.done(SUCCESS_MESSAGES["undo" if is_undone else verdict], "matches")
 
 
 async def _fetch_open_match(context: PageRequest) -> OpenMatch:
@@ -292,7 +284,7 @@ _BASE_PATH: Final = "/trusts/{vpd}/matches"
 _MATCH_PATH: Final = f"{_BASE_PATH}/{{person}}"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(list_matches, Right.PERSON),
-    ("POST", _BASE_PATH): Page(find, Right.PERSON),
+    ("POST", _BASE_PATH): Page(find, Right.PERSON, is_search=True),
     ("POST", f"{_BASE_PATH}/decide"): Page(decide_several, Right.MATCH),
     **match_lists.PAGES,  # before the paths that take any word for a person
     ("GET", _MATCH_PATH): Page(show, Right.PERSON),

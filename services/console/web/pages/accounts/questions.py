@@ -20,6 +20,14 @@ _SECOND_ACCOUNT_REASONS: Final = ("second-account", "number-moved")
 _ALTERNATIVES: Final = dict.fromkeys(_SECOND_ACCOUNT_REASONS, "Keep the present account") | {
     "doubtful-link": "Undo the link"
 }
+SUCCESS_MESSAGES: Final = {
+    "link": "The account has been linked. It will keep its learning records.",
+    "several": "The decisions have been saved.",
+    "new": "None of the accounts were linked. A new account will be created, unless this person has one.",
+    "undo": (
+        "The link has been undone. What it caused will be reversed, and the person will need to be matched again."
+    ),
+}
 _HOW_TO_CONFIRM: Final = "open that person from this list, and confirm the link on their page"
 _DECISION_FIELD: Final = "decision-"
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
@@ -65,7 +73,7 @@ async def fetch_questions(context: PageRequest) -> list[Question] | None:
     return [Question(match, hash_person(match.person_id)) for match in matches]
 
 
-async def submit_answers(context: PageRequest, render: Render, done_url: str) -> Response:
+async def submit_answers(context: PageRequest, render: Render, done: Response) -> Response:
     """Store all the decisions that were selected in the list, or none."""
     decisions = _read_decisions(context)
     if not decisions:
@@ -74,9 +82,7 @@ async def submit_answers(context: PageRequest, render: Render, done_url: str) ->
     async def show_problem(context: PageRequest, status: int, problem: tuple[str, str]) -> Response:
         return await render(context, status, (problem[0], problem[1].replace(HOW_TO_CONFIRM_IN_BULK, _HOW_TO_CONFIRM)))
 
-    return await submit_action(
-        context, accounts.DECIDE_MATCHES, "decide-why", show_problem, done_url, decisions=decisions
-    )
+    return await submit_action(context, accounts.DECIDE_MATCHES, "decide-why", show_problem, done, decisions=decisions)
 
 
 def _read_decisions(context: PageRequest) -> list[PersonDecision]:

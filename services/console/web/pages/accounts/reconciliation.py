@@ -35,8 +35,8 @@ VIEWS: Final[dict[contract.DifferenceView, str]] = {
 async def start_run(context: PageRequest) -> Response:
     """Request a reconciliation, or a dry run."""
     is_dry_run = form_field(context, "mode") != "repair"
-    done_url = context.path("reconciliation", done="run")
-    return await submit_action(context, contract.START_RUN, "run-why", show, done_url, dry_run=is_dry_run)
+    done = context.done(SUCCESS_MESSAGES["run"], "reconciliation")
+    return await submit_action(context, contract.START_RUN, "run-why", show, done, dry_run=is_dry_run)
 
 
 async def decide_differences(context: PageRequest) -> Response:
@@ -50,8 +50,8 @@ async def decide_differences(context: PageRequest) -> Response:
         return await show(context, 422, ("differences-decision", "Select what to do"))
     selector = "code" if is_group else "id"
     fields = {"decision": decision, "expected": expected, selector: selected}
-    done_url = context.path("reconciliation", done=decision)
-    return await submit_action(context, contract.DECIDE_DIFFERENCES, "differences-why", show, done_url, **fields)
+    done = context.done(SUCCESS_MESSAGES[decision], "reconciliation")
+    return await submit_action(context, contract.DECIDE_DIFFERENCES, "differences-why", show, done, **fields)
 
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
@@ -84,7 +84,6 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         view=view,
         views=VIEWS,
         problem=problem,
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 

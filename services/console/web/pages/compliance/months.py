@@ -36,7 +36,7 @@ async def decide(context: PageRequest) -> Response:
     """Restate a month, leave it out, or use one of its figures."""
     day = _parse_day(context)
     choice = form_field(context, "decision")
-    done = context.path("compliance", "month", day=day.isoformat())
+    done = context.done("Your decision has been saved.", "compliance", "month", day=day.isoformat())
     if choice in ("restate", "restate-current"):
         fields = {"month": day, "current_rules": choice == "restate-current"}
         return await submit_action(context, contract.RESTATE_MONTH, "why", show_month, done, **fields)

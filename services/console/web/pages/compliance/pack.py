@@ -75,7 +75,7 @@ async def upload(context: PageRequest) -> Response:
     try:
         rows = await asyncio.to_thread(figure_reader.read_rows, content)
     except DecisionError as error:
-        return await show_imports(context, 422, ("file", error.sentence[:1].upper() + error.sentence[1:]))
+        return await show_imports(context, 422, ("file", error.sentence))
     fields: dict[str, Any] = {"rows": rows, "replace": form_field(context, "replace") == "yes"}
     source = form_field(context, "source", 200)
     if source:
@@ -83,8 +83,8 @@ async def upload(context: PageRequest) -> Response:
     if form_field(context, "keep_zeros") == "yes":
         fields["keep_zeros"] = True
     field = "file" if form_field(context, "why") else "why"
-    done_url = context.path("compliance", "imports", done="import")
-    return await submit_action(context, board.IMPORT_FIGURES, field, show_imports, done_url, **fields)
+    done = context.done("The months are imported.", "compliance", "imports")
+    return await submit_action(context, board.IMPORT_FIGURES, field, show_imports, done, **fields)
 
 
 def _parse_query(context: PageRequest) -> tuple[ComplianceQuery, tuple[str, str] | None]:

@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console import store
 from services.console.audit_trail import AuditFilter, list_entries
@@ -44,9 +44,7 @@ MAX_HISTORY_ROWS: Final = 500
 PAGE_SIZE: Final = 50
 STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
 SUCCESS_MESSAGES: Final = {
-    "replay": "The record has been replayed. It will be marked as resolved automatically if it succeeds.",
     "edit": "The record has been edited and the original kept. Replay the record to send it.",
-    "edit-replay": "The record has been edited and replayed. The original has been kept.",
     "discard": "The record has been discarded without a replay.",
     "undo": "The record has been reopened.",
     "assign": "The assignment has been saved.",
@@ -54,6 +52,7 @@ SUCCESS_MESSAGES: Final = {
     "link": "The ticket has been saved.",
     "note": "The note has been added.",
 }
+"""A replay has none, because it can fail again. The record's status says what became of it."""
 SEARCH_FIELDS: Final = ("code", "cause", "file", "line", "assignee", "staff_hash")
 """The search fields passed on when records are selected for a replay plan."""
 _OPERATIONS: Final[dict[str, AnyOperation]] = {
@@ -162,7 +161,7 @@ async def _render_list(
 
 async def show(context: PageRequest) -> Response:
     """Show whose a dead letter is, what it was for and what is wrong. Its other values are masked."""
-    return await _render_detail(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+    return await _render_detail(context)
 
 
 async def reveal(context: PageRequest) -> Response:
@@ -251,9 +250,9 @@ async def annotate(context: PageRequest) -> Response:
 _Action = Callable[[DeadLetterCommands, str, str], Awaitable[Any]]
 
 
-async def _run_action(context: PageRequest, form: str, action: _Action, done: str = "") -> Response:
+async def _run_action(context: PageRequest, form: str, action: _Action, name: str = "") -> Response:
     letter_id = str(context.request.path_params["letter"])
-    operation = _OPERATIONS[done or form].at(context.vpd)
+    operation = _OPERATIONS[name or form].at(context.vpd)
     begin_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation)
     why = form_reason(context)
     if not why:
@@ -263,7 +262,7 @@ async def _run_action(context: PageRequest, form: str, action: _Action, done: st
         await action(operator, letter_id, why)
     except DeadLetterError as error:
         return await _render_detail(context, 409, problem=(f"{form}-why", error.sentence))
-    return RedirectResponse(context.path("dead-letters", letter_id, done=done or form), 303)
+    return context.done(SUCCESS_MESSAGES.get(name or form, ""), "dead-letters", letter_id)
 
 
 async def _load_dead_letter(context: PageRequest) -> store.AnyRow:
@@ -281,8 +280,8 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         edits = views.to_edit_history(row, await store.list_edits(connection, context.vpd, row.id), reveal=False)
     message = store.decode_current(row)
     explanation = explain_record(message, row.code, row.reason, schemas.check(message), is_edited=bool(row.edits))
-    # An automatic refresh replaces only the status, so it reads and audits nothing personal.
-    is_refresh = "HX-Request" in context.request.headers
+    # Until the result is known, an automatic refresh replaces only the status, so it reads and audits nothing personal.
+    is_refresh = context.is_poll and row.state == "replayed"
     owner = Owner() if is_refresh else await _find_owner(context, explanation, row.code)
     shows_values = context.may(Right.REVEAL) and not is_refresh
     if owner.name or (shows_values and any(wrong.value for wrong in explanation.wrong)):
@@ -290,7 +289,7 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         if get_scope().declared is None:
             declare_view(_VIEW_ACTION, row.id)
             note_outcome("done")
-    variables: dict[str, Any] = {"problem": None, "shown": {}, "column": "", "done": ""} | extra
+    variables: dict[str, Any] = {"problem": None, "shown": {}, "column": ""} | extra
     return context.page(
         "dead_letters/letter.html",
         status,
@@ -341,7 +340,7 @@ async def _load_history(context: PageRequest, letter_id: str) -> list[AuditTrail
 
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/dead-letters"): Page(list_dead_letters, Right.SEE),
-    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.PERSON),
+    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.PERSON, is_search=True),
     ("GET", "/trusts/{vpd}/dead-letters/{letter}"): Page(show, Right.SEE),
     ("POST", "/trusts/{vpd}/dead-letters/{letter}/reveal"): Page(reveal, Right.REVEAL),
     ("POST", "/trusts/{vpd}/dead-letters/{letter}/edit"): Page(edit, Right.RESOLVE),

@@ -4,10 +4,11 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, Final, TypeVar
+from typing import Any, Final, TypeVar, get_args
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
+from services.console.night_figures import Standing, get_standing
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
@@ -15,6 +16,7 @@ from services.console.web.page_helpers import (
     form_reason,
     parse_digits,
 )
+from services.console.web.pages.files import missing
 from services.console.web.pages.files.decisions import (
     DECISION_LABELS,
     SUCCESS_MESSAGES,
@@ -22,12 +24,13 @@ from services.console.web.pages.files.decisions import (
     awaits_admission,
     send_decision,
 )
+from services.console.web.pages.files.statuses import STATUS_STYLES
 from services.console.web.pages.overview.night_summary import (
-    RUNNING_STATUSES,
     count_finished_lines,
     date_in_file_name,
     file_cursor,
 )
+from shared.contracts.choices import FileStatus
 from shared.contracts.feeds import ingest
 from shared.contracts.operation import Operation
 from shared.contracts.rights import Right
@@ -38,19 +41,7 @@ Result = TypeVar("Result")
 PAGE_SIZE: Final = 50
 MAX_STOPPED_BATCHES: Final = 5
 MAX_LINE_NUMBER: Final = 2_000_000_000
-STATUS_STYLES: Final = {
-    "complete": ("green", "Complete"),
-    "held": ("orange", "On hold"),
-    "quarantined": ("red", "Quarantined"),
-    "refused": ("grey", "Rejected"),
-    "discarded": ("grey", "Discarded"),
-    "ignored": ("grey", "Ignored"),
-}
-"""The colour and label of each file status; files in progress are blue."""
-STATUSES: Final = (
-    "received", "checked", "held", "ready", "splitting", "split", "complete", "quarantined", "refused", "discarded",
-)  # fmt: skip
-"""The file statuses that ``ingest`` reports."""
+STATUSES: Final = get_args(FileStatus)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +77,7 @@ class FileView:
     @property
     def in_progress(self) -> bool:
         """Whether the file is being checked or applied."""
-        return self.file.status in RUNNING_STATUSES or self.is_released
+        return get_standing(self.file) is Standing.IN_PROGRESS or self.is_released
 
     @property
     def day(self) -> date | None:
@@ -199,7 +190,7 @@ async def decide(context: PageRequest) -> Response:
         await send_decision(context, name, decision, why)
     except RefusedError as error:
         return await show(context, 409, (f"{form_id}-why", error.sentence))
-    return RedirectResponse(context.path("files", name, done=decision), 303)
+    return context.done(SUCCESS_MESSAGES[decision], "files", name)
 
 
 async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
@@ -218,20 +209,17 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
             if not outcome:
                 problem = f"Line {number} has no outcome. It does not exist or is still being processed"
     shown = [FileView(file, available_decisions(file)) for file in arrivals]
-    in_progress = any(view.in_progress for view in shown)
-    needs_decision = any(view.choices for view in shown)
     return context.page(
         "files/file.html",
         status,
         trust=context.trust,
         name=name,
         arrivals=shown,
-        in_progress=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
+        in_progress=any(view.in_progress for view in shown),
         line=line,
         outcome=outcome,
         problem=problem,
         trouble=trouble or (("line", problem) if problem else None),
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -252,5 +240,7 @@ def _unavailable_error() -> PageError:
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/files"): Page(list_files, Right.SEE),
     ("GET", "/trusts/{vpd}/files/{name}"): Page(show, Right.SEE),
+    ("GET", "/trusts/{vpd}/files/{name}/missing"): Page(missing.show, Right.PERSON),
+    ("GET", "/trusts/{vpd}/files/{name}/missing/download"): Page(missing.download, Right.PERSON),
     ("POST", "/trusts/{vpd}/files/{name}"): Page(decide, Right.RELEASE),
 }

@@ -20,14 +20,14 @@ SUCCESS_MESSAGE: Final = (
 
 async def request_full_file(context: PageRequest) -> Response:
     """Request a full file."""
-    return await submit_action(context, ingest.REQUEST_FULL_FILE, "why", show, context.path("full-file", done="yes"))
+    done = context.done(SUCCESS_MESSAGE, "full-file")
+    return await submit_action(context, ingest.REQUEST_FULL_FILE, "why", show, done)
 
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show earlier requests."""
     requests = await fetch_optional(context, ingest.LIST_FULL_FILE_REQUESTS.at(context.vpd))
-    variables = {"problem": problem, "done": SUCCESS_MESSAGE if context.query_param("done") else ""}
-    return context.page("files/full_file.html", status, trust=context.trust, asked=requests, **variables)
+    return context.page("files/full_file.html", status, trust=context.trust, asked=requests, problem=problem)
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/full-file"

@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web import uploads
 from services.console.web.context import Page, PageError, PageRequest
@@ -22,6 +22,7 @@ ORIGINS: Final = (
 )
 POSTS_ORIGIN: Final = ("posts", "A staff list, or a file of the feed that supplies wards and managers")
 FORM: Final = "multipart/form-data"
+SUCCESS_MESSAGE: Final = "The file has been uploaded. This page shows the result."
 
 
 async def show(context: PageRequest) -> Response:
@@ -43,14 +44,15 @@ async def upload_file(context: PageRequest) -> Response:
     operation = ingest.UPLOAD_FILE.at(context.vpd)
     query: dict[str, Any] = {"name": name, "origin": origin, "why": why}
     try:
-        await context.site.client.upload(operation, content, **query)
+        stored = await context.site.client.upload(operation, content, **query)
     except RefusedError as error:
         return _render(context, 409, ("file", error.sentence))
     except ServiceError:
         raise PageError(503, "The ingest service did not respond. Try again in a moment.") from None
     if origin == "posts":
-        return RedirectResponse(context.path("staff-list", done="hand-in"), 303)
-    return RedirectResponse(context.path("files", name, done="hand-in"), 303)
+        return context.done(SUCCESS_MESSAGE, "staff-list")
+    # A corrected file may be stored as the next version of its name.
+    return context.done(SUCCESS_MESSAGE, "files", stored.name)
 
 
 def _list_origins(context: PageRequest) -> tuple[tuple[str, str], ...]:

@@ -69,10 +69,10 @@ async def apply_stage(context: PageRequest) -> Response:
 async def roll_back_stage(context: PageRequest) -> Response:
     """Start the rollback of a stage."""
     stage = _parse_stage(form_field(context, "stage"))
-    done_url = context.path("plan")
+    done = context.done("The rollback has started.", "plan")
     if stage is None:
         return await show(context, 422, ("rollback-stage", "Select the stage to roll back"))
-    return await submit_action(context, contract.ROLL_BACK_STAGE, "rollback-why", show, done_url, stage=stage)
+    return await submit_action(context, contract.ROLL_BACK_STAGE, "rollback-why", show, done, stage=stage)
 
 
 async def download(context: PageRequest) -> Response:

@@ -64,7 +64,6 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
         work=describe_work(current) if progress.people else "Waiting for ESR's first full file.",
         groups=list_tasks(progress),
         problem=problem,
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -105,13 +104,14 @@ async def go_live(context: PageRequest) -> Response:
     if answer is None and not context.trust.retention.has_leavers_answer:
         return await show_pending(context, 422, retention.NO_ANSWER)
     fields = dict(answer) if answer else {}
-    done_url = context.path("go-live", done="live")
-    return await submit_action(context, plan.GO_LIVE, "why", show_pending, done_url, **fields)
+    done = context.done(SUCCESS_MESSAGES["live"], "go-live")
+    return await submit_action(context, plan.GO_LIVE, "why", show_pending, done, **fields)
 
 
 async def return_to_plan(context: PageRequest) -> Response:
     """Take the go-live back."""
-    return await submit_action(context, plan.RETURN_TO_PLAN, "why", show_tasks, context.path("go-live", done="return"))
+    done = context.done(SUCCESS_MESSAGES["return"], "go-live")
+    return await submit_action(context, plan.RETURN_TO_PLAN, "why", show_tasks, done)
 
 
 _PATH: Final = "/trusts/{vpd}/go-live"

@@ -2,7 +2,7 @@
 
 from typing import Final, NamedTuple
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import (
@@ -37,6 +37,8 @@ from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
 
 NEW: Final = "new"
+
+SUCCESS_MESSAGE: Final = "The draft has been updated. Changes will not take effect until you apply it."
 
 
 class EditableMappings(NamedTuple):
@@ -89,7 +91,7 @@ async def save(context: PageRequest) -> Response:
         await save_draft(context, with_row(content, number, row), why, seen)
     except RefusedError as error:
         return await _render_form(context, number, values, seen, 409, ("line-why", error.sentence))
-    return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
+    return context.done(SUCCESS_MESSAGE, "mappings", "draft")
 
 
 async def remove(context: PageRequest) -> Response:
@@ -106,7 +108,7 @@ async def remove(context: PageRequest) -> Response:
         await save_draft(context, with_row(content, number, None), why, seen)
     except RefusedError as error:
         return await _render_form(context, number, form_values(row), seen, 409, ("remove-why", error.sentence))
-    return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
+    return context.done(SUCCESS_MESSAGE, "mappings", "draft")
 
 
 async def show_yaml(context: PageRequest) -> Response:
@@ -125,7 +127,7 @@ async def save_yaml(context: PageRequest) -> Response:
     try:
         mapping_set = mappings_from_yaml(text)
     except DecisionError as error:
-        message = error.sentence[:1].upper() + error.sentence[1:]
+        message = error.sentence
         return _render_yaml(context, text, number, seen, 422, ("yaml-content", message))
     if not why:
         return _render_yaml(context, text, number, seen, 422, ("yaml-why", REASON_REQUIRED_MESSAGE))
@@ -133,7 +135,7 @@ async def save_yaml(context: PageRequest) -> Response:
         await save_draft(context, mappings_to_json(mapping_set), why, seen)
     except RefusedError as error:
         return _render_yaml(context, text, number, checksum, 409, ("yaml-content", error.sentence))
-    return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
+    return context.done(SUCCESS_MESSAGE, "mappings", "draft")
 
 
 async def save_draft(context: PageRequest, content: Json, why: str, checksum: str) -> None:

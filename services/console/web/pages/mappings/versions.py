@@ -35,7 +35,6 @@ from shared.network.service_client import RefusedError
 MAX_UNMAPPED_SHOWN: Final = 20
 PREVIEW_SAMPLE_SIZE: Final = 3
 SUCCESS_MESSAGES: Final = {
-    "draft": "The draft has been updated. Changes will not take effect until you apply it.",
     "discard": "The draft has been discarded.",
     "apply": (
         "The draft has been applied. It is active now, or will be on its start date. The people affected will then be "
@@ -49,7 +48,7 @@ SUCCESS_MESSAGES: Final = {
 
 async def overview(context: PageRequest) -> Response:
     """Show the active and scheduled mappings, the draft, unmapped items and the history."""
-    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+    return await _render_overview(context)
 
 
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -59,7 +58,7 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         fetch_optional(context, mappings.LIST_HISTORY.at(context.vpd)),
         fetch_names(context),
     )
-    variables: dict[str, Any] = {"problem": None, "done": "", "chosen": {}} | extra
+    variables: dict[str, Any] = {"problem": None, "chosen": {}} | extra
     return context.page(
         "mappings/versions.html",
         status,
@@ -121,7 +120,7 @@ async def start_draft(context: PageRequest) -> Response:
 
 async def draft(context: PageRequest) -> Response:
     """Show the draft, its validation errors and the available actions."""
-    return await _render_draft(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+    return await _render_draft(context)
 
 
 async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -132,7 +131,7 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
     check, display_names = await asyncio.gather(
         fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
     )
-    variables = {"problem": None, "done": ""} | extra
+    variables = {"problem": None} | extra
     return context.page(
         "mappings/draft.html",
         status,
@@ -247,8 +246,8 @@ async def answer(context: PageRequest) -> Response:
     if not number or choice not in get_args(mappings.Answer):
         return await render(context, 422, (f"answer-{number}-choice", "Select whether the mapping ended or was wrong"))
     field = f"answer-{number}-why"
-    done_url = context.path("mappings", done=choice)
-    return await submit_action(context, mappings.ANSWER_QUESTION, field, render, done_url, number=number, answer=choice)
+    done = context.done(SUCCESS_MESSAGES[choice], "mappings")
+    return await submit_action(context, mappings.ANSWER_QUESTION, field, render, done, number=number, answer=choice)
 
 
 async def settle(context: PageRequest) -> Response:
@@ -276,7 +275,7 @@ async def _run_action(
         await call_action(context, operation, who=context.caller.who, checksum=form_field(context, "seen"), **fields)
     except RefusedError as error:
         return await _render_error(context, page, (field_id, error.sentence))
-    return RedirectResponse(context.path("mappings", done=action), 303)
+    return context.done(SUCCESS_MESSAGES[action], "mappings")
 
 
 async def _render_error(context: PageRequest, page: Any, problem: tuple[str, str]) -> Response:  # noqa: ANN401 - a page

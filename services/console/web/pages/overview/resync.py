@@ -3,7 +3,7 @@
 import asyncio
 from typing import Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.peers import SERVICES
 from services.console.web.context import Page, PageError, PageRequest
@@ -23,7 +23,7 @@ SUCCESS_MESSAGE: Final = "All services have started to resync. This page shows t
 
 async def show(context: PageRequest) -> Response:
     """Show how much remains to be republished."""
-    return await _render(context, done=SUCCESS_MESSAGE if context.query_param("done") else "")
+    return await _render(context)
 
 
 async def start_resync(context: PageRequest) -> Response:
@@ -39,14 +39,14 @@ async def start_resync(context: PageRequest) -> Response:
             )
     except ServiceError as error:
         raise PageError(503, f"The {error.service} service did not respond. It is safe to try again.") from None
-    return RedirectResponse(context.path("retelling", done="yes"), 303)
+    return context.done(SUCCESS_MESSAGE, "retelling")
 
 
 async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
     progress = await asyncio.gather(
         *(fetch_optional(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
     )
-    variables = {"problem": None, "done": ""} | extra
+    variables = {"problem": None} | extra
     return context.page(
         "overview/resync.html",
         status,

@@ -1,4 +1,4 @@
-"""The page that finds a person. The text is posted, and appears in no URL, log or audit entry."""
+"""The page that finds a person. The text can be read in no URL, log or audit entry."""
 
 from typing import Final
 

@@ -168,7 +168,8 @@ async def readmit(context: PageRequest) -> Response:
         await requests.readmit(context.vpd, person_id)
     except DecisionError as error:
         raise PageError(409, error.sentence) from None
-    return RedirectResponse(context.path("erasure", done="readmitted"), 303)
+    advice = "Replay their failed record or request a full file to bring their data back."
+    return context.done(f"The person has been readmitted. {advice}", "erasure")
 
 
 def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | None:
@@ -266,7 +267,7 @@ _BASE_PATH: Final = "/trusts/{vpd}/erasure"
 _RIGHT: Final = contract.ERASE_PERSON.right
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show_form, _RIGHT),
-    ("POST", _BASE_PATH): Page(find, _RIGHT),
+    ("POST", _BASE_PATH): Page(find, _RIGHT, is_search=True),
     ("POST", f"{_BASE_PATH}/preview"): Page(show_preview, _RIGHT),
     ("POST", f"{_BASE_PATH}/confirm"): Page(erase, _RIGHT),
     ("GET", f"{_BASE_PATH}/{{person}}"): Page(show_progress, _RIGHT),

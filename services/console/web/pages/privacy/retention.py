@@ -2,7 +2,7 @@
 
 from typing import Final, TypedDict
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_field, form_reason
@@ -55,7 +55,7 @@ async def save(context: PageRequest) -> Response:
             )
     except DecisionError as error:
         return await show(context, 409, (NO_ANSWER[0], error.sentence))
-    return RedirectResponse(context.path("retention", done="saved"), 303)
+    return context.done("Your answer is saved. It can take a few seconds to show here.", "retention")
 
 
 _PATH: Final = "/trusts/{vpd}/retention"

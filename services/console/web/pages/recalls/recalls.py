@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
@@ -66,7 +66,7 @@ async def open_recall(context: PageRequest) -> Response:
         recall = await call_action(context, operation, who=context.caller.who, why=why, **selection)
     except RefusedError as error:
         return await list_recalls(context, 409, ("selection", error.sentence))
-    return RedirectResponse(context.path("recalls", str(recall.number), done="open"), 303)
+    return context.done(_SUCCESS_MESSAGES["open"], "recalls", str(recall.number))
 
 
 async def show_recall(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
@@ -81,7 +81,6 @@ async def show_recall(context: PageRequest, status: int = 200, problem: tuple[st
         labels=contract.LIST_LABELS,
         offset=offset,
         problem=problem,
-        done=_SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -96,14 +95,14 @@ async def decide(context: PageRequest) -> Response:
     number = _read_number(context)
     decision = form_field(context, "decision")
     only = split_people(context.form.get("only", ""))
-    done_url = context.path("recalls", str(number), done=decision)
+    done = context.done(_SUCCESS_MESSAGES.get(decision, ""), "recalls", str(number))
     if decision == "undo":
-        return await submit_action(context, contract.UNDO_RECALL.at(number), "why", show_recall, done_url, only=only)
+        return await submit_action(context, contract.UNDO_RECALL.at(number), "why", show_recall, done, only=only)
     if decision not in _VERDICTS:
         return await show_recall(context, 422, ("decision", "Select what to do"))
     operation = _VERDICTS[decision].at(number)
     checksum = form_field(context, "checksum")
-    return await submit_action(context, operation, "why", show_recall, done_url, checksum=checksum, only=only)
+    return await submit_action(context, operation, "why", show_recall, done, checksum=checksum, only=only)
 
 
 async def _fetch_recall(context: PageRequest, offset: int, limit: int | None) -> contract.RecallDetails:

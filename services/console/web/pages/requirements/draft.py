@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import call_action, fetch, form_field, parse_number
@@ -14,6 +14,8 @@ from shared.contracts.reporting import requirements as contract
 from shared.network.service_client import RefusedError
 
 NEW: Final = "new"
+
+SUCCESS_MESSAGE: Final = "The draft has been saved. It has no effect until it is applied."
 
 
 class FormError(Exception):
@@ -66,8 +68,8 @@ async def save_draft(context: PageRequest, document: Json, change: str, field: s
             checksum=form_field(context, "seen"),
         )
     except RefusedError as error:
-        raise FormError(field, error.sentence[:1].upper() + error.sentence[1:], 409) from None
-    return RedirectResponse(context.path("requirements", "draft", done="draft", **params), 303)
+        raise FormError(field, error.sentence, 409) from None
+    return context.done(SUCCESS_MESSAGE, "requirements", "draft", **params)
 
 
 def read_item_number(context: PageRequest, count: int) -> int:

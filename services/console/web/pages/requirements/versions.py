@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Final, get_args
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageHandler, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
@@ -28,7 +28,6 @@ from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 
 SUCCESS_MESSAGES: Final = {
-    "draft": "The draft has been saved. It has no effect until it is applied.",
     "discard": "The draft has been discarded.",
     "apply": "The draft has been applied.",
     "accept": "The changes have been accepted.",
@@ -163,8 +162,8 @@ async def _run_action(context: PageRequest, action: str, operation: AnyOperation
     try:
         await call_action(context, operation.at(context.vpd), who=context.caller.who, why=why, **fields)
     except RefusedError as error:
-        raise FormError(f"{action}-why", error.sentence[:1].upper() + error.sentence[1:], 409) from None
-    return RedirectResponse(context.path("requirements", done=action), 303)
+        raise FormError(f"{action}-why", error.sentence, 409) from None
+    return context.done(SUCCESS_MESSAGES[action], "requirements")
 
 
 async def _describe(context: PageRequest, number: int, document: Json) -> Json:
@@ -201,7 +200,6 @@ def _render(context: PageRequest, template: str, error: FormError | None, **vari
         error.status if error else 200,
         trust=context.trust,
         problem=error.problem if error else None,
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
         **variables,
     )
 

@@ -35,8 +35,8 @@ async def save(context: PageRequest) -> Response:
     columns = _read_columns(context)
     if columns != _read_columns(context, prefix="shown."):
         return await show(context, 409, ("examples", "You changed a column. Check the new examples, then save again"))
-    done_url = context.path("staff-list", done="columns")
-    return await submit_action(context, staff_list.SAVE_COLUMNS, "why", show, done_url, columns=columns)
+    done = context.done("The columns have been saved.", "staff-list")
+    return await submit_action(context, staff_list.SAVE_COLUMNS, "why", show, done, columns=columns)
 
 
 def _read_columns(context: PageRequest, prefix: str = "") -> dict[str, str]:

@@ -17,7 +17,6 @@ from shared.esr.reports.columns import STAFF_LIST
 from shared.sheets.post_coverage_sheet import list_sections
 
 SHOWN_ROWS: Final = 20
-SUCCESS_MESSAGES: Final = {"hand-in": "The file has been uploaded.", "columns": "The columns have been saved."}
 
 
 async def show(context: PageRequest) -> Response:
@@ -35,7 +34,6 @@ async def show(context: PageRequest) -> Response:
         sections=list_sections(coverage) if coverage else [],
         max_rows=MAX_ROWS,
         words=staff_list,
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 

@@ -41,8 +41,8 @@ async def close_entry(context: PageRequest) -> Response:
     reference = form_field(context, "reference")
     if not reference:
         return await show_worklist(context, 422, ("reference", "Select the entry that has been done"))
-    done_url = context.path("worklist", done="closed")
-    return await submit_action(context, CLOSE_WORKLIST_ENTRY, "why", show_worklist, done_url, reference=reference)
+    done = context.done("The entry is closed.", "worklist")
+    return await submit_action(context, CLOSE_WORKLIST_ENTRY, "why", show_worklist, done, reference=reference)
 
 
 async def _fetch_entries(context: PageRequest) -> list[WorklistEntry]:
