@@ -191,10 +191,10 @@ async def test_completion_on_hold_links_to_its_hold(site: ConsoleRig) -> None:
 async def test_decision_is_sent_to_outbound_in_the_users_name(site: ConsoleRig, decision: str) -> None:
     fields = {"decision": decision, "why": "a test", "reference": REFERENCE, "place": "life-1"}
     response = await site.form(HISTORY_PAGE, f"{COMPLETIONS_PAGE}/decide", **fields)
-    assert (response.status_code, response.headers["location"]) == (303, f"{HISTORY_PAGE}?done={decision}")
+    assert (response.status_code, response.headers["location"]) == (303, HISTORY_PAGE)
     expected_body = {"who": "person-1", "why": "a test", "decision": decision, "reference": REFERENCE}
     assert site.posted == [("outbound/completion-decisions", expected_body)]
-    assert "Done" in await get_page(site, f"{HISTORY_PAGE}?done={decision}")
+    assert "Done" in await get_page(site, HISTORY_PAGE)
 
 
 async def test_decisions_by_code_file_or_person_return_to_their_page(site: ConsoleRig) -> None:
@@ -205,7 +205,7 @@ async def test_decisions_by_code_file_or_person_return_to_their_page(site: Conso
     file = await site.form(
         COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="lost", file=FILE, place="resend"
     )
-    assert file.headers["location"] == f"{COMPLETIONS_PAGE}/files/{FILE}?done=resend"
+    assert file.headers["location"] == f"{COMPLETIONS_PAGE}/files/{FILE}"
     selector = {"person_id": PERSON, "key": "lms-18", "place": "life-2"}
     person = await site.form(
         COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="withdraw", why="not theirs", **selector
@@ -258,7 +258,7 @@ async def test_unanswered_action_is_reported_as_possibly_completed(site: Console
 async def test_a_file_is_written_now_or_for_a_day_that_missed_it(site: ConsoleRig) -> None:
     now = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="before the holiday")
     day = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="the night failed", day="2026-03-03")
-    assert [result.headers["location"] for result in (now, day)] == [f"{COMPLETIONS_PAGE}?done=write"] * 2
+    assert [result.headers["location"] for result in (now, day)] == [COMPLETIONS_PAGE] * 2
     assert [fields.get("day") for _, fields in site.posted] == [None, "2026-03-03"]
     site.responses["POST outbound/completion-files"] = {"completions": 0}
     nothing = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="a test")
@@ -300,7 +300,7 @@ async def test_pages_work_against_the_real_services(serve: Serve, site: ConsoleR
         )
         assert (wrong.status_code, "There is nothing to resend" in wrong.text) == (409, True)
         written = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="a test")
-        assert written.headers["location"] == f"{COMPLETIONS_PAGE}?done=nothing"
+        assert "nothing to send" in await site.read_done(written)
 
 
 async def test_file_without_a_summary_is_answered_by_its_records(site: ConsoleRig) -> None:

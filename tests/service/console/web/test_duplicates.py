@@ -92,10 +92,10 @@ async def test_decision_is_sent_as_the_signed_in_user(site: ConsoleRig, decision
         assert (await site.form(PAGE, f"{PAGE}/decide", **PAIR_FORM, **fields)).status_code == 422
     assert site.posted == []
     response = await site.form(PAGE, f"{PAGE}/decide", **PAIR_FORM, decision=decision, why="asked her")
-    assert (response.status_code, response.headers["location"]) == (303, f"{PAGE}?done={decision}")
+    assert (response.status_code, response.headers["location"]) == (303, PAGE)
     fields = {"who": "person-1", "decision": decision, "why": "asked her"}
     assert site.posted == [(f"people/duplicates/{FIRST_ID}/{SECOND_ID}", fields)]
-    assert "Done" in await get_page(site, f"{PAGE}?done={decision}")
+    assert "Done" in await get_page(site, PAGE)
 
 
 async def test_undo_is_offered_and_a_refusal_is_shown(site: ConsoleRig) -> None:

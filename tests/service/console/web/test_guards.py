@@ -219,5 +219,5 @@ async def test_decision_on_an_upcoming_day_is_sent(site: ConsoleRig, decision, r
     for fields in ({"why": "agreed"}, {"decision": decision}, {"decision": "reject", "why": "agreed"}):
         assert (await site.form(DAY_PAGE, DAY_PAGE, checksum=CHECKSUM, **fields)).status_code == 422
     response = await site.form(DAY_PAGE, DAY_PAGE, decision=decision, why="agreed", checksum=CHECKSUM)
-    assert response.headers["location"] == f"{DAY_PAGE}?done={decision}"
+    assert response.headers["location"] == DAY_PAGE
     assert site.posted == [(f"outbound/{route}/{decision}", {"who": "person-1", "why": "agreed"} | more)]

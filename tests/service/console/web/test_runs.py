@@ -71,7 +71,7 @@ async def test_plan_for_selected_records_predicts_without_acting(site: ConsoleRi
     plan_form = await site.form(LIST, f"{RUNS}/new", **{"pick-1": "letter-1", "pick-3": "letter-3", "which": "chosen"})
     assert "This plan covers the 2 records you selected." in plan_form.text
     created = await site.form(LIST, RUNS, ids="letter-1 letter-3", kind="replay", why="mended")
-    assert created.headers["location"].endswith("?done=plan")
+    assert (await site.read_done(created)).startswith("The plan has been created.")
     body = (await site.browser.get(created.headers["location"])).text
     assert "replay 2 records" in body
     assert "R903: this record type is not in the trust" in body
@@ -111,7 +111,7 @@ async def test_a_search_by_staff_number_becomes_a_plan_without_the_number_on_any
     assert ("the person you searched for" in plan_form.text, FIELDS["person_id"] in plan_form.text) == (True, False)
     assert "replay 2 records" in (await site.browser.get(await create_plan(site, staff_hash=hashed))).text
     no_match = await site.form(LIST, RUNS, kind="replay", why="of a test", staff_hash="0" * 32)
-    assert (no_match.status_code, "no dead letters match in trust 991" in no_match.text) == (409, True)
+    assert (no_match.status_code, "No failed records match in trust 991" in no_match.text) == (409, True)
 
 
 @pytest.mark.parametrize(
@@ -141,7 +141,7 @@ async def test_choosing_nothing_leads_back_to_the_same_list(site: ConsoleRig) ->
 async def test_run_distinguishes_sent_from_applied(site: ConsoleRig) -> None:
     await add_dead_letters(site, 3)
     plan = await create_plan(site, insist="yes", canary="1")
-    assert (await decide(site, plan, "start")).headers["location"] == f"{plan}?done=start"
+    assert (await decide(site, plan, "start")).headers["location"] == plan
     await advance_runs(site)
     body = (await site.browser.get(plan)).text
     assert "Sent, awaiting outcome" in body

@@ -26,13 +26,13 @@ SUCCESS_MESSAGES: Final = {
 async def decide_day(context: PageRequest) -> Response:
     """Approve the suspensions that the user was shown, or take the day's approval back."""
     day, decision = _read_day(context), form_field(context, "decision")
-    done_url = context.path("approvals", "upcoming", day.isoformat(), done=decision)
+    done = context.done(SUCCESS_MESSAGES.get(decision, ""), "approvals", "upcoming", day.isoformat())
     if decision == "revoke":
-        return await submit_action(context, suspensions.REVOKE_UPCOMING, "upcoming-why", show_day, done_url, day=day)
+        return await submit_action(context, suspensions.REVOKE_UPCOMING, "upcoming-why", show_day, done, day=day)
     if decision != "approve":
         return await show_day(context, 422, ("upcoming-decision", "Select what to do"))
     approval, checksum = approvals.APPROVE_HOLD.at(f"suspensions-{day}"), form_field(context, "checksum", 64)
-    return await submit_action(context, approval, "upcoming-why", show_day, done_url, checksum=checksum)
+    return await submit_action(context, approval, "upcoming-why", show_day, done, checksum=checksum)
 
 
 async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
@@ -55,7 +55,6 @@ async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, 
         after=after,
         has_more=len(people) > PEOPLE_PER_PAGE,
         problem=problem,
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 

@@ -54,7 +54,6 @@ async def show_items(
         after=f"{last.sent_file}~{last.position}" if last else "",
         of_code=set(filters) == {"state", "code"} and filters["state"] == "rejected",
         problem=problem,
-        done=SUCCESS_MESSAGE if context.query_param("done") == "resend" else "",
     )
 
 
@@ -88,13 +87,10 @@ async def list_files(context: PageRequest) -> Response:
 
 async def file_detail(context: PageRequest) -> Response:
     """Show one completion file: its totals, ESR's confirmations and the open items."""
-    done = SUCCESS_MESSAGE if context.query_param("done") == "resend" else ""
-    return await show_file(context, str(context.request.path_params["name"]), done=done)
+    return await show_file(context, str(context.request.path_params["name"]))
 
 
-async def show_file(
-    context: PageRequest, name: str, status: int = 200, problem: Problem | None = None, done: str = ""
-) -> Response:
+async def show_file(context: PageRequest, name: str, status: int = 200, problem: Problem | None = None) -> Response:
     """Show one completion file."""
     result = await fetch(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
     if not result.files:
@@ -109,7 +105,6 @@ async def show_file(
         file=result.files[0],
         records=first,
         problem=problem,
-        done=done,
     )
 
 

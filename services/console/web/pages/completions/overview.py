@@ -4,7 +4,7 @@ import asyncio
 from datetime import timedelta
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
@@ -58,7 +58,7 @@ SUCCESS_MESSAGES: Final = {
 
 async def overview(context: PageRequest) -> Response:
     """Show the nightly totals, the issues that need attention and the search forms."""
-    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+    return await _render_overview(context)
 
 
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -68,7 +68,7 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         fetch_optional(context, answers.GET_STOPPED_COMPLETIONS.at(context.vpd)),
         fetch_optional(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
     )
-    variables = {"problem": None, "done": ""} | extra
+    variables = {"problem": None} | extra
     return context.page(
         "completions/nights.html",
         status,
@@ -120,7 +120,7 @@ async def _render_ledger(context: PageRequest, person: OnePerson, status: int, *
 
 async def show_history(context: PageRequest) -> Response:
     """Show one completion's history, found by any of its references."""
-    return await _render_history(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+    return await _render_history(context)
 
 
 async def _render_history(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -137,7 +137,6 @@ async def _render_completions(
     decisions = await asyncio.gather(*(_fetch_decisions(context, completion) for completion in completions))
     variables = {
         "problem": None,
-        "done": "",
         "by_person": False,
         "staff": "",
         "reference": "",
@@ -194,15 +193,15 @@ async def decide(context: PageRequest) -> Response:
         return await _render_error(context, target, 409, (f"{form_id}-why", error.sentence))
     if "person_id" in target:
         return await _render_person(context, "person_id", done=SUCCESS_MESSAGES[decision])
-    return RedirectResponse(_return_url(context, target, decision), 303)
+    return _return_to_page(context, target, decision)
 
 
-def _return_url(context: PageRequest, target: dict[str, str], decision: str) -> str:
+def _return_to_page(context: PageRequest, target: dict[str, str], decision: str) -> Response:
     if "reference" in target:
-        return context.path("completions", "references", target["reference"], done=decision)
+        return context.done(SUCCESS_MESSAGES[decision], "completions", "references", target["reference"])
     if "file" in target:
-        return context.path("completions", "files", target["file"], done=decision)
-    return context.path("completions", "items", state="rejected", code=target["code"], done=decision)
+        return context.done(lists.SUCCESS_MESSAGE, "completions", "files", target["file"])
+    return context.done(lists.SUCCESS_MESSAGE, "completions", "items", state="rejected", code=target["code"])
 
 
 async def _render_error(context: PageRequest, target: dict[str, str], status: int, problem: Problem) -> Response:
@@ -231,13 +230,13 @@ async def write_file(context: PageRequest) -> Response:
     except RefusedError as error:
         return await _render_overview(context, 409, problem=("write-why", error.sentence))
     left = "write" if done.completions else "nothing"
-    return RedirectResponse(context.path("completions", done=left), 303)
+    return context.done(SUCCESS_MESSAGES[left], "completions")
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/completions"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(overview, Right.SEE),
-    ("POST", _BASE_PATH): Page(find_person, Right.PERSON),
+    ("POST", _BASE_PATH): Page(find_person, Right.PERSON, is_search=True),
     ("GET", f"{_BASE_PATH}/items"): Page(lists.list_items, Right.PERSON),
     ("GET", f"{_BASE_PATH}/refused"): Page(lists.list_rejections, Right.SEE),
     ("GET", f"{_BASE_PATH}/unmatched"): Page(lists.list_unmatched, Right.SEE),

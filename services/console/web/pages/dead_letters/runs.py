@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, Final, Literal
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.dead_letters.search import Selection
 from services.console.dead_letters.validation import RecordValidator
@@ -125,12 +125,12 @@ async def create_plan(context: PageRequest) -> Response:
         plan = await _planner(context).plan(context.vpd, kind, selection, context.caller.who, why, pace, at_once=False)
     except DeadLetterError as error:
         return _render_form(context, ids, ("why", error.sentence), status=409)
-    return RedirectResponse(context.path("dead-letter-runs", str(plan.operation), done="plan"), 303)
+    return context.done(SUCCESS_MESSAGES["plan"], "dead-letter-runs", str(plan.operation))
 
 
 async def show(context: PageRequest) -> Response:
     """Show a plan's records with their predicted and actual outcomes."""
-    return await _render_plan(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+    return await _render_plan(context)
 
 
 def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | None]:
@@ -190,7 +190,7 @@ def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision)
             await decide(context, number, why)
         except DeadLetterError as error:
             return await _render_plan(context, 409, problem=(f"{name}-why", error.sentence))
-        return RedirectResponse(context.path("dead-letter-runs", str(number), done=name), 303)
+        return context.done(SUCCESS_MESSAGES[name], "dead-letter-runs", str(number))
 
     return Page(act, operation.right)
 
@@ -231,7 +231,7 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         except DeadLetterError:
             raise PageError(404, "This plan was not found at this trust.") from None
         rows = await list_items(connection, context.vpd, number, state=state, after=cursor, limit=PAGE_SIZE + 1)
-    variables = {"problem": None, "done": ""} | extra
+    variables = {"problem": None} | extra
     return context.page(
         "dead_letters/run.html",
         status,

@@ -21,7 +21,6 @@ SUCCESS_MESSAGES: Final = {
     "release": "The file has been released.",
     "discard": "The file has been discarded. None of it will be applied.",
     "recheck": "The file has been sent to be checked again. This page shows the result.",
-    "hand-in": "The file has been uploaded. This page shows the result.",
 }
 
 

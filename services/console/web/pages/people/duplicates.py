@@ -6,7 +6,7 @@ A pair is identified in a posted form, never in a URL, which browser history or 
 import re
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
@@ -69,7 +69,6 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
         states=STATES,
         paged=bool(after),
         after=f"{last.person_id}~{last.other_person_id}~{last.other_trust}".rstrip("~") if last else "",
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -111,10 +110,8 @@ async def decide(context: PageRequest) -> Response:
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:
         return _render_pair(context, pair, 409, problem=("decide-why", error.sentence))
-    return RedirectResponse(
-        context.path("duplicates", done=f"shared-{decision}" if pair.other_trust and decision == "same" else decision),
-        303,
-    )
+    result = "shared-same" if pair.other_trust and decision == "same" else decision
+    return context.done(SUCCESS_MESSAGES[result], "duplicates")
 
 
 async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> people.DuplicatePair:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
@@ -95,14 +95,13 @@ async def _render(context: PageRequest, person_id: str | None, status: int, **va
         exemptions=exemptions,
         subjects=await fetch(context, contract.LIST_SUBJECTS.at(context.vpd)) if person_id else [],
         hash_person=await load_person_hasher(context),
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
         **variables,
     )
 
 
 async def _redirect(context: PageRequest, person_id: str, done: str) -> Response:
     hash_person = await load_person_hasher(context)
-    return RedirectResponse(context.path("people", hash_person(person_id), "exemptions", done=done), 303)
+    return context.done(SUCCESS_MESSAGES[done], "people", hash_person(person_id), "exemptions")
 
 
 def _describe_refusal(error: RefusedError) -> str:

@@ -79,7 +79,7 @@ async def _fetch_found(context: PageRequest, found: OnePerson) -> PersonProfile:
 _PEOPLE: Final = "/trusts/{vpd}/people"
 PAGES: Final = {
     ("GET", _PEOPLE): Page(search.show_form, Right.TRAINING),
-    ("POST", _PEOPLE): Page(search.find, Right.TRAINING),
+    ("POST", _PEOPLE): Page(search.find, Right.TRAINING, is_search=True),
     ("GET", f"{_PEOPLE}/{{person}}"): Page(show, Right.TRAINING),
     ("GET", f"{_PEOPLE}/{{person}}/record"): Page(show_printable, Right.TRAINING),
 }

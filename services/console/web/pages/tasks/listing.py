@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.tasks import store
 from services.console.tasks.rules import count_tasks, select_tasks
@@ -45,7 +45,6 @@ async def show_tasks(context: PageRequest) -> Response:
         is_aside=is_aside,
         start=start,
         next_start=str(end) if end < len(selected) else "",
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -88,7 +87,7 @@ async def set_aside(context: PageRequest) -> Response:
     except DecisionError as error:
         return await show_task(context, 409, ("why", capitalise_first(error.sentence)))
     done = "back" if request.undo else "aside"
-    return RedirectResponse(context.path("tasks", owner=context.query_param("owner"), done=done), 303)
+    return context.done(SUCCESS_MESSAGES[done], "tasks", owner=context.query_param("owner"))
 
 
 def _read_owner(context: PageRequest) -> Owner | None:
