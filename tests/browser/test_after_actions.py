@@ -19,7 +19,7 @@ def test_a_replay_that_fails_again_gets_its_forms_back(browser, axe, console):
         page.fill("#replay-why", "mended")
         page.get_by_role("button", name="Replay", exact=True).click()
         expect(page.locator("[data-progress]")).to_contain_text("has been replayed")
-        console.run(console.site.add_dead_letter())
+        console.run(console.site.add_dead_letter(replay=1))
         expect(page.get_by_role("heading", name="The replay failed again")).to_be_visible(timeout=POLL_TIMEOUT)
         expect(page.locator("#replay-why")).to_have_count(1)
         checker.check("letter-failed-again")

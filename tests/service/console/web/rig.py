@@ -262,12 +262,13 @@ class ConsoleRig:
         code: str = "R103",
         kind: str = "element.upsert",
         fields: Mapping[str, str] = FIELDS,
+        replay: int = 0,
     ) -> str:
         """Store a dead letter and return its ID."""
         message = Message(
             exchange="", type=kind, message_id=f"letter-{number}", vpd=vpd, body=records.encode(dict(fields)),
             stream="feed", file=FILE.replace("991", vpd), file_no=3, line=number, code=code,
-            reason="date_from is not a valid date", queue="competency.records",
+            reason="date_from is not a valid date", queue="competency.records", replay=replay,
         )  # fmt: skip
         async with self.site.work.engine.begin() as connection:
             await store_letters(connection, [message], NOON)

@@ -41,7 +41,7 @@ def test_only_the_frame_has_a_success_banner() -> None:
 async def test_a_replay_that_fails_again_says_so_and_offers_its_forms(site: ConsoleRig) -> None:
     assert "failed again" not in (await site.browser.get(LETTER)).text
     response = await site.form(LETTER, f"{LETTER}/replay", why="mended")
-    await site.add_dead_letter()
+    await site.add_dead_letter(replay=1)
     body = (await site.browser.get(response.headers["location"])).text
     assert ("The replay failed again" in body, "Save and replay" in body, 'id="done"' in body) == (True, True, False)
 

@@ -74,7 +74,7 @@ async def test_link_or_new_account_is_decided_as_the_signed_in_user(site: Consol
         path, body = site.posted[-1]
         assert path == f"outbound/matches/{PERSON}/decision"
         assert body == {"who": "person-1", "decision": expected[0], "why": "asked them", "lms_id": expected[1]}
-    assert "The account has been linked." in await get_page(site, PAGE)
+    assert (await site.read_done(response)).startswith("None of the accounts were linked.")
 
 
 async def test_contradiction_is_shown_with_a_box_that_confirms_only_that_account(site: ConsoleRig) -> None:
