@@ -33,7 +33,7 @@ NIGHT_RUNS: Final = tables.night_runs(METADATA)
 RETELLINGS: Final = tables.retellings(METADATA)
 
 UNANSWERED: Final = (
-    "(status IN ('complete', 'quarantined', 'refused', 'discarded') AND NOT answered) OR repeats_answered < repeats"
+    "(status IN ('complete', 'quarantined', 'refused', 'discarded') AND NOT answered OR repeats_answered < repeats)"
 )
 """SQL condition: the sender has not yet been sent the file's outcome."""
 
