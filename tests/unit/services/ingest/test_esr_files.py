@@ -149,4 +149,4 @@ def test_request_file_in_the_inbox_is_f011(tmp_path: Path) -> None:
     path.write_text(f"HDR~{name}~20260303 000000\r\n")
     result = EsrFileSource(load_profile("esr-go-gdw")).check(path, name, "999")
     assert [fault.code for fault in result.faults] == ["F011"]
-    assert (result.stream, result.mode) == ("fixed_1", "request")
+    assert (result.stream, result.number) == ("", 0)
