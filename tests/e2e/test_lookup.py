@@ -218,6 +218,7 @@ async def test_a_service_looks_up_by_itself_and_a_choice_shows_only_what_the_cal
 
 async def test_each_search_form_offers_a_choice_and_takes_the_answer(guarded):
     browser, csrf = await guarded.sign_in("operator")
+    browser.follow_redirects = True
     forms = {"dead-letters": "staff", "completions": "staff", "matches": "staff", "person": "number"}
     for page, field in (forms | {"erasure/preview": "person"}).items():
         url = f"/trusts/{VPD}/{page}"

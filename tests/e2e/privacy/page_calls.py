@@ -8,6 +8,7 @@ from urllib.parse import parse_qsl, urlsplit
 from starlette.routing import compile_path
 
 from services.console.web.app import PAGES as ALL_PAGES
+from services.console.web.context import SEARCH_PARAMETER
 from shared.contracts.rights import Right
 from tests.e2e.privacy.calls import EVERY_ROLE, Call, read_response
 from tests.e2e.privacy.marked_trust import VPD
@@ -146,6 +147,8 @@ class Explorer:
             data = None if method == "GET" else fields | {"csrf": csrf}
             files = {"file": ("a-file.csv", b"Person ID,LMS ID,Decision\n1,,new\n")} if has_file else None
             response = await browser.request(method, url, data=data, files=files)
+            if f"?{SEARCH_PARAMETER}=" in response.headers.get("location", ""):
+                response = await browser.get(response.headers["location"])
             self._last_page = response.text if "html" in response.headers.get("content-type", "") else ""
             return read_response(response)
 
