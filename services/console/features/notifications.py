@@ -52,8 +52,8 @@ async def _find_failing_channels(
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console import attention
-    from services.console.attention_api import make_attention_router
     from services.console.approvals.api import make_approvals_router
+    from services.console.attention_api import make_attention_router
     from services.console.notifications.api import make_notifications_router
     from services.console.tasks.api import make_tasks_router
     from shared.platform.service.peers import create_peer_client

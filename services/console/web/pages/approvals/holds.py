@@ -4,7 +4,7 @@ from collections import Counter
 from functools import partial
 from typing import Any, Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
@@ -92,7 +92,8 @@ async def decide(context: PageRequest) -> Response:
     """Approve or reject changes that the user was shown."""
     if problem := await _send_decisions(context, _find_routes(context)):
         return await show_hold(context, *problem)
-    return RedirectResponse(context.path("approvals", done="hold"), 303)
+    saved = "Your decision has been saved. Changes that were added or changed since you saw them stay on hold."
+    return context.done(saved, "approvals")
 
 
 async def _send_decisions(context: PageRequest, routes: approvals.HoldRoutes) -> Problem | None:

@@ -16,9 +16,6 @@ from shared.contracts.lms import accounts, suspensions
 from shared.contracts.rights import Right
 
 MAX_HISTORY_ROWS: Final = 10
-SUCCESS_MESSAGES: Final = {
-    "hold": "Your decision has been saved. Changes that were added or changed since you saw them stay on hold."
-}
 
 
 async def show_approvals(context: PageRequest) -> Response:
@@ -41,7 +38,6 @@ async def show_approvals(context: PageRequest) -> Response:
         upcoming=upcoming,
         upcoming_days=DEFAULT_UPCOMING_DAYS,
         decisions=decisions or [],
-        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
