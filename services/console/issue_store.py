@@ -44,16 +44,10 @@ GROUP BY vpd, code
 """
 """So many failed records mean that a format has changed. Rows without a number count only if all rows fail."""
 
-PLAN_TASKS: Final = """
-SELECT state AS code, concat(id) AS subject, total AS number, changed_at AS since, 'dead-letter-runs/' || id AS page,
+REPLAYS: Final = """
+SELECT vpd, state AS code, concat(id) AS subject, changed_at AS since, 'dead-letter-runs/' || id AS page,
     CASE state WHEN 'proposed' THEN 'plan-' || id ELSE '' END AS hold,
     concat('plan ', id, ', to ', kind, ' ', total, ' failed record', CASE WHEN total <> 1 THEN 's' END, ', ',
         CASE state WHEN 'proposed' THEN 'needs a second person''s approval' ELSE 'was halted' END) AS meaning
-FROM console.operations WHERE vpd = :vpd AND state IN ('proposed', 'halted')
-"""
-
-REPLAYS: Final = """
-SELECT o.vpd, o.state AS code, count(*) AS number, min(o.changed_at) AS since, max(o.changed_at) AS latest
-FROM console.operations o
-WHERE o.vpd = ANY(CAST(:vpds AS text[])) AND o.state IN ('proposed', 'halted') GROUP BY o.vpd, o.state
+FROM console.operations WHERE state IN ('proposed', 'halted')
 """

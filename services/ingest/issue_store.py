@@ -117,9 +117,9 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f
 """
 
 HELD_FILE_TASKS: Final = f"""
-SELECT code, sha256 AS subject, received_at AS since, 'files/' || name AS page, 'file-' || name AS hold
+SELECT vpd, code, sha256 AS subject, received_at AS since, 'files/' || name AS page, 'file-' || name AS hold
 FROM ingest.files
-WHERE vpd = :vpd AND status = 'held' AND NOT released AND code = ANY('{{{",".join(RELEASE_EFFECTS)}}}')
+WHERE status = 'held' AND NOT released AND code = ANY('{{{",".join(RELEASE_EFFECTS)}}}')
 """
 """The held files that someone can approve. Most of them also stop the feed, which is an incident."""
 

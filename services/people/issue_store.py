@@ -32,49 +32,27 @@ async def find_unapplied_restrictions(
     return issues
 
 
-_OPEN_PAIRS: Final = f"""(
-    SELECT vpd, state, person_id, vpd AS other_vpd, other_person_id FROM people.duplicates WHERE NOT {IS_IMPLIED}
-    UNION ALL SELECT vpd, state, person_id, other_vpd, other_person_id FROM people.links) pairs
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'open'
-"""
-
-DUPLICATES: Final = f"SELECT vpd, count(*) AS number FROM {_OPEN_PAIRS} GROUP BY vpd"
-
-DUPLICATE_CAUSES: Final = f"""
-SELECT DISTINCT concat_ws(' ', person_id, other_vpd, other_person_id) AS subject,
+DUPLICATES: Final = f"""
+SELECT DISTINCT vpd, concat_ws(' ', person_id, other_vpd, other_person_id) AS subject,
     CASE WHEN other_vpd = vpd THEN ARRAY[person_id, other_person_id] ELSE ARRAY[person_id] END AS person_ids
-FROM {_OPEN_PAIRS}
-"""
-
-PLACEMENT_CAUSES: Final = """
-SELECT person_id AS subject, ARRAY[person_id] AS person_ids, reason AS code
-FROM people.unlinked_placements WHERE vpd = :vpd
+FROM (SELECT vpd, state, person_id, vpd AS other_vpd, other_person_id FROM people.duplicates WHERE NOT {IS_IMPLIED}
+    UNION ALL SELECT vpd, state, person_id, other_vpd, other_person_id FROM people.links) pairs WHERE state = 'open'
 """
 
 PLACEMENTS: Final = """
-SELECT vpd, reason AS code, count(*) AS number
-FROM people.unlinked_placements
-WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY vpd, reason
+SELECT vpd, person_id AS subject, ARRAY[person_id] AS person_ids, reason AS code FROM people.unlinked_placements
 """
 
-_CONFLICTING_ROWS: Final = """(
-    SELECT vpd, owner FROM (
-        SELECT *, rank() OVER (PARTITION BY vpd, key ORDER BY file_no DESC) AS age FROM people.facts
-        WHERE vpd = ANY({vpds}) AND entity = 'non_staff') f
-    WHERE age = 1 AND NOT EXISTS (SELECT FROM people.deletions d
-        WHERE (d.vpd, d.entity, d.key) = (f.vpd, f.entity, f.key) AND (d.file_no, d.line) > (f.file_no, f.line))
-    GROUP BY vpd, owner HAVING count(DISTINCT lower(data->>'email')) > 1 OR count(DISTINCT data->>'date_of_birth') > 1
-        OR count(DISTINCT concat(data->>'start', data->>'end')) > count(DISTINCT data->>'start')) conflicts"""
+LIST_CONFLICTS: Final = """
+SELECT vpd, owner AS subject, ARRAY[owner] AS person_ids FROM (
+    SELECT *, rank() OVER (PARTITION BY vpd, key ORDER BY file_no DESC) AS age FROM people.facts
+    WHERE vpd = ANY(CAST(:vpds AS text[])) AND entity = 'non_staff') f
+WHERE age = 1 AND NOT EXISTS (SELECT FROM people.deletions d
+    WHERE (d.vpd, d.entity, d.key) = (f.vpd, f.entity, f.key) AND (d.file_no, d.line) > (f.file_no, f.line))
+GROUP BY vpd, owner HAVING count(DISTINCT lower(data->>'email')) > 1 OR count(DISTINCT data->>'date_of_birth') > 1
+    OR count(DISTINCT concat(data->>'start', data->>'end')) > count(DISTINCT data->>'start')
+"""
 """The people whose latest list contradicts itself."""
-
-LIST_CONFLICTS: Final = (
-    f"SELECT vpd, count(*) AS number FROM {_CONFLICTING_ROWS.format(vpds='CAST(:vpds AS text[])')} GROUP BY vpd"
-)
-
-LIST_CONFLICT_CAUSES: Final = (
-    "SELECT owner AS subject, ARRAY[owner] AS person_ids "
-    f"FROM {_CONFLICTING_ROWS.format(vpds='ARRAY[CAST(:vpd AS text)]')}"
-)
 
 FULL_FILE_NEEDED: Final = """
 SELECT vpd, 'moved-into-scope' AS code, count(*) AS number

@@ -34,26 +34,36 @@ def select_items(*, person_id: str = "person_id", **fields: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class CauseQuery:
-    """A ``CauseReader`` that needs only SQL."""
+class TaskQuery:
+    """Finds a kind's tasks. The status and the alerts count the same rows, so they cannot disagree with the list."""
 
     kind: IssueKind | None
     """None if the query names each row's kind, in the column ``what``."""
     sql: str
-    """Selects fields of ``TaskCause``. It may use :vpd, :vpds (that one trust), :now and :day."""
+    """Selects ``vpd`` and fields of ``TaskCause``, with a row for each task. It may use :vpds, :now and :day."""
     explain: Callable[[str], Mapping[str, str]] | None = None
     """Returns the ``meaning`` or ``advice`` of a code, where it says more than the kind's."""
     parameters: Callable[[Sequence[TrustConfig], datetime], Mapping[str, object]] | None = None
     """Returns the values of any further parameters."""
 
+    @property
+    def counting_sql(self) -> str:
+        """The SQL of its issues. ``defaults`` has the columns that it may lack, and unused ones are not computed."""
+        return f"""
+SELECT vpd, what, code, CAST(sum(number) AS bigint) AS number, min(since) AS since, max(since) AS latest FROM (
+    SELECT task.* FROM (SELECT '' AS what, '' AS code, 1 AS number, CAST(NULL AS timestamptz) AS since) defaults,
+    LATERAL (SELECT vpd, what, code, number, since FROM ({self.sql}) found) task) tasks
+GROUP BY vpd, what, code"""  # noqa: S608 - constants
+
     async def __call__(self, connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
         """Return a cause for each row."""
         from shared.contracts.attention.tasks import TaskCause  # noqa: PLC0415 - a quiet night needs no API models
 
-        parameters: dict[str, object] = {"vpd": trust.vpd, "vpds": [trust.vpd], "now": now, "day": now.date()}
+        parameters: dict[str, object] = {"vpds": [trust.vpd], "now": now, "day": now.date()}
         if self.parameters:
             parameters |= self.parameters([trust], now)
-        rows = await connection.execute(text(self.sql), parameters)
+        sql = f"SELECT * FROM ({self.sql}) found WHERE vpd = ANY(CAST(:vpds AS text[]))"  # noqa: S608 - constants
+        rows = await connection.execute(text(sql), parameters)
         causes = []
         for row in rows.mappings():
             explanation = self.explain(row["code"]) if self.explain else {}

@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.features.translation import build_handlers
-from services.competency.training import cause_store, issue_store
+from services.competency.training import issue_store
 from services.competency.training.renewal.periods import uk_day
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_config
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery
 from shared.platform.service.component import BackgroundTask, Context, Parts
+from shared.platform.task_causes import TaskQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -84,17 +85,12 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(
-        IssueQuery(IssueKind.MAPPING_DRAFT, issue_store.MAPPING_DRAFT),
-        IssueQuery(IssueKind.MAPPING_REPLACED, issue_store.MAPPING_REPLACED),
+        TaskQuery(IssueKind.MAPPING_DRAFT, issue_store.MAPPING_DRAFT),
+        TaskQuery(IssueKind.MAPPING_REPLACED, issue_store.MAPPING_REPLACED),
         IssueQuery(IssueKind.NOTHING_MAPPED, issue_store.NOTHING_MAPPED, _list_configured),
-        IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING),
+        TaskQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING),
         IssueCheck(_check_active),
     ),
-    task_causes=(
-        cause_store.MAPPING_DRAFT,
-        cause_store.MAPPING_REPLACED,
-        cause_store.CERTIFICATION_MISSING,
-        _find_doubtful_names,
-    ),
+    task_causes=(_find_doubtful_names,),
     add_routes=_add_routes,
 )

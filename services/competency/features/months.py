@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from services.competency.reporting import cause_store, issue_store
+from services.competency.reporting import issue_store
 from services.competency.schema import FIGURE_IMPORTS, MONTH_PEOPLE
 from shared.config import TrustConfig
-from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueQuery, NightlyStep
+from shared.platform.features.declaration import Feature, NightlyStep
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import ScheduledTask
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -55,11 +54,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     steps=(NightlyStep(_schedule_month_end, _build_month_end),),
-    issues=(
-        IssueQuery(IssueKind.MONTH_NOT_CLOSED, issue_store.MONTH_NOT_CLOSED),
-        IssueQuery(IssueKind.MONTH_IN_DOUBT, issue_store.MONTH_IN_DOUBT),
-    ),
-    task_causes=cause_store.MONTHS,
+    issues=(issue_store.MONTH_NOT_CLOSED, issue_store.MONTH_IN_DOUBT),
     add_routes=_add_routes,
     typed_text=(FIGURE_IMPORTS.c.months,),
     personal_data=(

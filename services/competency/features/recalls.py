@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.competency.schema import RECALLED_RECORDS
-from services.competency.training import cause_store, issue_store
+from services.competency.training import issue_store
 from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueQuery
+from shared.platform.features.declaration import Feature
 from shared.platform.service.component import Context
 from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_person
+from shared.platform.task_causes import TaskQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -25,11 +26,10 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 FEATURE: Final = Feature(
     issues=(
-        IssueQuery(IssueKind.RECALL_WAITING, issue_store.RECALL_WAITING),
-        IssueQuery(IssueKind.RECALL_ORIGINS, issue_store.RECALL_ORIGINS),
-        IssueQuery(IssueKind.UNEXPLAINED_IN_ESR, issue_store.UNEXPLAINED_IN_ESR),
+        TaskQuery(IssueKind.RECALL_WAITING, issue_store.RECALL_WAITING),
+        TaskQuery(IssueKind.RECALL_ORIGINS, issue_store.RECALL_ORIGINS),
+        TaskQuery(IssueKind.UNEXPLAINED_IN_ESR, issue_store.UNEXPLAINED_IN_ESR),
     ),
-    task_causes=cause_store.RECALLS,
     add_routes=_add_routes,
     personal_data=(
         PersonalDataTable(

@@ -5,12 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.competency.features.translation import build_handlers
-from services.competency.reporting import cause_store, issue_store
+from services.competency.reporting import issue_store
 from services.competency.reporting.lms_assignments.attention import find_unread
 from services.competency.reporting.lms_assignments.store import HISTORY_DAYS
 from services.competency.schema import EXEMPTIONS, LMS_ASSIGNMENTS
-from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery
+from shared.platform.features.declaration import Feature, IssueCheck
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_lms_account, by_person
 
@@ -36,12 +35,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 FEATURE: Final = Feature(
     build_parts=_build_parts,
-    issues=(
-        IssueQuery(IssueKind.REQUIREMENTS_DRAFT, issue_store.REQUIREMENTS_DRAFT),
-        IssueQuery(None, issue_store.REQUIREMENT_FINDINGS),
-        IssueCheck(find_unread),
-    ),
-    task_causes=(cause_store.REQUIREMENTS_DRAFT, cause_store.REQUIREMENT_FINDINGS),
+    issues=(issue_store.REQUIREMENTS_DRAFT, issue_store.REQUIREMENT_FINDINGS, IssueCheck(find_unread)),
     add_routes=_add_routes,
     typed_text=(EXEMPTIONS.c.reason,),
     personal_data=(

@@ -6,12 +6,13 @@ from typing import Final
 
 from services.competency.features.translation import build_handlers
 from services.competency.schema import DIFFERENCES, UPLOADS
-from services.competency.training import cause_store, issue_store
+from services.competency.training import issue_store
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
 from shared.platform.service.component import BackgroundTask, Context, Parts
 from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.task_causes import TaskQuery
 
 
 def _build_parts(context: Context) -> Parts:
@@ -39,9 +40,8 @@ FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(
         IssueQuery(IssueKind.MISSING_IN_ESR, issue_store.MISSING_IN_ESR),
-        IssueQuery(IssueKind.MISSING_IN_LMS, issue_store.MISSING_IN_LMS, _name_warning),
+        TaskQuery(IssueKind.MISSING_IN_LMS, issue_store.MISSING_IN_LMS, parameters=_name_warning),
     ),
-    task_causes=(cause_store.build_missing_in_lms(_name_warning),),
     personal_data=(
         PersonalDataTable(
             DIFFERENCES, "differences found in ESR's last full file", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)

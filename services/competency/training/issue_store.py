@@ -9,38 +9,49 @@ from services.competency.training.recalls.store import FALSE_ORIGINALS
 from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.events import ConflictCode
+from shared.platform.task_causes import ALL_PEOPLE, select_items
+
+_DECISIONS: Final = select_items(
+    subject="COALESCE(NULLIF(decision->>'competence_name', ''), decision->>'certification')",
+    detail="'achieved on ' || (decision->>'achieved_on')",
+)
+_ORIGINALS: Final = select_items(
+    subject="certification",
+    detail="concat('achieved on ', day, ', entered in ', CASE source WHEN 'esr' THEN 'ESR' ELSE 'the LMS' END)",
+)
+_WAITING: Final = select_items(subject="record->>'certification'", detail="'achieved on ' || (record->>'day')")
+_REPLACED: Final = select_items(person_id="''", subject="content #>> '{mappings,0,certification}'")
+_MISSING: Final = select_items(
+    person_id="''",
+    subject="m->>'certification'",
+    detail="'the LMS has nothing with the ID number ' || (m->>'certification')",
+)
 
 MAPPING_DRAFT: Final = """
-SELECT v.vpd, 1 AS number, v.at AS since, v.at AS latest
-FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpds AS text[])) AND v.state = 'draft'
+SELECT vpd, at AS since, 'draft-mappings' AS hold FROM competency.mapping_versions WHERE state = 'draft'
 """
 
-RECALL_WAITING: Final = """
-SELECT r.vpd, count(*) AS number, min(r.at) AS since, min(r.at) AS latest
-FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpds AS text[])) AND (SELECT true FROM competency.recalled_records e
-    WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
+RECALL_WAITING: Final = f"""
+SELECT vpd, {ALL_PEOPLE}, {_WAITING}, concat(number) AS subject, 'recalls/' || number AS page,
+    'recall-' || number AS hold,
+    (SELECT r.at FROM competency.recalls r WHERE (r.vpd, r.number) = (e.vpd, e.number)) AS since
+FROM competency.recalled_records e WHERE state = 'waiting' GROUP BY vpd, e.number
 """
 
-RECALL_ORIGINS: Final = f"""
-SELECT vpd, count(*) AS number
-FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd
-"""
+RECALL_ORIGINS: Final = f"SELECT vpd, {ALL_PEOPLE}, {_ORIGINALS} FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd"
 
-UNEXPLAINED_COMPLETIONS: Final = f"""
-SELECT d.vpd, d.person_id, d.decision
-FROM competency.decisions d
-WHERE d.vpd = ANY(CAST(:vpds AS text[])) AND {IS_DOUBTED_LATE} AND d.verdict = 'to_esr'
+UNEXPLAINED_IN_ESR: Final = f"""
+SELECT vpd, {ALL_PEOPLE}, {_DECISIONS} FROM competency.decisions d
+WHERE {IS_DOUBTED_LATE} AND d.verdict = 'to_esr'
     AND d.decision -> 'provenance' ->> 'is_uncounted' IS DISTINCT FROM 'true'
     AND NOT EXISTS (SELECT FROM competency.recalled_records e
         WHERE (e.vpd, e.person_id, e.record ->> 'key') = (d.vpd, d.person_id, d.key) OFFSET 0)
+GROUP BY vpd
 """
 
-UNEXPLAINED_IN_ESR: Final = f"SELECT vpd, count(*) AS number FROM ({UNEXPLAINED_COMPLETIONS}) sent GROUP BY vpd"
-
 MAPPING_REPLACED: Final = f"""
-SELECT v.vpd, count(*) AS number, max(v.at) AS since, max(v.at) AS latest
-FROM competency.mapping_versions v
-WHERE v.vpd = ANY(CAST(:vpds AS text[])) AND v.state = '{UNANSWERED}' GROUP BY v.vpd
+SELECT vpd, count(*) AS number, max(at) AS since, {_REPLACED}
+FROM competency.mapping_versions WHERE state = '{UNANSWERED}' GROUP BY vpd
 """
 
 NOTHING_MAPPED: Final = f"""
@@ -57,25 +68,20 @@ WHERE CASE WHEN COALESCE(s.version, {BRIDGE_YAML}) = {BRIDGE_YAML} THEN t.vpd <>
 
 CATALOGUE_CHANGED: Final = f"SELECT vpd, count(DISTINCT change) AS number FROM ({OPEN_CHANGES}) changes GROUP BY vpd"
 
-MAPPINGS_WITHOUT_CERTIFICATION: Final = """
-SELECT s.vpd, m AS mapping
+CERTIFICATION_MISSING: Final = f"""
+SELECT s.vpd, count(DISTINCT m ->> 'certification') AS number, {_MISSING}, 'mappings' AS page
 FROM competency.mapping_state s JOIN competency.listings l USING (vpd)
 LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version),
     jsonb_array_elements(COALESCE(v.content, s.configured) -> 'mappings') m
-WHERE s.vpd = ANY(CAST(:vpds AS text[]))
-    AND COALESCE(m ->> 'until' >= to_char(CAST(:day AS date), 'YYYY-MM-DD'), true)
+WHERE COALESCE(m ->> 'until' >= to_char(CAST(:day AS date), 'YYYY-MM-DD'), true)
     AND NOT l.certifications @> jsonb_build_array(jsonb_build_object('idnumber', m -> 'certification'))
     AND (m ->> 'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')
-    AND NOT (m -> 'settled' IS NOT NULL AND (m -> 'until' IS NOT NULL OR m @> '{"direction": "to-esr"}'))
+    AND NOT (m -> 'settled' IS NOT NULL AND (m -> 'until' IS NOT NULL OR m @> '{{"direction": "to-esr"}}'))
     AND NOT EXISTS (SELECT FROM competency.catalogue_checks c WHERE c.vpd = s.vpd
         AND c.memory #> ARRAY['mapped', m ->> 'certification', 'was_listed'] IS NOT NULL)
+GROUP BY s.vpd
 """
 """What ``mappings check`` reports as ME06, unless it is a change of the catalogue."""
-
-CERTIFICATION_MISSING: Final = f"""
-SELECT vpd, count(DISTINCT mapping ->> 'certification') AS number
-FROM ({MAPPINGS_WITHOUT_CERTIFICATION}) missing GROUP BY vpd
-"""
 
 MISSING_IN_ESR: Final = f"""
 SELECT t.vpd, count(*) AS number
@@ -97,13 +103,11 @@ GROUP BY t.vpd
 If the omission counted as a deletion, the task ``differences`` asks instead.
 """
 
-UPLOADS_NOT_SHOWN: Final = f"""
-SELECT u.vpd, u.person_id, warned.decision
+MISSING_IN_LMS: Final = f"""
+SELECT vpd, {ALL_PEOPLE}, {_DECISIONS}
 FROM competency.uploads u CROSS JOIN LATERAL (
     SELECT d.decision FROM competency.decisions d
     WHERE (d.vpd, d.person_id, d.source, d.key) = (u.vpd, u.person_id, 'esr', u.key)
         AND d.decision -> 'warnings' @> to_jsonb(CAST(:not_shown AS text)) LIMIT 1
-) warned WHERE u.vpd = ANY(CAST(:vpds AS text[])) AND u.times >= {MAX_WRITE_ATTEMPTS}
+) warned WHERE u.times >= {MAX_WRITE_ATTEMPTS} GROUP BY vpd
 """
-
-MISSING_IN_LMS: Final = f"SELECT vpd, count(*) AS number FROM ({UPLOADS_NOT_SHOWN}) uploads GROUP BY vpd"

@@ -18,7 +18,7 @@ from shared.contracts.attention.issues import IssueKind
 from shared.db.conditions import any_of, has_rows
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
-from shared.platform.task_causes import CauseQuery
+from shared.platform.task_causes import TaskQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -196,9 +196,9 @@ FEATURE: Final = Feature(
     issues=(
         IssueQuery(IssueKind.RECORDS_FAILING, issue_store.RECORDS_FAILING),
         IssueQuery(IssueKind.DEAD_LETTERS, issue_store.DEAD_LETTERS),
-        IssueQuery(IssueKind.REPLAYS, issue_store.REPLAYS),
+        TaskQuery(IssueKind.REPLAYS, issue_store.REPLAYS),
     ),
-    task_causes=(_find_causes, CauseQuery(IssueKind.REPLAYS, issue_store.PLAN_TASKS)),
+    task_causes=(_find_causes,),
     status=(StatusPart(_list_letters, store.HAS_OPEN_LETTERS, {"dead_letters": {}, "dead_letter_list": []}),),
     add_routes=_add_routes,
     typed_text=(LETTERS.c.ticket, OPERATIONS.c.selection),

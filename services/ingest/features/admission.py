@@ -25,7 +25,7 @@ from shared.esr.faults import FileCode
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts
 from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_person
-from shared.platform.task_causes import CauseQuery
+from shared.platform.task_causes import TaskQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -101,7 +101,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.FILE_HELD, issue_store.FILE_HELD),
         IssueQuery(IssueKind.FILE_QUARANTINED, issue_store.FILE_QUARANTINED, issue_store.collect_unrelated_kinds),
     ),
-    task_causes=(CauseQuery(IssueKind.FILE_HELD, issue_store.HELD_FILE_TASKS, _explain_hold),),
+    task_causes=(TaskQuery(IssueKind.FILE_HELD, issue_store.HELD_FILE_TASKS, _explain_hold),),
     backlogs=(backlogs.NOT_STARTED,),
     status=(StatusPart(_list_files), StatusPart(_list_absent, roster.HAS_ABSENT, {"absent": []})),
     add_routes=_add_routes,

@@ -5,12 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
-from services.outbound.store.outcomes.reports import select_trusts
-from services.outbound.store.reports import cause_store, issue_store, report_store
+from services.outbound.store.reports import cause_store, report_store
 from services.outbound.store.to_lms.site_store import is_import_state
 from shared.common.json_types import Json
-from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
+from shared.platform.features.declaration import Feature, StatusPart, StatusRequest
 from shared.platform.service.component import Context
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
@@ -37,15 +35,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 
 FEATURE: Final = Feature(
-    task_causes=cause_store.ACCOUNTS,
-    issues=(
-        IssueQuery(IssueKind.ACCOUNTS_REFUSED, issue_store.ACCOUNTS_REFUSED),
-        IssueQuery(IssueKind.JOBS_REFUSED, issue_store.JOBS_REFUSED),
-        IssueQuery(IssueKind.VALUES_NOT_CLEARED, issue_store.VALUES_NOT_CLEARED),
-        IssueQuery(IssueKind.CANNOT_SIGN_IN, issue_store.WITHOUT_ADDRESS, select_trusts),
-        IssueQuery(IssueKind.MATCHES, issue_store.MATCHES),
-        IssueQuery(IssueKind.LINKS_REFUSED, issue_store.LINKS_REFUSED),
-    ),
+    issues=cause_store.ACCOUNTS,
     status=(StatusPart(_count_warnings, report_store.HAS_ACCOUNT_WARNINGS, {"account_warnings": {}}),),
     add_routes=_add_routes,
     personal_data=(

@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
-from services.outbound.store.reports import backlogs, cause_store, issue_store
+from services.outbound.store.reports import backlogs, cause_store
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles, load_trust_profile
-from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueQuery, NightlyStep
+from shared.platform.features.declaration import Feature, NightlyStep
 from shared.platform.progress.model import Direction
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import ScheduledTask
@@ -74,11 +73,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     steps=(NightlyStep(schedule_cut_off, _build_cut_off),),
-    task_causes=(cause_store.COMPLETIONS, cause_store.WORKLIST),
-    issues=(
-        IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS),
-        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST),
-    ),
+    issues=(cause_store.COMPLETIONS, cause_store.WORKLIST),
     backlogs=(backlogs.UNSENT_FILES,),
     add_routes=_add_routes,
     personal_data=(

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Final
 from services.outbound.store import schema
 from services.outbound.store.reports import cause_store, issue_store, rejection_store, report_store
 from shared.common.json_types import Json
-from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery, StatusPart, StatusRequest
+from shared.platform.features.declaration import Feature, IssueCheck, StatusPart, StatusRequest
 from shared.platform.service.component import Context
 from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
 
@@ -34,12 +33,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 
 FEATURE: Final = Feature(
-    task_causes=(cause_store.HOLDS, rejection_store.CAUSES),
-    issues=(
-        IssueCheck(issue_store.find_upcoming_holds),
-        IssueQuery(None, issue_store.HELD_CHANGES),
-        IssueQuery(IssueKind.REJECTION_UNCORRECTED, rejection_store.UNCORRECTED),
-    ),
+    issues=(IssueCheck(issue_store.find_upcoming_holds), cause_store.HOLDS, rejection_store.TASKS),
     status=(StatusPart(_count_questions, report_store.HAS_QUESTIONS, {"operator": {"matches": 0, "suspensions": 0}}),),
     add_routes=_add_routes,
     personal_data=(

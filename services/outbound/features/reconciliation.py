@@ -60,11 +60,10 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     steps=(NightlyStep(_schedule_check, _build_check),),
-    task_causes=(cause_store.DIFFERENCES,),
     issues=(
         IssueQuery(IssueKind.LMS_DIFFERS, issue_store.LMS_DIFFERS),
         IssueQuery(IssueKind.LMS_UNCHECKED, issue_store.LMS_UNCHECKED),
-        IssueQuery(IssueKind.DIFFERENCES, issue_store.DIFFERENCES),
+        cause_store.DIFFERENCES,
     ),
     status=(StatusPart(_describe_latest),),
     add_routes=_add_routes,

@@ -4,9 +4,8 @@ from functools import partial
 from typing import Final
 
 from services.outbound.store import schema
-from services.outbound.store.reports import cause_store, issue_store
-from shared.contracts.attention.issues import IssueKind
-from shared.platform.features.declaration import Feature, IssueQuery
+from services.outbound.store.reports import cause_store
+from shared.platform.features.declaration import Feature
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
 
@@ -29,8 +28,7 @@ def _make_feeds_due(context: Context) -> None:
 
 FEATURE: Final = Feature(
     build_parts=_build_parts,
-    task_causes=(cause_store.TRAINING,),
-    issues=(IssueQuery(IssueKind.LEARNING_REFUSED, issue_store.LEARNING_REFUSED),),
+    issues=(cause_store.TRAINING,),
     personal_data=(
         PersonalDataTable(
             schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(schema.DELIVERIES)

@@ -11,7 +11,7 @@ from services.people.features.records import build_commands
 from services.people.schema import DUPLICATES, LINKS, UNLINKED_PLACEMENTS
 from shared.contracts.attention.issues import IssueKind
 from shared.db.conditions import one_of
-from shared.platform.features.declaration import Feature, IssueQuery
+from shared.platform.features.declaration import Feature
 from shared.platform.service.component import Context
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
@@ -20,7 +20,7 @@ from shared.platform.subject_access import (
     PersonalDataTable,
     by_person,
 )
-from shared.platform.task_causes import CauseQuery
+from shared.platform.task_causes import TaskQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -38,15 +38,10 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 
 FEATURE: Final = Feature(
-    task_causes=(
-        CauseQuery(IssueKind.DUPLICATES, issue_store.DUPLICATE_CAUSES),
-        CauseQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENT_CAUSES),
-        CauseQuery(IssueKind.LIST_CONFLICTS, issue_store.LIST_CONFLICT_CAUSES),
-    ),
     issues=(
-        IssueQuery(IssueKind.DUPLICATES, issue_store.DUPLICATES),
-        IssueQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENTS),
-        IssueQuery(IssueKind.LIST_CONFLICTS, issue_store.LIST_CONFLICTS),
+        TaskQuery(IssueKind.DUPLICATES, issue_store.DUPLICATES),
+        TaskQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENTS),
+        TaskQuery(IssueKind.LIST_CONFLICTS, issue_store.LIST_CONFLICTS),
     ),
     add_routes=_add_routes,
     personal_data=(

@@ -25,7 +25,7 @@ from shared.platform.progress.model import Backlog
 from shared.platform.scheduler.tasks import ScheduledTask, StepSchedule
 from shared.platform.service.component import Context, IssueReader, Parts
 from shared.platform.subject_access import PersonalDataTable
-from shared.platform.task_causes import CauseReader
+from shared.platform.task_causes import CauseReader, TaskQuery
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -106,10 +106,10 @@ class Feature:
     build_parts: Callable[[Context], Parts] | None = None
     """Returns its consumers and background tasks. It is called again whenever the settings change."""
     steps: tuple[NightlyStep, ...] = ()
-    issues: tuple[IssueQuery | IssueCheck, ...] = ()
+    issues: tuple[TaskQuery | IssueQuery | IssueCheck, ...] = ()
     """Its incidents, tasks and notes, counted by kind and code."""
     task_causes: tuple[CauseReader, ...] = ()
-    """Divide its issues into tasks for operators, usually one for each person. Otherwise an issue is one task."""
+    """Divide the issues that no ``TaskQuery`` finds into tasks. Otherwise such an issue is one task."""
     backlogs: tuple[Backlog, ...] = ()
     """Where its work waits, each with a deadline."""
     status: tuple[StatusPart, ...] = ()
@@ -141,12 +141,17 @@ class Service:
     @property
     def issues(self) -> tuple[IssueQuery | IssueCheck, ...]:
         """The issues of all its features."""
-        return tuple(source for feature in self.features for source in feature.issues)
+        return tuple(
+            IssueQuery(source.kind, source.counting_sql, source.parameters) if isinstance(source, TaskQuery) else source
+            for feature in self.features
+            for source in feature.issues
+        )
 
     @property
     def task_causes(self) -> tuple[CauseReader, ...]:
-        """The ``task_causes`` of all its features."""
-        return tuple(reader for feature in self.features for reader in feature.task_causes)
+        """What finds the tasks of all its features."""
+        queries = [source for feature in self.features for source in feature.issues if isinstance(source, TaskQuery)]
+        return (*queries, *(reader for feature in self.features for reader in feature.task_causes))
 
     @property
     def backlogs(self) -> tuple[Backlog, ...]:

@@ -17,6 +17,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.platform.features.declaration import IssueQuery
 from shared.platform.features.issues import collect_parameters
 from shared.platform.service.component import Context
+from shared.platform.task_causes import TaskQuery
 from tests.support.trust_settings import build_trust_config
 
 CONFIG = BridgeConfig(trusts=(build_trust_config(vpd="991"),))
@@ -47,7 +48,13 @@ async def test_a_features_queries_and_conditions_are_valid(context, module):
         conditions += [task.get_condition() for task in feature.build_parts(context).jobs]
     async with context.work.reading() as connection:
         for source in feature.issues:
-            if isinstance(source, IssueQuery):
+            if isinstance(source, TaskQuery):
+                assert await source(connection, CONFIG.trusts[0], now) == []
+                counted = await connection.execute(
+                    text(source.counting_sql), collect_parameters([source], CONFIG.trusts, now)
+                )
+                assert counted.all() == []
+            elif isinstance(source, IssueQuery):
                 await check_query(connection, source, now)
             else:
                 conditions.append(source.when)

@@ -1,4 +1,4 @@
-"""The queries that divide the issues of ``outbound`` into tasks. What one action puts right is one row."""
+"""The queries behind the tasks of ``outbound``. What one action puts right is one row."""
 
 from typing import Final
 
@@ -6,19 +6,20 @@ from services.outbound.model.drift import DifferenceCode
 from services.outbound.store.conditions import (
     HAS_WAY_IN,
     IS_FOR_DELETED,
+    IS_UNDECIDED,
 )
+from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES, select_trusts
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
-from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES
 from services.outbound.store.reports.report_store import REFUSED_LINKS
-from services.outbound.store.schema import CANNOT_SIGN_IN, IS_QUESTION, REFUSED_LEARNING
-from services.outbound.store.states import IS_CASE
+from services.outbound.store.schema import CANNOT_SIGN_IN, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING, WITHDRAWAL_HELD
+from services.outbound.store.states import IS_CASE, REJECTED_FOR_LEAVERS
 from shared.codes import AccountCode
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
 from shared.events import ConflictCode
-from shared.platform.task_causes import ALL_PEOPLE, CauseQuery, select_items
+from shared.platform.task_causes import ALL_PEOPLE, TaskQuery, select_items
 
-_ONE_PERSON: Final = "person_id AS subject, ARRAY[person_id] AS person_ids"
+_ONE_PERSON: Final = "vpd, person_id AS subject, ARRAY[person_id] AS person_ids"
 _DATES: Final = (
     """concat('achieved on ', content->>'achieved_on', ', expires on ' || NULLIF(content->>'expires_on', ''))"""
 )
@@ -59,49 +60,52 @@ def _explain_difference(code: str) -> dict[str, str]:
 _UNCLEARED_ITEMS: Final = select_items(detail="'clear the ' || name")
 
 ACCOUNTS: Final = (
-    CauseQuery(
+    TaskQuery(
         IssueKind.MATCHES,
-        f"SELECT {_ONE_PERSON}, changed_at AS since FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION}",
+        f"SELECT {_ONE_PERSON}, changed_at AS since FROM outbound.matches WHERE {IS_QUESTION}",
     ),
-    CauseQuery(
+    TaskQuery(
         IssueKind.LINKS_REFUSED,
-        f"SELECT DISTINCT subject, ARRAY[subject] AS person_ids, why AS code, 'matches' AS page "
-        f"FROM ({REFUSED_LINKS}) links WHERE vpd = :vpd",
+        f"SELECT DISTINCT vpd, subject, ARRAY[subject] AS person_ids, why AS code, 'matches' AS page "
+        f"FROM ({REFUSED_LINKS}) links",
     ),
-    CauseQuery(
+    TaskQuery(
         IssueKind.ACCOUNTS_REFUSED,
-        f"SELECT {_ONE_PERSON}, refused AS code FROM outbound.accounts WHERE vpd = :vpd AND refused <> ''",
+        f"SELECT {_ONE_PERSON}, refused AS code FROM outbound.accounts WHERE refused <> ''",
         _explain_refusal,
     ),
-    CauseQuery(
+    TaskQuery(
         IssueKind.JOBS_REFUSED,
-        f"SELECT {ALL_PEOPLE}, jobs_refused AS code FROM outbound.accounts "
-        "WHERE vpd = :vpd AND jobs_refused <> '' GROUP BY jobs_refused",
+        """
+SELECT vpd, code, count(*) AS number, array_remove(array_agg(person_id), NULL) AS person_ids
+FROM (SELECT vpd, jobs_refused AS code, person_id FROM outbound.accounts WHERE jobs_refused <> ''
+    UNION ALL SELECT vpd, refused, NULL FROM outbound.hierarchy WHERE refused <> '') refusals GROUP BY vpd, code""",
     ),
-    CauseQuery(
+    TaskQuery(
         IssueKind.VALUES_NOT_CLEARED,
         f"SELECT {_ONE_PERSON}, count(*) AS number, {_UNCLEARED_ITEMS} "
         "FROM outbound.accounts, jsonb_object_keys(uncleared) AS name "
-        "WHERE vpd = :vpd AND uncleared <> '{}' GROUP BY person_id",
+        "WHERE uncleared <> '{}' GROUP BY vpd, person_id",
     ),
-    CauseQuery(
+    TaskQuery(
         IssueKind.CANNOT_SIGN_IN,
         f"SELECT {_ONE_PERSON}, substring(warnings FROM 'A10[457]') AS code FROM outbound.accounts a "
-        f"WHERE vpd = :vpd AND {CANNOT_SIGN_IN} AND NOT {HAS_WAY_IN}",
+        f"WHERE {CANNOT_SIGN_IN} AND NOT ({HAS_OUTCOME_ISSUES} AND {HAS_WAY_IN})",
         _explain_address,
+        select_trusts,
     ),
 )
 
 _REFUSED_ITEMS: Final = select_items(subject="content->>'competence_name'", detail=_DATES)
 
-TRAINING: Final = CauseQuery(
+TRAINING: Final = TaskQuery(
     IssueKind.LEARNING_REFUSED,
     f"""
-SELECT {ALL_PEOPLE}, {_REFUSED_ITEMS}, code, subject,
+SELECT vpd, {ALL_PEOPLE}, {_REFUSED_ITEMS}, code, subject,
     CASE subject WHEN 'evidence' THEN 'the LMS rejected evidence of training'
         ELSE concat('the LMS rejected training for ''', subject, '''') END AS meaning
 FROM outbound.deliveries d, COALESCE(NULLIF(content->>'certification', ''), 'evidence') AS subject
-WHERE vpd = :vpd AND {REFUSED_LEARNING} AND NOT {IS_FOR_DELETED} GROUP BY code, subject""",
+WHERE {REFUSED_LEARNING} AND NOT {IS_FOR_DELETED} GROUP BY vpd, code, subject""",
 )
 
 _COMPLETION_ITEMS: Final = select_items(
@@ -111,27 +115,30 @@ _COMPLETION_ITEMS: Final = select_items(
     page="'completions/references/' || sent.reference",
 )
 
-COMPLETIONS: Final = CauseQuery(
+COMPLETIONS: Final = TaskQuery(
     IssueKind.COMPLETIONS,
     f"""
-SELECT {ALL_PEOPLE}, {_COMPLETION_ITEMS}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
+SELECT vpd, {ALL_PEOPLE}, {_COMPLETION_ITEMS}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
     WHEN code IN ('B204', 'B205', 'B210', 'B212') THEN COALESCE(content->>'competence_id', '')
     ELSE person_id END AS subject, min(stopped_at) AS since
 FROM outbound.completions c LEFT JOIN LATERAL (SELECT i.reference FROM outbound.items i
     WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
     ORDER BY i.file_number DESC, i.position DESC LIMIT 1) sent ON true
-WHERE vpd = :vpd AND {IS_CASE} GROUP BY code, subject""",
+WHERE {IS_CASE} GROUP BY vpd, code, subject""",
     _explain_completion,
 )
 """A rejection is caused by the file, the competence or the person."""
 
-WORKLIST: Final = CauseQuery(
+WORKLIST: Final = TaskQuery(
     IssueKind.ESR_WORKLIST,
     f"""
-SELECT array_agg(person_id) AS person_ids, CAST(sum(entries) AS int) AS number,
+SELECT vpd, array_agg(person_id) AS person_ids, CAST(sum(entries) AS int) AS number,
     jsonb_agg(jsonb_build_object('person_id', person_id, 'key', person_id) ORDER BY person_id) AS items,
     'Make the changes on the worklist.' AS advice
-FROM (SELECT person_id, count(*) AS entries FROM {WORKLIST_ENTRIES} GROUP BY person_id) people HAVING count(*) > 0""",
+FROM (SELECT vpd, person_id, count(*) AS entries FROM (
+    SELECT vpd, person_id FROM outbound.completions, jsonb_array_elements(tasks) WHERE {HAS_TASKS}
+    UNION ALL SELECT vpd, person_id FROM ({REJECTED_FOR_LEAVERS}) rejected) entries GROUP BY 1, 2) people
+GROUP BY vpd""",
 )
 """The administrator types all of them at one sitting, so they are one task."""
 
@@ -147,15 +154,22 @@ _HELD_ITEMS: Final = select_items(
 )
 """Other values may be personal, so only the hold's own page has them."""
 
-HOLDS: Final = CauseQuery(
+HOLDS: Final = TaskQuery(
     None,
     f"""
-SELECT what, {ALL_PEOPLE}, {_HELD_ITEMS}, min(since) AS since, 'approvals/holds/' || kind AS page, kind AS hold,
+SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}') AS what, {ALL_PEOPLE}, {_HELD_ITEMS},
+    min(since) AS since, 'approvals/holds/' || kind AS page, kind AS hold,
     concat(CAST(since AT TIME ZONE 'Europe/London' AS date)) AS subject
-FROM (SELECT what, kind, person_id, since, subject AS change, before, after FROM ({UNDECIDED_CHANGES}) changes) held
-GROUP BY what, kind, subject""",
+FROM (SELECT vpd, kind, person_id, since, subject AS change, before, after FROM outbound.held_changes h
+    WHERE {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
+        AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}
+            AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key)))) held
+GROUP BY vpd, kind, subject""",
 )
-"""Each day's batch is a task, so that a second accident is news."""
+"""Each day's batch is a task, so that a second accident is news.
+
+Purged training is among the differences, and resets are the site's problems.
+"""
 
 _DIFFERENCE_ITEMS: Final = select_items(
     subject="""CASE WHEN kind = 'evidence' THEN (SELECT d.content->>'competence_name' FROM outbound.deliveries d
@@ -166,11 +180,11 @@ _DIFFERENCE_ITEMS: Final = select_items(
 )
 _IS_FUTURE_IN_ESR: Final = f"code = '{ConflictCode.IMPOSSIBLE_DATE}' AND strpos(message, 'Date From in ESR') > 0"
 
-DIFFERENCES: Final = CauseQuery(
+DIFFERENCES: Final = TaskQuery(
     IssueKind.DIFFERENCES,
     f"""
 SELECT {_ONE_PERSON}, code, count(*) AS number, COALESCE(min(message), '') AS meaning, {_DIFFERENCE_ITEMS},
     CASE WHEN bool_and({_IS_FUTURE_IN_ESR}) THEN '{Owner.ESR}' ELSE '' END AS owner
-FROM ({OPEN_ENTRIES}) listed GROUP BY person_id, code""",
+FROM ({OPEN_ENTRIES}) listed GROUP BY vpd, person_id, code""",
     _explain_difference,
 )

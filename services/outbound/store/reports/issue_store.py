@@ -6,24 +6,10 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import (
-    HAS_WAY_IN,
-    IS_FOR_DELETED,
-    IS_UNDECIDED,
-)
 from services.outbound.store.holds import suspension_store
-from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES
-from services.outbound.store.reports.entry_store import COUNT_QUERY
-from services.outbound.store.reports.report_store import MAX_COUNTED, REFUSED_LINKS
 from services.outbound.store.schema import (
-    CANNOT_SIGN_IN,
-    HAS_TASKS,
-    IS_QUESTION,
     OPEN_RUN,
-    REFUSED_LEARNING,
-    WITHDRAWAL_HELD,
 )
-from services.outbound.store.states import IS_CASE, REJECTED_FOR_LEAVERS
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
@@ -53,76 +39,6 @@ async def find_upcoming_holds(connection: AsyncConnection, trusts: Sequence[Trus
     return issues
 
 
-def _count_refusals(codes: str) -> str:
-    return f"""
-    SELECT t.vpd, refused.code, count(*) AS number FROM unnest(CAST(:vpds AS text[])) AS t(vpd)
-    CROSS JOIN LATERAL ({codes} LIMIT {MAX_COUNTED}) refused GROUP BY t.vpd, refused.code"""
-
-
-ACCOUNTS_REFUSED: Final = _count_refusals(
-    "SELECT a.refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.refused <> ''"
-)
-
-LEARNING_REFUSED: Final = _count_refusals(
-    f"SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} AND NOT {IS_FOR_DELETED}"
-)
-
-JOBS_REFUSED: Final = _count_refusals("""
-SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.jobs_refused <> ''
-UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> ''
-""")
-
-COMPLETIONS: Final = f"""
-SELECT c.vpd, c.code, count(*) AS number
-FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {IS_CASE}
-GROUP BY c.vpd, c.code
-"""
-
-WORKLIST_ENTRIES: Final = f"""(
-    SELECT vpd, person_id FROM outbound.completions, jsonb_array_elements(tasks)
-    WHERE vpd = ANY(CAST(:vpds AS text[])) AND {HAS_TASKS}
-    UNION ALL SELECT vpd, person_id FROM ({REJECTED_FOR_LEAVERS}) rejected) entries"""
-
-ESR_WORKLIST: Final = f"SELECT vpd, count(*) AS number FROM {WORKLIST_ENTRIES} GROUP BY vpd"
-
-VALUES_NOT_CLEARED: Final = """
-SELECT vpd, count(*) AS number
-FROM outbound.accounts, jsonb_object_keys(uncleared)
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{}' GROUP BY vpd
-"""
-
-WITHOUT_ADDRESS: Final = f"""
-SELECT vpd, substring(warnings FROM 'A10[457]') AS code, count(*) AS number
-FROM outbound.accounts a
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} AND NOT ({HAS_OUTCOME_ISSUES} AND {HAS_WAY_IN})
-GROUP BY 1, 2
-"""
-
-MATCHES: Final = f"""
-SELECT vpd, count(*) AS number
-FROM outbound.matches
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_QUESTION} GROUP BY 1
-"""
-
-LINKS_REFUSED: Final = f"""
-SELECT vpd, why AS code, count(*) AS number
-FROM ({REFUSED_LINKS}) links
-WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY 1, 2
-"""
-
-UNDECIDED_CHANGES: Final = f"""
-SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}') AS what, kind, person_id, since,
-    subject, before, after
-FROM outbound.held_changes h
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
-    AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}
-        AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key)))
-"""
-"""A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""
-
-HELD_CHANGES: Final = f"SELECT vpd, what, count(*) AS number FROM ({UNDECIDED_CHANGES}) changes GROUP BY 1, 2"
-
-
 LMS_DIFFERS: Final = f"""
 SELECT vpd, count(*) AS number
 FROM outbound.differences d
@@ -139,9 +55,4 @@ SELECT t.vpd, r.code, 1 AS number
 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT state, code FROM outbound.reconciliations WHERE vpd = t.vpd AND NOT {OPEN_RUN} ORDER BY number DESC LIMIT 1
 ) r WHERE r.state = 'failed'
-"""
-
-DIFFERENCES: Final = f"""
-SELECT vpd, code, number
-FROM ({COUNT_QUERY}) counted
 """

@@ -6,7 +6,7 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.store.conditions import AWAITS_ADMISSION, TRAINING_FINGERPRINT
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.topics.lms import LEAVER_CORRECTION_DAYS
-from shared.platform.task_causes import CauseQuery
+from shared.platform.task_causes import TaskQuery
 
 _REJECTED: Final = "h.vpd = ANY(CAST(:vpds AS text[])) AND h.state = 'rejected'"
 _OWN_KEY: Final = "substr(h.key, length(h.person_id) + 2)"
@@ -51,8 +51,6 @@ WHERE {_REJECTED} AND h.kind = '{HoldKind.SUSPENSIONS}' AND {AWAITS_ADMISSION}
 
 _UNCORRECTED: Final = f"({_IN_LMS} UNION ALL {_IN_ESR} UNION ALL {_LEAVERS}) rejected"
 
-UNCORRECTED: Final = f"SELECT vpd, kind AS code, count(*) AS number FROM {_UNCORRECTED} GROUP BY 1, 2"
-
 _MEANINGS: Final = f"""CASE kind
     WHEN '{HoldKind.ESR_COMPLETIONS}'
         THEN format('a completion of %L was rejected, but the LMS still counts it', subject)
@@ -60,11 +58,11 @@ _MEANINGS: Final = f"""CASE kind
         THEN format('training for %L was rejected, but ESR still counts it', subject)
     ELSE 'a suspension was rejected, but ESR still says that the person has left' END"""
 
-CAUSES: Final = CauseQuery(
+TASKS: Final = TaskQuery(
     IssueKind.REJECTION_UNCORRECTED,
     f"""
-SELECT kind AS code, subject, array_agg(DISTINCT person_id) AS person_ids, count(*) AS number,
+SELECT vpd, kind AS code, subject, array_agg(DISTINCT person_id) AS person_ids, count(*) AS number,
     {_MEANINGS} AS meaning, 'approvals/holds/' || kind AS page
-FROM {_UNCORRECTED} GROUP BY kind, subject""",
+FROM {_UNCORRECTED} GROUP BY vpd, kind, subject""",
 )
 """One task for each course, and for each day's leavers."""
