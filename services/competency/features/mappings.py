@@ -72,7 +72,7 @@ async def _find_doubtful_names(connection: AsyncConnection, trust: TrustConfig, 
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
-    from services.competency.draft_holds import add_hold_routes
+    from services.competency.reporting.draft_holds import add_hold_routes
     from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
 
     handlers = context.share(build_handlers)

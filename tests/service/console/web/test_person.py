@@ -119,7 +119,7 @@ async def test_codes_are_explained_in_html_but_not_in_csv(
     stub_sections(site, people=[FACTS], outbound=[FACTS | {"name": "completions", "rows": rows}])
     for form in ("page", "html"):
         response = await site.form(PAGE, f"{PAGE}/file", person=ID, why="request 12", **{"as": form})
-        assert "B204<br>Competence ID not known in this VPD. Check the mapping" in response.text
+        assert "B204<br>Competence ID not known in this VPD. If ESR has the competence" in response.text
         assert "O102<br>the person has left" in response.text
     table = await site.form(PAGE, f"{PAGE}/file", person=ID, why="request 12", **{"as": "csv"})
     assert ["outbound", "completions", "1", "code", "B204"] in list(csv.reader(io.StringIO(table.text)))

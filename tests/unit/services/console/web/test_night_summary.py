@@ -128,7 +128,7 @@ def test_rejections_that_were_resent_are_not_shown() -> None:
     assert outstanding.state == "wait"
     assert outstanding.notes[0].startswith("1 rejected: E100, a reason. What to do: Ask ESR")
     [note] = sections(nights=nights, refused=[{"code": "B204", "number": 1, "standing": 1}])["sent"].notes
-    assert note.startswith("1 rejected: B204, Competence ID not known in this VPD. What to do: Check the mapping")
+    assert note.startswith("1 rejected: B204, Competence ID not known in this VPD. What to do: If ESR has the")
 
 
 def test_resent_completions_count_as_overdue_at_most_once() -> None:
