@@ -118,7 +118,7 @@ def _render_advice(kind: IssueKind, alert: Alert) -> str:
 
 
 def _render_entry(kind: IssueKind, alert: Alert) -> str:
-    facts = f"Kind: `{kind}`{', urgent' if kind.is_urgent else ''}. {_describe_category(kind)}"
+    facts = f"Kind: `{kind}`{', due at once' if kind.declaration.is_due_at_once else ''}. {_describe_category(kind)}"
     if command := kind.declaration.command:
         facts += f" Next command: `{f'esrbridge {command.words} TARGET {command.options}'.strip()}`."
     return f"### {alert.name}\n\n{render_prose(facts)}\n\n{cleandoc(alert.runbook or kind.declaration.runbook)}"

@@ -21,12 +21,6 @@ def make_reference(number: str) -> str:
     return f"{PREFIX}{match[1]}" if match else ""
 
 
-def list_spellings(idnumber: str) -> set[str]:
-    """Return the number in a reference with any count of leading zeros. An account's key has none."""
-    number = idnumber.partition(PREFIX)[2]
-    return {number.zfill(length) for length in range(1, _MAX_DIGITS + 1)} if number else set()
-
-
 def hide_number(idnumber: str) -> str:
     """Replace a reference's number by its hash, for a table in which an erasure cannot tell whose it is."""
     trust, _, number = idnumber.partition(PREFIX)

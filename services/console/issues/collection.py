@@ -45,8 +45,8 @@ class AttentionReport:
 
 
 def rank_issue(issue: Issue) -> tuple[int, ...]:
-    """Return an issue's sort key, which puts incidents first, and then urgent kinds."""
-    return (not issue.is_incident, not issue.what.is_urgent, list_kinds().index(issue.what))
+    """Return an issue's sort key, which puts incidents first."""
+    return (not issue.is_incident, list_kinds().index(issue.what))
 
 
 def list_lasting(issues: Sequence[Issue], now: datetime) -> list[Issue]:

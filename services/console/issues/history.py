@@ -44,11 +44,11 @@ class Night:
     def state(self) -> Literal["act", "see", "good", "idle", "unknown"]:
         """The night's overall status.
 
-        This is ``act`` for an urgent issue and ``see`` for any other issue. With no issues, it is ``good`` if a file
+        This is ``act`` for an incident and ``see`` for any other issue. With no issues, it is ``good`` if a file
         was applied, ``idle`` if not, and ``unknown`` if ``ingest`` is unavailable.
         """
         if self.issues:
-            return "act" if any(issue.what.is_urgent for issue in self.issues) else "see"
+            return "act" if any(issue.is_incident for issue in self.issues) else "see"
         return "unknown" if self.applied is None else "good" if self.applied else "idle"
 
 

@@ -226,7 +226,7 @@ def _find_due_day(entry: _Entry, since: datetime, extra_holidays: Collection[dat
     found_on = since.astimezone(LONDON).date()
     parts = (entry.cause, *entry.misses)
     deadlines = [_adjust_deadline(part, part.due, found_on, extra_holidays) for part in parts if part.due]
-    if IssueKind(entry.cause.what).is_urgent:
+    if IssueKind(entry.cause.what).declaration.is_due_at_once:
         deadlines.append(found_on)
     return min(deadlines, default=add_working_days(found_on, WORKING_DAYS_ALLOWED, extra_holidays))
 

@@ -1,6 +1,6 @@
 """Publishes the catalogue of a trust's LMS whenever it changes."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
 import msgspec
@@ -18,12 +18,6 @@ from shared.lms.status_feed import Catalogue
 LIST_COLUMNS: Final = tuple(
     TOTARA_READS.c[name] for name in ("vpd", "listing", "certifications", "unmappable", "links")
 )
-
-
-async def publish_json_if_changed(uow: UnitOfWork, vpd: str, items: Iterable[Mapping[str, Any]]) -> None:
-    """Publish the list of certifications, given as JSON objects, if it has changed."""
-    catalogue = Catalogue([msgspec.convert(dict(item), ListedCertification) for item in items])
-    await publish_if_changed(uow, vpd, await load_last_list(uow.connection, vpd), catalogue)
 
 
 async def publish_if_changed(

@@ -16,9 +16,6 @@ from shared.contracts.base import (
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
-PIPELINE_SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
-"""The services that expose these routes. The console exposes only the health routes."""
-
 
 class Liveness(ResponseModel):
     """Lists the loops that are stuck or have exited."""

@@ -7,7 +7,7 @@ runbook from them.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
-from enum import Enum, StrEnum, auto
+from enum import StrEnum
 from typing import Final, NamedTuple
 
 
@@ -44,16 +44,8 @@ _OWNER_LABELS: Final = {
 }
 
 
-class Severity(Enum):
-    """How soon a kind of issue needs attention. Its category decides exit codes and alerts."""
-
-    URGENT = auto()
-    """It cannot wait until the next morning, so it is listed first, and as a task it is due at once."""
-    NORMAL = auto()
-
-
 class Topic(StrEnum):
-    """A heading of the runbook."""
+    """A heading of the runbook, and a section of the page "Last night"."""
 
     FILES = "Files"
     FAILED_RECORDS = "Failed records"
@@ -111,7 +103,7 @@ class Declaration:
     topic: Topic
     runbook: str
     """The runbook's entry, in Markdown. Links are relative to ``docs/``."""
-    needs_decision: bool = field(kw_only=True)
+    needs_decision: bool = field(kw_only=True, default=False)
     """Whether the bridge waits for someone to choose, and not for a fault to be fixed."""
     category: Category = field(kw_only=True)
     category_by_code: Mapping[str, Category] = field(default_factory=dict)
@@ -124,13 +116,12 @@ class Declaration:
     """The codes that have another owner."""
     covered_by: Cover | None = None
     """While that issue is open, the list of tasks leaves this kind out."""
-    severity: Severity = Severity.NORMAL
+    is_due_at_once: bool = False
+    """Whether its task cannot wait until the next morning."""
     notify_after: timedelta = timedelta(minutes=10)
     """How long a notification waits, because many issues resolve themselves."""
     page: str = ""
     """The trust's page in the console that deals with it, if there is one."""
-    section: str = "accounts"
-    """The section of the page "Last night" that reports it."""
     command: NextCommand | None = None
     """None if the status report itself shows the details."""
     escalation: Alert | None = None

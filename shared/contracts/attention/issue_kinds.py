@@ -7,7 +7,7 @@ from pydantic.json_schema import JsonSchemaValue
 from pydantic_core import CoreSchema
 
 from shared.common.feature_lists import import_feature_contracts
-from shared.contracts.attention.declaration import Category, Declaration, Owner, Severity
+from shared.contracts.attention.declaration import Category, Declaration, Owner
 from shared.contracts.attention.topics import (
     completions,
     failed_records,
@@ -70,11 +70,6 @@ class IssueKind(StrEnum):
     def page(self) -> str:
         """The trust's page in the console that deals with it, or an empty string."""
         return self.declaration.page
-
-    @property
-    def is_urgent(self) -> bool:
-        """Whether it cannot wait until the next morning."""
-        return self.declaration.severity is Severity.URGENT
 
     def get_advice(self, code: str) -> str:
         """Return the remedy when it has this code."""

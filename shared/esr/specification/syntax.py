@@ -102,10 +102,6 @@ class Syntax:
             self._tables[cache_key] = IsoTable(formats[column.type], empties)
         return self._tables[cache_key]
 
-    def timestamp_to_iso(self, text: str) -> str | None:
-        """Convert a timestamp to ISO format. Return ``""`` for the null timestamp, or None if it is invalid."""
-        return "" if text == self.null_timestamp else self.timestamps.to_iso(text)
-
 
 def read_syntax(section: Section) -> Syntax:
     """Read the ``physical`` section. Raises ConfigurationError if it is invalid or unsupported."""

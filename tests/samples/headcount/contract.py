@@ -13,7 +13,6 @@ NO_EMPLOYEES: Final = declare_kind(
         "no-employees",
         meaning="the last headcount found no employees",
         advice="Request a full file from ESR.",
-        needs_decision=False,
         category=Category.TASK,
         alert=Alert("NoEmployees"),
         topic=Topic.PEOPLE,

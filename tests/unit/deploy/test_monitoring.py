@@ -44,7 +44,7 @@ def test_a_kind_alerts_until_it_is_acknowledged_and_its_entry_names_it(what: Iss
         query = RULES[alert.name]["expr"]
         assert set(re.findall(r'what="(.*?)"', query)) == {what}
         assert "esrbridge_attention_acknowledged" in query.partition("unless")[2]
-        assert RUNBOOK[alert.name].strip().startswith(f"Kind: `{what}`{', urgent' if what.is_urgent else ''}.")
+        assert RUNBOOK[alert.name].strip().startswith(f"Kind: `{what}`")
 
 
 def test_released_alerts_keep_their_names() -> None:

@@ -9,7 +9,6 @@ from shared.contracts.attention.declaration import (
     Declaration,
     NextCommand,
     Owner,
-    Severity,
     Topic,
 )
 
@@ -23,11 +22,8 @@ RECORDS_FAILING: Final = Declaration(
         "L113": "No row of the file has a number. Correct the export and send it again. Then discard the failed "
         "records with `esrbridge dead plan --all --code L113 --discard`."
     },
-    severity=Severity.URGENT,
     page="dead-letters",
-    section="letters",
     command=NextCommand("dead groups"),
-    needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert("RecordsFailing", after="10m", critical=True, by_code=True),
     topic=Topic.FAILED_RECORDS,
@@ -58,9 +54,7 @@ DEAD_LETTERS: Final = Declaration(
     meaning="a record could not be applied",
     advice="Have it corrected where it was entered. If it is right, correct the profile and replay the record.",
     page="dead-letters",
-    section="letters",
     command=NextCommand("dead groups"),
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.HOSTING,
     covered_by=Cover("records-failing", has_same_code=True),
@@ -92,7 +86,6 @@ REPLAYS: Final = Declaration(
         "with a new plan.",
     },
     page="dead-letter-runs",
-    section="letters",
     command=NextCommand("dead runs"),
     needs_decision=True,
     category=Category.TASK,

@@ -2,14 +2,12 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
 
 TRUST_REMOVED: Final = Declaration(
     "trust-removed",
     meaning="the trust has been removed from the settings, so its data is not being processed",
     advice="Add the trust again, or acknowledge that it has left.",
-    severity=Severity.URGENT,
-    needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert("TrustRemoved", after="5m", critical=True),
     topic=Topic.INSTALLATION,
@@ -29,10 +27,7 @@ WORK_STOPPED: Final = Declaration(
         "console services-differ": "The services hold different data, and a resync has not repaired it. Follow the "
         "runbook's steps for lost data.",
     },
-    severity=Severity.URGENT,
-    section="stopped",
     command=NextCommand("doctor"),
-    needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
     topic=Topic.INSTALLATION,
@@ -59,7 +54,6 @@ TRUST_PAUSED: Final = Declaration(
     "trust-paused",
     meaning="the trust is paused or has been handed over, so nothing is read or written for it here",
     advice="If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`.",
-    needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert("TrustPaused"),
     topic=Topic.INSTALLATION,
@@ -74,9 +68,7 @@ STEP_LATE: Final = Declaration(
     "step-late",
     meaning="a scheduled step did not finish on time",
     advice="Check what is blocking the step. Fix the cause, then run the step.",
-    section="steps",
     command=NextCommand("admin nights show"),
-    needs_decision=False,
     category=Category.INCIDENT,
     alert=Alert(
         "NightlyStepLate",
@@ -116,8 +108,6 @@ SETTINGS: Final = Declaration(
     meaning="some of the trust's settings are invalid or cannot be used, so they are not active",
     advice="Run `esrbridge check` and fix the errors it lists.",
     page="settings",
-    section="settings",
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.HOSTING,
     alert=Alert(
@@ -147,8 +137,6 @@ NOTIFICATIONS_FAILING: Final = Declaration(
         "ACCESS_REFUSED": "Replace the channel's secret or URL. Its messages wait until then.",
     },
     page="settings",
-    section="notifications",
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.HOSTING,
     alert=Alert("NotificationsFailing", after="15m", by_code=True),

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
 
 DUPLICATES: Final = Declaration(
     "duplicates",
@@ -26,7 +26,6 @@ PLACEMENTS: Final = Declaration(
     meaning="a placement is not linked to the employer's record, so no training crosses",
     advice="List the unlinked placements and follow the advice for each one.",
     command=NextCommand("people links", "--state unlinked"),
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert(
@@ -49,7 +48,6 @@ LIST_CONFLICTS: Final = Declaration(
     "list-conflicts",
     meaning="a non-staff list has rows for one person that contradict each other",
     advice="Send the person's rows again, with one address, one birth date and one last day for each start.",
-    needs_decision=False,
     category=Category.TASK,
     alert=Alert("ListConflicts"),
     topic=Topic.PEOPLE,
@@ -64,7 +62,6 @@ POSTS_UNMATCHED: Final = Declaration(
     "posts-unmatched",
     meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
     advice="Check the rows and people concerned, and correct the report.",
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert("PostsUnmatched", by_code=True),
@@ -106,7 +103,7 @@ RESTRICTION_UNMATCHED: Final = Declaration(
     needs_decision=True,
     category=Category.TASK,
     owner=Owner.ESR,
-    severity=Severity.URGENT,
+    is_due_at_once=True,
     alert=Alert("RestrictionUnmatched"),
     topic=Topic.PEOPLE,
     runbook="""
@@ -122,7 +119,6 @@ ERASURE_UNFINISHED: Final = Declaration(
     advice="Fix any incident first. Check that the services that have not finished are running. In a folder, the next "
     "run finishes it.",
     command=NextCommand("people retention"),
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.HOSTING,
     alert=Alert("ErasureUnfinished"),
@@ -161,7 +157,6 @@ ERASURE_RECORD: Final = Declaration(
     meaning="the record of erasures could not be applied, so erased people may be stored again",
     advice="Follow the runbook's advice for the code.",
     command=NextCommand("people retention"),
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.HOSTING,
     alert=Alert("ErasureRecord", by_code=True),
@@ -186,7 +181,6 @@ RETENTION_UNSET: Final = Declaration(
     advice="Ask your information governance team for the period. Then set it, or choose to keep leavers.",
     page="retention",
     command=NextCommand("people set-retention", "--why REASON"),
-    needs_decision=False,
     category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert("RetentionUnset"),

@@ -188,7 +188,7 @@ async def test_tonight_counts_by_code_and_marks_capped_counts(
     async with rig.engine.begin() as connection:
         await connection.execute(insert(LETTERS), letter_rows)
         assert await count_open_by_code(connection, VPD) == ({"R103": 5, "R101": 3}, frozenset({"R103"}))
-    part = told_tonight({"R103": MAX_COUNTED, "R101": 3}, frozenset({"R103"}), [])
+    part = told_tonight({"R103": MAX_COUNTED, "R101": 3}, frozenset({"R103"}))
     assert part.facts == [("R103", "more than 20,000"), ("R101", 3)]
 
 

@@ -1,9 +1,8 @@
 """Summarises last night's processing from the services' responses. No I/O.
 
-A section is *act* only if an issue needs attention, according to the same list that feeds notifications and metrics. It
-is *wait* while work continues automatically, and *good* if there is nothing to do. A section whose data cannot be read
-is also *act*, because its state is unknown. One that has tasks and no incident is *task*. One in
-which something went wrong, and somebody has already dealt with or acknowledged it, is *see*.
+Each section has the night's figures. Its issues, from the same list that feeds notifications and metrics, make it *act*
+for an incident and *task* otherwise. Without any it is *wait* while work continues, *see* if something went wrong and
+has been dealt with, and else *good*. One whose data cannot be read is *act*, because its state is unknown.
 """
 
 import re
@@ -27,17 +26,28 @@ from services.console.web import formatting
 from services.console.web.pages.files.statuses import STATUS_STYLES
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
-from shared.contracts.attention.declaration import Category
+from shared.contracts.attention.declaration import Category, Topic
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.completions.confirmations import NightTotals, RefusalGroup
 from shared.contracts.feeds.ingest import FileSummary
-from shared.contracts.lms.accounts import GuardDay, LmsStatus, OpenMatch
+from shared.contracts.lms.accounts import LmsStatus
 
 State = Literal["act", "task", "see", "wait", "good"]
 
 MAX_FILE_NOTES: Final = 10
 _DATE: Final = re.compile(r"(?<!\d)(20\d{6})(?!\d)")
 _RANK: Final[dict[State, int]] = {"act": 0, "task": 1, "see": 2, "wait": 3, "good": 4}
+_SECTIONS: Final = {
+    Topic.FILES: ("files", "Files from ESR and the LMS"),
+    Topic.COMPLETIONS: ("sent", "Completions sent to ESR"),
+    Topic.INSTALLATION: ("installation", "Services and settings"),
+    Topic.FAILED_RECORDS: ("letters", "Failed records"),
+    Topic.LMS: ("accounts", "The LMS and its accounts"),
+    Topic.RECONCILIATION: ("reconciliation", "Reconciliation"),
+    Topic.PEOPLE: ("people", "People"),
+    Topic.TRAINING: ("training", "Training"),
+}
+"""Each topic's key and title, in display order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +87,6 @@ class NightData:
     files: list[FileSummary] | None = None
     nights: list[NightTotals] | None = None
     refused: list[RefusalGroup] | None = None
-    guards: list[GuardDay] | None = None
-    matches: list[OpenMatch] | None = None
     site: LmsStatus | None = None
     repairs: str = ""
     """What the last check of the LMS repaired."""
@@ -89,48 +97,45 @@ class NightData:
     settings: Sequence[str] = ()
     """Validation errors in the trust's settings."""
 
-    def is_acknowledged(self, what: IssueKind) -> bool:
-        """Return whether an issue of this kind has been acknowledged."""
-        return any(item.what is what for item in self.acknowledged)
-
     def of(self, key: str) -> list[Issue]:
-        """Return a section's issues, except those that will resolve by themselves."""
-        issues = [issue for issue in self.issues if issue.what.declaration.section == key]
-        lasting = [issue for issue in issues if not issue.is_transient(self.now)]
-        return [issue for issue in lasting if issue.category is not Category.NOTE]
+        """Return a section's incidents and tasks, except those that will resolve by themselves."""
+        issues = [issue for issue in self.issues if _get_key(issue.what) == key]
+        return [issue for issue in issues if issue.category is not Category.NOTE and not issue.is_transient(self.now)]
+
+
+def _get_key(kind: IssueKind) -> str:
+    return _SECTIONS[kind.declaration.topic][0]
+
+
+def _begin(topic: Topic, page: str = "") -> SummarySection:
+    return SummarySection(*_SECTIONS[topic], "good", "", page=page)
 
 
 def summarise_night(data: NightData) -> list[SummarySection]:
-    """Return the sections of a trust's nightly summary, in display order."""
-    today = data.now.astimezone(LONDON).date()
+    """Return the sections of a trust's nightly summary, in display order. One with nothing to say is left out."""
     parts = [
         *_summarise_arrivals(data),
-        _summarise_sent(data),
-        summarise_steps(data.of("steps"), data.unread),
-        summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
-        summarise_accounts(data, today),
-        *_part_if_needed("stopped", "Stopped work", data, "settings"),
-        *_summarise_repairs(data),
-        *_part_if_needed("mappings", "Mappings", data, "mappings"),
-        *_part_if_needed("requirements", "Requirements", data, "requirements"),
-        *_part_if_needed("notifications", "Notifications", data, "settings"),
-        *_summarise_settings_if_needed(data),
+        _summarise_completions(data),
+        _summarise_installation(data),
+        summarise_dead_letters(data.letters, data.uncounted),
+        _summarise_lms(data.site),
+        replace(_begin(Topic.RECONCILIATION, "reconciliation"), notes=[data.repairs] if data.repairs else []),
+        _begin(Topic.PEOPLE),
+        _begin(Topic.TRAINING),
     ]
-    return [_mark_routine(part, data) for part in parts]
+    parts = [_add_issues(part, data) for part in parts]
+    return [part for part in parts if part.sentence or part.notes]
 
 
-def _mark_routine(part: SummarySection, data: NightData) -> SummarySection:
-    """Take the alarm off a section that has only tasks, or that is waiting for a new trust's first file."""
-    issues = data.of(part.key)
-    if any(issue.is_incident for issue in issues):
-        return part
-    if issues:
-        return replace(part, state="task")
-    if part.key == "files" and data.files == []:
-        return replace(part, state="wait")
-    acknowledged = {item.what: None for item in data.acknowledged if item.what.declaration.section == part.key}
+def _add_issues(part: SummarySection, data: NightData) -> SummarySection:
+    if issues := sorted(data.of(part.key), key=lambda issue: not issue.is_incident):
+        kinds = dict.fromkeys(issue.what for issue in issues)
+        sentence = " ".join(f"{formatting.capitalise_first(kind.meaning)}." for kind in kinds)
+        page = next((kind.page for kind in kinds if kind.page), part.page)
+        return replace(part, state="act" if issues[0].is_incident else "task", sentence=sentence, page=page)
+    acknowledged = dict.fromkeys(item.what.meaning for item in data.acknowledged if _get_key(item.what) == part.key)
     if acknowledged and part.state == "good":  # the issue is out of the list, but it has not ended
-        return replace(part, state="see", sentence=f"Acknowledged: {'; '.join(what.meaning for what in acknowledged)}.")
+        return replace(part, state="see", sentence=f"Acknowledged: {'; '.join(acknowledged)}.")
     return part
 
 
@@ -179,33 +184,11 @@ def latest_files(files: Sequence[FileSummary], now: datetime) -> list[FileSummar
 
 
 def _summarise_arrivals(data: NightData) -> list[SummarySection]:
+    files = _begin(Topic.FILES, "files")
+    lines = replace(files, key="accounted", title="Lines received")
     if data.files is None:
-        return [
-            _unavailable_section("files", "Files from ESR and the LMS", "ingest"),
-            _unavailable_section("accounted", "Lines received", "ingest"),
-        ]
-    return [summarise_files(data.files, data.of("files"), data.now), summarise_lines(data.files, data.now)]
-
-
-def _summarise_repairs(data: NightData) -> list[SummarySection]:
-    parts = _part_if_needed("reconciliation", "Reconciliation", data, "reconciliation")
-    if not data.repairs:
-        return parts
-    if parts:
-        return [replace(parts[0], notes=[data.repairs])]
-    return [SummarySection("reconciliation", "Reconciliation", "good", data.repairs, page="reconciliation")]
-
-
-def _summarise_sent(data: NightData) -> SummarySection:
-    if data.nights is None or data.refused is None:
-        return _unavailable_section("sent", "Completions sent to ESR", "confirmations")
-    return summarise_completions(data.nights, data.refused, data.of("sent"))
-
-
-def _summarise_settings_if_needed(data: NightData) -> list[SummarySection]:
-    if data.settings:
-        return [summarise_settings(data.settings, acknowledged=data.is_acknowledged(IssueKind.SETTINGS))]
-    return _part_if_needed("settings", "Settings", data, "settings")
+        return [_mark_unavailable(files, "ingest"), _mark_unavailable(lines, "ingest")]
+    return [_summarise_files(files, data.files, data.now), _summarise_lines(lines, data.files, data.now)]
 
 
 def _list_days(files: Sequence[FileSummary]) -> list[date]:
@@ -214,11 +197,10 @@ def _list_days(files: Sequence[FileSummary]) -> list[date]:
     return [day for day in days if day]
 
 
-def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], now: datetime) -> SummarySection:
+def _summarise_files(section: SummarySection, files: Sequence[FileSummary], now: datetime) -> SummarySection:
     """Summarise whether the files arrived, and what became of them."""
-    title = "Files from ESR and the LMS"
     if not files:
-        return SummarySection("files", title, "act", "No files have been received for this trust yet.", page="files")
+        return replace(section, state="wait", sentence="No files have been received for this trust yet.")
     tonight = latest_files(files, now)
     running = _list_progress(select_files(tonight, Standing.IN_PROGRESS))
     held = select_files(tonight, Standing.ON_HOLD)
@@ -226,13 +208,11 @@ def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], now: 
     notes = [_describe_stopped_file(file) for file in (*held, *unapplied)[:MAX_FILE_NOTES]]
     recent = count_recent_files(files, now)
     facts = [("Files in the last 24 hours", recent.files), ("In progress", len(running)), ("On hold", len(held))]
-    section = SummarySection("files", title, "wait", "Files are being processed.", facts, "files", running, notes)
-    if issues:
-        return replace(section, state="act", sentence=describe_issues(issues))
+    section = replace(section, state="wait", facts=facts, running=running, notes=notes)
     if held:
         return replace(section, sentence=f"{format_count(len(held), 'file is', 'files are')} on hold.")
     if running:
-        return section
+        return replace(section, sentence="Files are being processed.")
     newest = max(_list_days(select_files(files, Standing.APPLIED)), default=None)
     last = f" The latest applied is dated {format_day(newest)}." if newest else ""
     if unapplied:
@@ -254,13 +234,13 @@ def _list_missed(files: Sequence[FileSummary]) -> list[FileSummary]:
     return [file for file in select_files(files, Standing.NOT_APPLIED) if file.kind and file.name not in taken]
 
 
-def summarise_lines(files: Sequence[FileSummary], now: datetime) -> SummarySection:
+def _summarise_lines(section: SummarySection, files: Sequence[FileSummary], now: datetime) -> SummarySection:
     """Summarise whether every line of the night's files has a result."""
     tonight = latest_files(files, now)
     recent = count_recent_files(files, now)
     names = [(formatting.result_label(group), number) for group, number in recent.by_result.items() if number]
     facts: list[tuple[str, int | str]] = [("Lines in the last 24 hours", recent.records), *names]
-    section = SummarySection("accounted", "Lines received", "wait", "", facts, "files")
+    section = replace(section, state="wait", facts=facts)
     if held := select_files(tonight, Standing.ON_HOLD):
         lines = format_count(sum(file.records for file in held), "line")
         return replace(section, sentence=f"On hold, with no outcome yet: {lines} in {format_count(len(held), 'file')}.")
@@ -274,106 +254,59 @@ def summarise_lines(files: Sequence[FileSummary], now: datetime) -> SummarySecti
     return replace(section, state="good", sentence="Every line is accounted for.")
 
 
-def summarise_completions(
-    nights: Sequence[NightTotals], refused: Sequence[RefusalGroup], issues: Sequence[Issue]
-) -> SummarySection:
-    """Summarise the completions sent to ESR and their confirmations."""
-    title = "Completions sent to ESR"
-    notes = [
-        f"{rejection.standing} rejected: {_describe_rejection(rejection)}"
-        for rejection in refused
-        if rejection.standing
-    ]
-    page = _choose_page(issues) or "completions"
-    if not nights:
-        message = f"Nothing has been sent in the last {SENT_PERIOD.days} days."
-        state: State = "act" if issues else "good"
-        return SummarySection("sent", title, state, describe_issues(issues) or message, page=page, notes=notes)
-    newest = select_last_sent(nights)[0]
-    facts: list[tuple[str, int | str]] = [
+def _summarise_completions(data: NightData) -> SummarySection:
+    section = _begin(Topic.COMPLETIONS, "completions")
+    if data.nights is None or data.refused is None:
+        return _mark_unavailable(section, "confirmations")
+    notes = [_describe_rejection(rejection) for rejection in data.refused if rejection.standing]
+    if not data.nights:
+        return replace(section, sentence=f"Nothing has been sent in the last {SENT_PERIOD.days} days.", notes=notes)
+    newest = select_last_sent(data.nights)[0]
+    facts = [
         ("Sent", newest.sent),
         ("Confirmed", newest.confirmed),
         ("Rejected", newest.refused),
         ("Awaiting confirmation", newest.open),
-        ("Overdue", sum(issue.number for issue in issues if issue.what is IssueKind.ANSWERS_OVERDUE)),
+        ("Overdue", sum(issue.number for issue in data.issues if issue.what is IssueKind.ANSWERS_OVERDUE)),
     ]
-    last = newest.day
-    last_sent = f"The last file was sent on {last.day} {last:%B %Y}."
-    if issues:
-        return SummarySection("sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, page, notes=notes)
+    section = replace(section, facts=facts, notes=[*notes, f"The last file was sent on {format_day(newest.day)}."])
     if newest.open or notes:
         sentence = "Some are awaiting confirmation." if newest.open else "ESR rejected some completions."
-        return SummarySection("sent", title, "wait", f"{sentence} {last_sent}", facts, "completions", notes=notes)
-    return SummarySection("sent", title, "good", f"ESR confirmed all completions. {last_sent}", facts, "completions")
+        return replace(section, state="wait", sentence=sentence)
+    return replace(section, sentence="ESR confirmed all completions.")
 
 
-def summarise_steps(issues: Sequence[Issue], silent: Sequence[str]) -> SummarySection:
-    """Summarise late scheduled steps and unavailable services."""
-    title = "Scheduled steps"
-    notes = [f"The {service} service did not respond." for service in silent]
-    notes += [f"{formatting.humanise(issue.code)} did not finish on time." for issue in issues]
-    if notes:
-        return SummarySection(
-            "steps", title, "act", "A step is late or has failed, or a service did not respond.", notes=notes
-        )
-    return SummarySection("steps", title, "good", "All steps ran on time.")
+def _summarise_installation(data: NightData) -> SummarySection:
+    late = [issue.code for issue in data.issues if issue.what is IssueKind.STEP_LATE]
+    notes = [f"The {service} service did not respond." for service in data.unread]
+    notes += [f"{formatting.humanise(step)} did not finish on time." for step in late]
+    section = replace(_begin(Topic.INSTALLATION, "settings"), notes=[*notes, *data.settings])
+    if data.unread:
+        return replace(section, state="act", sentence="A service did not respond.")
+    if data.settings:
+        return replace(section, state="see", sentence="Some of this trust's settings are not active.")
+    return replace(section, sentence="All steps ran on time.")
 
 
-def summarise_dead_letters(
-    by_code: Mapping[str, int], uncounted: frozenset[str], issues: Sequence[Issue]
-) -> SummarySection:
+def summarise_dead_letters(by_code: Mapping[str, int], uncounted: frozenset[str]) -> SummarySection:
     """Summarise the open dead letters."""
-    title = "Failed records"
-    number = sum(by_code.values())
     ordered = Counter(by_code).most_common()
     facts = [(code, f"more than {letters:,}" if code in uncounted else letters) for code, letters in ordered]
-    if issues:
-        return SummarySection("letters", title, "act", describe_issues(issues), facts, "dead-letters")
-    if number:
-        return SummarySection(
-            "letters", title, "wait", "All failed records are acknowledged or on hold.", facts, "dead-letters"
-        )
-    return SummarySection("letters", title, "good", "There are no failed records.", page="dead-letters")
+    section = replace(_begin(Topic.FAILED_RECORDS, "dead-letters"), facts=facts)
+    if any(by_code.values()):
+        return replace(section, state="wait", sentence="All failed records are set aside or on hold.")
+    return replace(section, sentence="There are no failed records.")
 
 
-def summarise_accounts(data: NightData, today: date) -> SummarySection:
-    """Summarise the issues with people, their accounts and their training in the LMS."""
-    title = "Accounts and training"
-    if data.guards is None or data.matches is None:
-        return _unavailable_section("accounts", title, "outbound")
-    held = sum(guard.waiting for guard in data.guards if guard.day == today)
-    site = data.site
-    findings = [formatting.capitalise_first(finding.sentence) for finding in site.findings] if site else []
-    facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
-    if issues := data.of("accounts"):
-        page = _choose_page(issues)
-        return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
-    if site and site.waits:
-        note = f"Updates to the LMS are paused ({site.code}). They will be retried automatically."
-        return SummarySection("accounts", title, "wait", "The LMS is unavailable.", facts, notes=[note])
-    return SummarySection("accounts", title, "good", "No accounts need a decision.", facts)
-
-
-def summarise_settings(faults: Sequence[str], *, acknowledged: bool = False) -> SummarySection:
-    """Summarise settings errors, which leave the previous settings active."""
-    sentence = "Some of this trust's settings are invalid or cannot be used, so they are not active."
-    return SummarySection(
-        "settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults
-    )
-
-
-def describe_issues(issues: Sequence[Issue]) -> str:
-    """Describe the issues, once per kind."""
-    return " ".join(
-        f"{formatting.capitalise_first(what.meaning)}." for what in dict.fromkeys(issue.what for issue in issues)
-    )
-
-
-def _choose_page(issues: Sequence[Issue]) -> str:
-    """Return the page of the first issue that has one. Incidents come first."""
-    ordered = sorted(issues, key=lambda issue: not issue.is_incident)
-    pages = (issue.what.page for issue in ordered)
-    return next(filter(None, pages), "")
+def _summarise_lms(site: LmsStatus | None) -> SummarySection:
+    section = _begin(Topic.LMS)
+    if site is None:
+        return _mark_unavailable(section, "outbound")
+    notes = [formatting.capitalise_first(finding.sentence) for finding in site.findings]
+    if site.waits:
+        notes.append(f"Updates to the LMS are paused ({site.code}). They will be retried automatically.")
+        return replace(section, state="wait", sentence="The LMS is unavailable.", notes=notes)
+    return replace(section, sentence="No accounts need a decision.", notes=notes)
 
 
 def _list_progress(files: Sequence[FileSummary]) -> list[FileProgress]:
@@ -387,15 +320,9 @@ def _list_progress(files: Sequence[FileSummary]) -> list[FileProgress]:
     ]
 
 
-def _part_if_needed(key: str, title: str, data: NightData, page: str) -> list[SummarySection]:
-    issues = data.of(key)
-    return [SummarySection(key, title, "act", describe_issues(issues), page=page)] if issues else []
-
-
-def _unavailable_section(key: str, title: str, service: str) -> SummarySection:
-    return SummarySection(
-        key, title, "act", f"This information is unavailable because the {service} service did not respond."
-    )
+def _mark_unavailable(section: SummarySection, service: str) -> SummarySection:
+    sentence = f"This information is unavailable because the {service} service did not respond."
+    return replace(section, state="act", sentence=sentence, page="")
 
 
 def count_finished_lines(file: FileSummary) -> int:
@@ -406,4 +333,4 @@ def count_finished_lines(file: FileSummary) -> int:
 def _describe_rejection(rejection: RefusalGroup) -> str:
     explanation = formatting.explain_completion_code(rejection.code)
     meaning = rejection.meaning or explanation["meaning"]
-    return f"{rejection.code}, {meaning}. What to do: {explanation['advice']}"
+    return f"{rejection.standing} rejected: {rejection.code}, {meaning}. What to do: {explanation['advice']}"

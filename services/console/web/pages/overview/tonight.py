@@ -180,12 +180,10 @@ async def _describe_tasks(context: PageRequest, needs: AttentionReport) -> str:
 
 async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> NightData:
     since = context.site.clock.today() - SENT_PERIOD
-    files, nights, refused, guards, matches, site = await asyncio.gather(
+    files, nights, refused, site = await asyncio.gather(
         _fetch_files(context),
         fetch_optional(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
         fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
-        fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
-        fetch_optional(context, accounts.LIST_MATCHES.at(context.vpd)),
         fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
     )
     async with context.site.reader.trust(context.vpd) as connection:
@@ -198,8 +196,6 @@ async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> Nig
         files=files,
         nights=nights,
         refused=refused,
-        guards=guards,
-        matches=matches,
         site=site,
         repairs=await fetch_repairs(context.site.client, context.vpd),
         letters=letters,

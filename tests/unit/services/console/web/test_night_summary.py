@@ -39,8 +39,6 @@ def night_data(**overrides: Any) -> NightData:
         "files": [file()],
         "nights": [],
         "refused": [],
-        "guards": [],
-        "matches": [],
         "site": {"waits": False, "code": "", "findings": []},
     }
     types = get_type_hints(NightData)
@@ -64,7 +62,7 @@ def test_each_incident_or_task_marks_one_section_and_is_explained(what: IssueKin
     expected = {"incident": ["act"], "task": ["task"], "note": []}[issue.category]
     assert [section.state for section in marked] == expected
     for section in marked:
-        assert what is IssueKind.STEP_LATE or formatting.capitalise_first(what.meaning) in section.sentence
+        assert formatting.capitalise_first(what.meaning) in section.sentence
 
 
 @pytest.mark.parametrize(
@@ -73,8 +71,8 @@ def test_each_incident_or_task_marks_one_section_and_is_explained(what: IssueKin
         ("files", {"files": None}),
         ("accounted", {"files": None}),
         ("sent", {"nights": None}),
-        ("steps", {"unread": ["people"]}),
-        ("accounts", {"guards": None}),
+        ("installation", {"unread": ["people"]}),
+        ("accounts", {"site": None}),
     ],
 )
 def test_section_without_data_is_red(key: str, more: dict[str, Any]) -> None:
@@ -127,7 +125,7 @@ def test_rejections_that_were_resent_are_not_shown() -> None:
     outstanding = sections(nights=nights, refused=[refused | {"standing": 1}])["sent"]
     assert outstanding.state == "wait"
     assert outstanding.notes[0].startswith("1 rejected: E100, a reason. What to do: Ask ESR")
-    [note] = sections(nights=nights, refused=[{"code": "B204", "number": 1, "standing": 1}])["sent"].notes
+    note, _ = sections(nights=nights, refused=[{"code": "B204", "number": 1, "standing": 1}])["sent"].notes
     assert note.startswith("1 rejected: B204, Competence ID not known in this VPD. What to do: If ESR has the")
 
 
@@ -145,8 +143,8 @@ def test_resent_completions_count_as_overdue_at_most_once() -> None:
     [
         (IssueKind.ESR_COMPLETIONS, "sent", "approvals"),
         (IssueKind.ESR_WITHDRAWALS, "sent", "approvals"),
-        (IssueKind.LMS_COMPLETIONS, "accounts", "approvals"),
-        (IssueKind.DUPLICATES, "accounts", "duplicates"),
+        (IssueKind.LMS_COMPLETIONS, "training", "approvals"),
+        (IssueKind.DUPLICATES, "people", "duplicates"),
     ],
 )
 def test_issue_is_in_its_own_section_which_leads_to_its_page(kind, key, page):
@@ -168,7 +166,7 @@ def test_files_and_lines_are_those_of_the_last_24_hours_as_in_the_metrics() -> N
 
 
 def test_repairs_are_mentioned_with_or_without_an_issue() -> None:
-    assert sections(repairs="140 repaired.")["reconciliation"].sentence == "140 repaired."
+    assert sections(repairs="140 repaired.")["reconciliation"].notes == ["140 repaired."]
     held = sections(repairs="140 repaired.", issues=[Issue("999", IssueKind.REPAIRS, 3)])["reconciliation"]
     assert (held.state, held.notes) == ("task", ["140 repaired."])
 
@@ -181,12 +179,10 @@ def test_the_day_of_a_file_is_read_from_its_name() -> None:
 
 
 def test_section_links_to_the_page_that_resolves_it() -> None:
-    held = [{"day": "2026-03-04", "suspensions": 9, "waiting": 9}]
-    pending_matches = [{"person_id": "1"}]
     issues = [Issue("999", IssueKind.SUSPENSIONS, 9), Issue("999", IssueKind.MATCHES, 1)]
     assert sections()["sent"].page == "completions"
-    assert sections(guards=held, matches=pending_matches, issues=issues)["accounts"].page == "approvals"
-    assert sections(matches=pending_matches, issues=issues[1:])["accounts"].page == "matches"
+    assert sections(issues=issues)["accounts"].page == "approvals"
+    assert sections(issues=issues[1:])["accounts"].page == "matches"
     assert sections()["accounts"].page == ""
 
 
@@ -218,4 +214,4 @@ def test_a_stray_or_corrected_file_leaves_no_lines_missing(failed: dict[str, Any
 
 def test_an_acknowledged_issue_is_not_reported_as_ended() -> None:
     late = Acknowledgement("999", IssueKind.STEP_LATE, "", 1, None, "ann", "known", NOW)
-    assert sections(acknowledged=[late])["steps"].sentence == f"Acknowledged: {IssueKind.STEP_LATE.meaning}."
+    assert sections(acknowledged=[late])["installation"].sentence == f"Acknowledged: {IssueKind.STEP_LATE.meaning}."
