@@ -34,7 +34,7 @@ groups:
           severity: critical
         annotations:
           summary: "Trust {{ $labels.vpd }}: work has stopped on its way to the LMS or ESR ({{ $value }} in total; {{ $labels.code }})"
-          description: "{{ if eq $labels.code \"to-esr ingest lms-silent\" }}No training has come from the LMS for a week. Restart its export, and send the days that were missed. If there really was none, acknowledge the issue.{{ else if eq $labels.code \"console services-differ\" }}The services hold different data, and a resync has not repaired it. Follow the runbook's steps for lost data.{{ else }}Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.{{ end }}"
+          description: "{{ if eq $labels.code \"to-esr ingest lms-silent\" }}No training has come from the LMS for a week. Restart its export, and send the days that were missed. If there really was none, acknowledge the incident.{{ else if eq $labels.code \"console services-differ\" }}The services hold different data, and a resync has not repaired it. Follow the runbook's steps for lost data.{{ else }}Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.{{ end }}"
           runbook_url: docs/runbook.md#workstopped
       - alert: TrustPaused
         expr: >-
@@ -102,7 +102,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file was rejected and has been quarantined ({{ $value }} in total; {{ $labels.code }})"
-          description: "{{ if eq $labels.code \"F013\" \"F025\" }}It is cut off. Fetch it again, and put it into the same folder.{{ else if eq $labels.code \"L010\" }}It is cut off. Fetch it again, and put it into the same folder. If you send its rows in a new export instead, discard this one afterwards.{{ else if eq $labels.code \"F001\" }}Ask its sender for it under its original name, and discard this one. A staff list belongs in from-posts.{{ else if eq $labels.code \"F014\" }}Another file of this name has been applied. If this is the right one, request a full file. Otherwise acknowledge the issue.{{ else if eq $labels.code \"F015\" }}It came after newer files, so it cannot be applied. Request a full file.{{ else if eq $labels.code \"F022\" }}Set `posts.source` in bridge.yaml, run `esrbridge check`, and choose the columns with `esrbridge people staff-list columns`. If ESR's feed already has the posts, discard the list instead.{{ else }}`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. Otherwise ask its sender for a corrected file.{{ end }}"
+          description: "{{ if eq $labels.code \"F013\" \"F025\" }}It is cut off. Fetch it again, and put it into the same folder.{{ else if eq $labels.code \"L010\" }}It is cut off. Fetch it again, and put it into the same folder. If you send its rows in a new export instead, discard this one afterwards.{{ else if eq $labels.code \"F001\" }}Ask its sender for it under its original name, and discard this one. A staff list belongs in from-posts.{{ else if eq $labels.code \"F014\" }}Another file of this name has been applied. If this is the right one, request a full file. Otherwise acknowledge the incident.{{ else if eq $labels.code \"F015\" }}It came after newer files, so it cannot be applied. Request a full file.{{ else if eq $labels.code \"F022\" }}Set `posts.source` in bridge.yaml, run `esrbridge check`, and choose the columns with `esrbridge people staff-list columns`. If ESR's feed already has the posts, discard the list instead.{{ else }}`esrbridge files list` says what is wrong. If the profile is wrong, correct it and recheck the file. Otherwise ask its sender for a corrected file.{{ end }}"
           runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-
@@ -223,7 +223,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: an operator linked a person to an account, but the link could not be made ({{ $value }} in total)"
-          description: "Link the person again, or acknowledge that their present account is right."
+          description: "Link the person again, or set this aside if their present account is right."
           runbook_url: docs/runbook.md#linksrefused
       - alert: AccountsMissing
         expr: >-
@@ -322,7 +322,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a confirmation from ESR is unmatched or conflicts with another ({{ $value }} in total)"
-          description: "Follow the advice for its code, and then acknowledge the issue."
+          description: "Follow the advice for its code, and then set the task aside."
           runbook_url: docs/runbook.md#confirmationsunmatched
       - alert: DeadLettersWaitTooLong
         expr: >-
@@ -343,8 +343,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a replay of failed records needs a second person's approval or was halted ({{ $value }} in total; {{ $labels.code }})"
-          description: "{{ if eq $labels.code \"proposed\" }}Ask a second person to approve it with `esrbridge dead approve`. Then start it with `esrbridge dead run`.{{ else if eq $labels.code \"halted\" }}Fix the cause, and continue with `esrbridge dead resume`. Then replay the records that failed again with a new plan.{{ else }}Approve it, or fix the cause and resume it.{{ end }}"
+          summary: "Trust {{ $labels.vpd }}: a plan to replay or discard failed records needs a second person's approval or was halted ({{ $value }} in total; {{ $labels.code }})"
+          description: "{{ if eq $labels.code \"proposed\" }}Ask a second person, who is an approver, to approve or reject it. Once it is approved, start it on its page or with `esrbridge dead run`.{{ else if eq $labels.code \"halted\" }}Fix the cause, and continue with `esrbridge dead resume`. Then replay the records that failed again with a new plan.{{ else }}Approve or reject it, or fix the cause and resume it.{{ end }}"
           runbook_url: docs/runbook.md#replayswait
       - alert: DuplicatesSuspected
         expr: >-
@@ -410,7 +410,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a restriction was changed in bridge.yaml but has not been applied yet ({{ $value }} in total)"
-          description: "Check who it affects, then apply it."
+          description: "Check who it affects, then approve or reject it."
           runbook_url: docs/runbook.md#restrictionnotapplied
       - alert: RestrictionUnmatched
         expr: >-
@@ -421,7 +421,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a value in the restriction matches nobody, so the people whom it may concern keep their present access ({{ $value }} in total)"
-          description: "Correct the value in bridge.yaml and apply the restriction. If the value is right, apply it unchanged."
+          description: "Correct the value in bridge.yaml and approve the restriction. If the value is right, approve it unchanged."
           runbook_url: docs/runbook.md#restrictionunmatched
       - alert: SettingsFaulty
         expr: >-
@@ -641,7 +641,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the number of training requirements has jumped ({{ $value }} in total)"
-          description: "Correct the cause in ESR, the LMS or the rules. If the change is right, acknowledge this issue."
+          description: "Correct the cause in ESR, the LMS or the rules. If the change is right, accept it."
           runbook_url: docs/runbook.md#requirementsjump
       - alert: RuleUnmatched
         expr: >-
@@ -652,7 +652,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a requirement rule, or one of its values, matches nobody ({{ $value }} in total)"
-          description: "Correct the rule. If nobody should match it for now, acknowledge this issue."
+          description: "Correct the rule. If nobody should match it for now, accept the change."
           runbook_url: docs/runbook.md#ruleunmatched
       - alert: RuleNameReused
         expr: >-
@@ -663,7 +663,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: ESR has given a name that a requirement rule uses to something else ({{ $value }} in total)"
-          description: "Put the ID of the right one in the rule. If the rule is right, acknowledge this issue."
+          description: "Put the ID of the right one in the rule. If the rule is right, accept the change."
           runbook_url: docs/runbook.md#rulenamereused
       - alert: RequirementsEmpty
         expr: >-
@@ -674,7 +674,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: ESR's latest full file has no training requirements ({{ $value }} in total)"
-          description: "Ask the ESR team for a complete file. To keep the earlier requirements, acknowledge this issue."
+          description: "Ask the ESR team for a complete file. To keep the earlier requirements, accept the change."
           runbook_url: docs/runbook.md#requirementsempty
       - alert: RequirementUnusable
         expr: >-
@@ -685,7 +685,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a training requirement from ESR cannot be applied ({{ $value }} in total)"
-          description: "Have it corrected in ESR, or add a rule in its place and acknowledge this issue."
+          description: "Have it corrected in ESR, or add a rule in its place and set this aside."
           runbook_url: docs/runbook.md#requirementunusable
       - alert: MissingInEsr
         expr: >-
@@ -861,7 +861,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: ESR has cleared a value, but the import cannot clear it in the LMS ({{ $value }} in total)"
-          description: "Clear the value in the LMS, then acknowledge this issue."
+          description: "Clear the value in the LMS, then set this aside."
           runbook_url: docs/runbook.md#valuesnotcleared
       - alert: UpcomingSuspensionsOverLimit
         expr: >-
