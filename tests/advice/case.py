@@ -9,6 +9,8 @@ from tests.acceptance.trust import CERTIFICATIONS, SAFEGUARDING, Trust
 
 WHY = ("--why", "as advised")
 
+_checked_kinds: set[IssueKind] = set()
+
 
 class Case:
     """One incident or task at a trust, from its cause to its end."""
@@ -43,7 +45,21 @@ class Case:
             assert words in shown, _describe(issues, tasks)
         assert runbook in " ".join(self.kind.declaration.runbook.split())
         self._was_shown = True
-        return [task for task in tasks if task in own]
+        own_tasks = [task for task in tasks if task in own]
+        if own_tasks and self.kind not in _checked_kinds:
+            _checked_kinds.add(self.kind)
+            self._check_common_answers(own_tasks)
+        return own_tasks
+
+    def _check_common_answers(self, tasks: list[dict]) -> None:
+        """Any task can be set aside and brought back, and one that takes a yes or a no is among the approvals."""
+        if holds := {task["hold"] for task in tasks} - {""}:
+            assert holds <= {hold["id"] for hold in self.trust.run("approvals list", "--json", code=None)["holds"]}
+        self.trust.run("tasks set-aside", self.kind, *WHY, "--json")
+        issues, left = self.list_open()
+        assert self.kind not in [item["what"] for item in (*issues, *left) if item.get("category") != "incident"]
+        self.trust.run("tasks set-aside", self.kind, "--undo", *WHY, "--json")
+        assert {task["key"] for task in tasks} <= {task["key"] for task in self.list_open()[1]}
 
     def list_open(self) -> tuple[list[dict], list[dict]]:
         """Return the status's incidents and tasks, and the list of tasks."""

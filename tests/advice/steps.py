@@ -101,8 +101,8 @@ def decide(trust, verdict, hold_id, *options):
     return hold["changes"]
 
 
-def set_aside(case):
-    case.trust.run("tasks set-aside", case.kind, *WHY, "--json")
+def set_aside(case, kind=None):
+    case.trust.run("tasks set-aside", kind or case.kind, *WHY, "--json")
 
 
 def skip_days(trust, days):

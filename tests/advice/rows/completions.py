@@ -44,8 +44,9 @@ def reject_training(case, trust, code):
 
 
 def decide_case(trust, verdict):
-    (listed,) = trust.run("completions cases", "--json")
-    trust.run(f"completions {verdict}", "--reference", listed["reference"], *WHY, "--json")
+    (task,) = trust.run("tasks list", "--kind", "completions", "--json")["tasks"]
+    reference = task["items"][0]["detail"].partition("reference ")[2]
+    trust.run(f"completions {verdict}", "--reference", reference, *WHY, "--json")
 
 
 def end_fire_safety(case, trust):
@@ -122,6 +123,28 @@ def cause_cannot_be_corrected(case, trust, code):
 
 
 @row(IssueKind.COMPLETIONS)
+def rejected_training_is_entered_by_hand(case, trust):
+    person = reject_training(case, trust, "B201")
+    case.expect("Once ESR has it", code="B201")
+
+    trust.esr.add(person, FIRE, trust.ago(5), add_years(trust.ago(5), 2))
+    trust.run_nights()
+    case.assert_trained(person, FIRE, trust.ago(5))
+    assert "In ESR: Yes. In the LMS: Yes." in trust.run_for_text("people explain", person)
+
+
+@row(IssueKind.COMPLETIONS)
+def rejected_training_is_withdrawn(case, trust):
+    person = reject_training(case, trust, "B201")
+    case.expect("Once ESR has it", code="B201")
+
+    decide_case(trust, "withdraw")
+    trust.lms.remove(trust.account(person), "FIRE", trust.ago(5))
+    trust.run_nights()
+    case.assert_trained(person, FIRE)
+
+
+@row(IssueKind.COMPLETIONS)
 def esr_rejects_the_last_name(case, trust):
     person = reject_training(case, trust, "B202")
     case.expect("save their record again. The completion then follows by itself.", code="B202")
@@ -166,8 +189,9 @@ def second_rejection_keeps_the_age(case, trust):
     trust.run_nights()
 
 
-@row(IssueKind.ESR_WORKLIST)
-def esr_rejects_a_leavers_training(case, trust):
+@row(IssueKind.ESR_WORKLIST, is_in_feed=True)
+@row(IssueKind.ESR_WORKLIST, is_in_feed=False)
+def esr_rejects_a_leavers_training(case, trust, is_in_feed):
     trust.esr.reject_leavers()
     person = pass_training(case, trust)
     trust.esr.terminate(person, trust.clock.today())
@@ -176,6 +200,9 @@ def esr_rejects_a_leavers_training(case, trust):
 
     (entry,) = trust.run("completions worklist", "--json")
     assert (entry["action"], entry["new_date_from"]) == ("add", str(trust.ago(5)))
+    if not is_in_feed:
+        trust.run("completions done", "--reference", entry["reference"], *WHY, "--json")
+        return
     trust.esr.add(entry["person_id"], FIRE, trust.ago(5), add_years(trust.ago(5), 2))
     trust.run_nights()
     case.assert_trained(person, FIRE, trust.ago(5))

@@ -5,7 +5,7 @@ from unittest.mock import patch
 from shared.contracts.attention.issues import IssueKind
 from tests.acceptance.trust import FIRE
 from tests.advice.case import WHY
-from tests.advice.steps import get_number, put_export, save_profile, skip_days
+from tests.advice.steps import get_number, put_export, save_profile, set_aside, skip_days
 from tests.advice.table import row
 from tests.support.acceptance.holds import answer
 
@@ -186,8 +186,9 @@ def replay_halts(case, trust):
     assert all(trust.esr.days(person, FIRE) == [day] for person in people)
 
 
-@row(IssueKind.REPLAYS)
-def discard_needs_a_second_person(case, trust):
+@row(IssueKind.REPLAYS, verdict="approve")
+@row(IssueKind.REPLAYS, verdict="reject")
+def discard_needs_a_second_person(case, trust, verdict):
     (person,) = case.go_live()
     rows = [f"S{day},,FIRE,{trust.ago(day)}" for day in range(11)]
     put_export(trust, [*rows, f"C1,{get_number(trust, person)},FIRE,{trust.ago(5)}"])
@@ -200,5 +201,9 @@ def discard_needs_a_second_person(case, trust):
     )
 
     with patch("getpass.getuser", return_value="a.colleague"):
-        answer(trust, "approve", f"plan-{number}")
+        answer(trust, verdict, f"plan-{number}")
+    if verdict == "reject":
+        assert len(list_letters(trust)) == 11
+        set_aside(case, IssueKind.DEAD_LETTERS)
+        return
     trust.run("dead run", number, "--json")

@@ -63,8 +63,9 @@ def many_leavers(case, trust):
     assert (is_suspended(trust, leaver), is_suspended(trust, mistaken)) == (True, False)
 
 
-@row(IssueKind.UPCOMING_SUSPENSIONS)
-def many_leavers_at_short_notice(case, trust):
+@row(IssueKind.UPCOMING_SUSPENSIONS, verdict="approve")
+@row(IssueKind.UPCOMING_SUSPENSIONS, verdict="reject")
+def many_leavers_at_short_notice(case, trust, verdict):
     trust.settings["accounts"] = {"max_suspensions_always": 1}
     leavers = case.go_live(2)
     for person in leavers:
@@ -72,10 +73,10 @@ def many_leavers_at_short_notice(case, trust):
     trust.run_nights()
     (task,) = case.expect("Check the leavers with HR, then approve or reject them in advance.")
 
-    decide(trust, "approve", f"suspensions-{task['code']}")
+    decide(trust, verdict, f"suspensions-{task['code']}")
     assert not any(is_suspended(trust, person) for person in leavers)
     trust.run_nights()
-    assert all(is_suspended(trust, person) for person in leavers)
+    assert {is_suspended(trust, person) for person in leavers} == {verdict == "approve"}
 
 
 def announce_leavers(case, trust):
@@ -205,8 +206,9 @@ def former_student(case, trust, is_hired):
     assert "STU42" in str(trust.run("reconciliation overwritten", starter, "--reveal", "--json"))
 
 
-@row(IssueKind.ACCOUNT_UPDATES)
-def idnumber_that_a_link_did_not_cover(case, trust):
+@row(IssueKind.ACCOUNT_UPDATES, verdict="approve")
+@row(IssueKind.ACCOUNT_UPDATES, verdict="reject")
+def idnumber_that_a_link_did_not_cover(case, trust, verdict):
     establish(trust)
     person = trust.employ()
     user = add_old_account(trust, person)
@@ -218,8 +220,25 @@ def idnumber_that_a_link_did_not_cover(case, trust):
     case.expect("Look at the values.", "Then approve or reject them.")
     assert trust.lms.account(user).idnumber != read_number(trust, person)
 
-    decide(trust, "approve", "account-updates")
-    assert trust.lms.account(user).idnumber == read_number(trust, person)
+    decide(trust, verdict, "account-updates")
+    trust.run_nights()
+    assert trust.lms.account(user).idnumber == (read_number(trust, person) if verdict == "approve" else "PAYROLL7")
+
+
+@row(IssueKind.MATCHES)
+def namesake_in_the_lms(case, trust):
+    establish(trust)
+    trust.run_nights()
+    starter = trust.employ()
+    names = {name: trust.esr.details(starter)[name] for name in ("first_name", "last_name")}
+    namesake = trust.lms.add_account("STU42", "student", last_login=trust.ago(10), **names)
+    trust.run_nights()
+    case.expect("Decide which account is theirs")
+
+    trust.run("accounts new", starter, *WHY, "--json")
+    trust.run_nights()
+    assert trust.lms.account(namesake).idnumber == "STU42"
+    assert trust.run("people explain", starter, "--json")["sign_in"]["verdict"] == "yes"
 
 
 @row(IssueKind.LINKS_REFUSED)
@@ -301,8 +320,9 @@ def managers_of_each_other(case, trust):
     assert job.manager == trust.lms.account(trust.account(manager)).id
 
 
-@row(IssueKind.JOB_UPDATES)
-def job_that_an_administrator_entered(case, trust):
+@row(IssueKind.JOB_UPDATES, verdict="approve")
+@row(IssueKind.JOB_UPDATES, verdict="reject")
+def job_that_an_administrator_entered(case, trust, verdict):
     trust.settings["accounts"] = {"jobs": True}
     (person,) = case.go_live()
     trust.lms.add_job(trust.account(person), SiteJob("typed", "Fire warden"))
@@ -310,9 +330,10 @@ def job_that_an_administrator_entered(case, trust):
     trust.run_nights()
     case.expect("Then approve or reject the updates.")
 
-    decide(trust, "reject", "job-updates")
+    decide(trust, verdict, "job-updates")
     trust.run_nights()
-    assert [job.idnumber == "typed" for job in trust.lms.jobs(trust.account(person))] == [False, True, False]
+    are_typed = [job.idnumber == "typed" for job in trust.lms.jobs(trust.account(person))]
+    assert are_typed == ([False, False] if verdict == "approve" else [False, True, False])
 
 
 @row(IssueKind.VALUES_NOT_CLEARED)

@@ -77,17 +77,19 @@ def staff_list_leaves_someone_out(case, trust):
     assert [len(trust.lms.jobs(trust.account(person))) for person in staff] == [1] * 4
 
 
-@row(IssueKind.RESTRICTION)
-def restriction_is_edited(case, trust):
+@row(IssueKind.RESTRICTION, verdict="approve")
+@row(IssueKind.RESTRICTION, verdict="reject")
+def restriction_is_edited(case, trust, verdict):
     kept, excluded = case.go_live(2)
     trust.esr.edit_assignment(excluded, payroll_name="Agency Weekly")
     trust.settings["people"] = {"exclude": {"payrolls": ["Agency Weekly"]}}
     trust.run_nights()
     case.expect("Check who it affects, then approve or reject it.")
 
-    answer(trust, "approve", "restriction")
+    answer(trust, verdict, "restriction")
     trust.run_nights()
-    assert [trust.lms.account(trust.account(person)).suspended for person in (kept, excluded)] == [False, True]
+    are_suspended = [trust.lms.account(trust.account(person)).suspended for person in (kept, excluded)]
+    assert are_suspended == [False, verdict == "approve"]
 
 
 @row(IssueKind.RESTRICTION_UNMATCHED)
@@ -167,8 +169,9 @@ def nobody_has_said_how_long_leavers_are_kept(case, trust):
     trust.run_nights()
 
 
-@row(IssueKind.ERASURES_HELD, own_bridge=True)
-def many_leavers_pass_their_retention_period(case, trust):
+@row(IssueKind.ERASURES_HELD, own_bridge=True, verdict="approve")
+@row(IssueKind.ERASURES_HELD, own_bridge=True, verdict="reject")
+def many_leavers_pass_their_retention_period(case, trust, verdict):
     trust.settings |= {"retention": {"leavers_days": 31, "max_erasures": 1}, "calendar": {"days": []}}
     leavers = case.go_live(2)
     for leaver in leavers:
@@ -179,6 +182,6 @@ def many_leavers_pass_their_retention_period(case, trust):
     trust.run_nights()
     case.expect("Check their leaving dates and the periods. Then approve or reject the erasures.")
 
-    decide(trust, "approve", "erasures")
+    decide(trust, verdict, "erasures")
     trust.run_nights()
-    assert search(trust, ["Quillfeather"]) == {}
+    assert bool(search(trust, ["Quillfeather"])) == (verdict == "reject")

@@ -58,8 +58,9 @@ def no_mappings(case, trust):
     case.assert_trained(person, FIRE, trust.ago(30))
 
 
-@row(IssueKind.MAPPING_DRAFT)
-def draft_of_mappings(case, trust):
+@row(IssueKind.MAPPING_DRAFT, action="apply")
+@row(IssueKind.MAPPING_DRAFT, action="discard")
+def draft_of_mappings(case, trust, action):
     mappings = trust.settings["mappings"]
     trust.settings["mappings"] = mappings[1:]
     (person,) = case.go_live()
@@ -67,10 +68,10 @@ def draft_of_mappings(case, trust):
     case.expect("Preview it, then apply or discard it.")
 
     trust.run("mappings preview")
-    trust.run("mappings apply", *WHY)
+    trust.run(f"mappings {action}", *WHY)
     trust.esr.add(person, FIRE, trust.ago(30))
     trust.run_nights()
-    case.assert_trained(person, FIRE, trust.ago(30))
+    assert trust.lms.completions(trust.account(person), "FIRE") == ([trust.ago(30)] if action == "apply" else [])
 
 
 @row(IssueKind.SUBJECTS_DIFFER)
@@ -87,8 +88,9 @@ def fire_safety_mapped_to_another_subject(case, trust):
     assert not trust.lms.completions(trust.account(person), "CONF")
 
 
-@row(IssueKind.MAPPING_REPLACED)
-def mapping_that_ended(case, trust):
+@row(IssueKind.MAPPING_REPLACED, answer="ended")
+@row(IssueKind.MAPPING_REPLACED, answer="wrong")
+def mapping_that_ended(case, trust, answer):
     person = employ_trained(trust)
     case.go_live(0)
     del trust.settings["mappings"][0]
@@ -97,9 +99,12 @@ def mapping_that_ended(case, trust):
     case.expect("Say whether it ended or was wrong.")
 
     (question,) = trust.run("mappings show")["questions"]
-    trust.run("mappings answer", question["number"], "ended", *WHY)
+    trust.run("mappings answer", question["number"], answer, *WHY)
+    if answer == "wrong":
+        decide(trust, "approve", "recall-1")
     trust.run_nights()
-    case.assert_trained(person, FIRE, trust.ago(30))
+    assert trust.lms.completions(trust.account(person), "FIRE") == ([trust.ago(30)] if answer == "ended" else [])
+    assert trust.esr.days(person, FIRE) == [trust.ago(30)]
 
 
 @row(IssueKind.MAPPINGS_INVALID)
@@ -245,8 +250,9 @@ def month_that_waits_for_a_recall(case, trust):
     assert trust.run("reports months list", "--json")[0]["percent"] == 100
 
 
-@row(IssueKind.MONTH_IN_DOUBT)
-def month_that_counted_false_training(case, trust):
+@row(IssueKind.MONTH_IN_DOUBT, action="restate")
+@row(IssueKind.MONTH_IN_DOUBT, action="keep")
+def month_that_counted_false_training(case, trust, action):
     require(trust, FIRE_RULE)
     element = trust.esr.add(trust.employ(), FIRE, trust.ago(30))
     trust.run_nights()
@@ -259,19 +265,20 @@ def month_that_counted_false_training(case, trust):
     trust.run_nights()
     case.expect("Ask an approver to restate the month, or to keep its figure.")
 
-    trust.run("reports months restate", "2026-03", *WHY, "--json")
-    assert trust.run("reports months list", "--json")[0]["percent"] == 0
+    trust.run(f"reports months {action}", "2026-03", *WHY, "--json")
+    assert trust.run("reports months list", "--json")[0]["percent"] == (0 if action == "restate" else 100)
 
 
-@row(IssueKind.REQUIREMENTS_DRAFT)
-def draft_of_requirements(case, trust):
+@row(IssueKind.REQUIREMENTS_DRAFT, action="apply")
+@row(IssueKind.REQUIREMENTS_DRAFT, action="discard")
+def draft_of_requirements(case, trust, action):
     case.go_live(0)
     import_draft(trust, "requirements", {"esr_requirements": "ignored", "rules": [FIRE_RULE]})
     case.expect("Preview it, then apply or discard it.")
 
     trust.run("requirements preview")
-    trust.run("requirements apply", *WHY)
-    assert count_required(trust) == 1
+    trust.run(f"requirements {action}", *WHY)
+    assert count_required(trust) == (action == "apply")
 
 
 @row(IssueKind.REQUIREMENTS_JUMP)
@@ -467,17 +474,18 @@ def prior_learning(case, trust):
     assert [trust.esr.days(person, RESUSCITATION)[-1] for person in shown] == [day] * 3
 
 
-@row(IssueKind.ESR_WITHDRAWALS)
-def pass_that_the_lms_lost(case, trust):
+@row(IssueKind.ESR_WITHDRAWALS, verdict="approve")
+@row(IssueKind.ESR_WITHDRAWALS, verdict="reject")
+def pass_that_the_lms_lost(case, trust, verdict):
     trust.settings["reconciliation"] = HOLD_EVERY_WITHDRAWAL
     person = send_pass(case, trust)
     trust.lms.remove(trust.account(person), "FIRE", trust.ago(20))
     trust.run_nights()
     case.expect("Then approve or reject the withdrawals.", runbook="Rejecting keeps them there and writes them back")
 
-    decide(trust, "reject", "esr-withdrawals")
-    trust.run_nights()
-    case.assert_trained(person, FIRE, trust.ago(20))
+    decide(trust, verdict, "esr-withdrawals")
+    trust.run_nights(2)
+    case.assert_trained(person, FIRE, *[] if verdict == "approve" else [trust.ago(20)])
 
 
 @row(IssueKind.LMS_WITHDRAWALS, verdict="approve")
@@ -497,8 +505,9 @@ def training_that_esr_deleted(case, trust, verdict):
     case.assert_trained(person, FIRE, *[] if verdict == "approve" else [trust.ago(30)])
 
 
-@row(IssueKind.ASSIGNMENT_REMOVALS)
-def assignments_that_the_bridge_made(case, trust):
+@row(IssueKind.ASSIGNMENT_REMOVALS, verdict="approve")
+@row(IssueKind.ASSIGNMENT_REMOVALS, verdict="reject")
+def assignments_that_the_bridge_made(case, trust, verdict):
     trust.settings["lms"] = UNTHROTTLED | trust.lms.lms_settings | {"plugin": {"assign": True}}
     person = employ_trained(trust)
     case.go_live(0)
@@ -507,7 +516,7 @@ def assignments_that_the_bridge_made(case, trust):
     trust.run_nights()
     case.expect("Then approve or reject the removals.")
 
-    decide(trust, "approve", "assignment-removals")
+    decide(trust, verdict, "assignment-removals")
     trust.run_nights()
     case.assert_trained(person, FIRE, trust.ago(30))
     assert trust.lms.required_of(trust.account(person)) == {"FIRE"}
