@@ -8,7 +8,6 @@ from services.ingest.checking import roster
 from services.ingest.domain import AdmissionPolicy
 from shared.contracts.feeds import ingest as contract
 from shared.db.engine import TrustReader
-from shared.errors import DecisionError
 from shared.platform.service.routing import Vpd, handle
 
 
@@ -28,7 +27,7 @@ def add_roster_routes(router: APIRouter, reader: TrustReader, policies: Mapping[
         async with reader.trust(vpd) as connection:
             file = await roster.find_held_file(connection, vpd, name, query.sha256)
             if file is None:
-                raise DecisionError("no file with this name is on hold because it leaves out too many people")
+                return []
             other_kinds = policies.get(vpd, AdmissionPolicy()).list_kinds_with_other_people(file.kind)
             missing = await roster.list_missing(connection, vpd, file.sha256, other_kinds)
         return contract.LIST_MISSING_PEOPLE.parse(missing)

@@ -448,7 +448,7 @@ COMMANDS: Final = (
         LIST_MISSING_PEOPLE,
         "List the people whom a full file leaves out, while it is held for that reason (F018).",
         (_NAME,),
-        text=Table({"Person": "{person_id}", "Last seen in": "{last_file}"}, empty="Nobody is missing from it."),
+        text=Table({"Person": "{person_id}", "Last seen in": "{last_file}"}, empty="No such file is held for that."),
     ),
     Command(
         "files alarms",

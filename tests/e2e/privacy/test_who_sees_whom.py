@@ -39,12 +39,16 @@ SEED = int(os.environ.get("ESRBRIDGE_TEST_PRIVACY_SEED", "1"))
 PAGE_ROLES = (*ROLES, *COMBINED_ROLES)
 TOKEN_ROLES = (*PAGE_ROLES, SHARED_TOKEN)
 BEFORE_GOING_LIVE = re.compile(r"\bplans?\b(?!.*dead)|/go-live|approvals")
-UNLINKED_PAGES = [f"/trusts/{VPD}/acknowledge/dead-letters"]
+UNLINKED_PAGES = [
+    f"/trusts/{VPD}/{page}"
+    for page in ("acknowledge/dead-letters", "files/a.DAT/missing", "files/a.DAT/missing/download")
+]
 ON_A_FOLDER = ("dead show", "people show", "people file", "mappings explain", "reports compliance", "status")
 WITHOUT_ROWS = {
     "compliance/differences",  # needs the LMS's plugin
     "links",  # needs an agreement with another trust
     "merger",  # likewise
+    "files/{name}/missing",  # needs a held full file
     "completions/files",  # it shares its model of a text with single records
     "reconciliation",  # its only decision is about a hold
 }

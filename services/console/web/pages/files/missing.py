@@ -42,8 +42,8 @@ async def _fetch_missing(context: PageRequest) -> list[ingest.MissingPerson]:
     operation = ingest.LIST_MISSING_PEOPLE.at(context.vpd, context.request.path_params["name"])
     try:
         return await fetch(context, operation, sha256=context.query_param("sha256"))
-    except RefusedError as error:
-        raise PageError(404, error.sentence) from None
+    except RefusedError:
+        raise PageError(404, "This file was not found at this trust.") from None
 
 
 async def _build_rows(context: PageRequest, missing: list[ingest.MissingPerson]) -> list[tuple[str, ...]]:
