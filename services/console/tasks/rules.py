@@ -113,6 +113,8 @@ def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
         if issue.what in _COMING_SUSPENSIONS:
             cause.due = add_working_days(date.fromisoformat(issue.code), -1, sources.extra_holidays)
             cause.page = f"approvals/upcoming/{issue.code}"
+        if issue.what is IssueKind.UPCOMING_SUSPENSIONS:
+            cause.hold = f"suspensions-{issue.code}"
         entries.append(_Entry(cause))
     return entries
 

@@ -87,6 +87,11 @@ def _list_account_lines(explanation: Any) -> list[str]:  # noqa: ANN401 - JSON
     return [f"LMS account: {describe_sign_in(explanation['sign_in']['verdict'])}{username}"]
 
 
+def _list_warnings(explanation: Any) -> list[str]:  # noqa: ANN401 - JSON
+    warning = SourceStatus(**explanation["requirements"]).warning
+    return [warning] if warning else []
+
+
 def _list_subject_heading(subject: Any) -> list[str]:  # noqa: ANN401 - JSON
     status = _STATUSES.get(subject["status"], "due soon")
     if subject["status"] == "never" and not subject["is_required"]:
@@ -112,7 +117,7 @@ COMMANDS: Final = (
             _list_account_lines,
             "[  {sign_in.text}][ {sign_in.next}][ (page: {sign_in.page})]",
             Each(_NOTE, of="notes"),
-            "[{requirements.warning}]",
+            _list_warnings,
             Each(
                 _list_subject_heading,
                 "[  Achieved {achieved_on}][, expires {expires_on}]"

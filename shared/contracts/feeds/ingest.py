@@ -18,7 +18,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
-from shared.contracts.command import Argument, Command, Each, Table
+from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -447,7 +447,7 @@ COMMANDS: Final = (
         "files missing",
         LIST_MISSING_PEOPLE,
         "List the people whom a full file leaves out, while it is held for that reason (F018).",
-        (_NAME,),
+        (_NAME, Option("sha256", "Checksum or checksum prefix, if several files have the same name.")),
         text=Table({"Person": "{person_id}", "Last seen in": "{last_file}"}, empty="No such file is held for that."),
     ),
     Command(

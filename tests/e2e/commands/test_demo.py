@@ -158,9 +158,9 @@ def test_the_next_night_shows_the_answers_to_the_tasks(folder: Path) -> None:
     assert clock.today() == THIRD_DAY
     totara, esr = SandboxTotara(folder / LMS_STATE), EsrInspector(folder / ESR_STATE)
     certified = {row["id"] for row in totara.completions() if row["completed"]}
-    (case,) = json.loads(run_cli("completions", "cases", folder, *MORNING, "--json").stdout)
+    reference = tasks["B205"]["items"][0]["page"].rpartition("/")[2]
     (difference,) = json.loads(run_cli("reconciliation", "list", folder, *MORNING, "--json").stdout)
-    run_cli("completions", "resend", folder, "--reference", case["reference"], "--why", "again", *MORNING)
+    run_cli("completions", "resend", folder, "--reference", reference, "--why", "again", *MORNING)
     run_cli("reconciliation", "repair", folder, difference["id"], "--why", "removed by mistake", *MORNING)
 
     command = read_commands("quick-start.md", "### Run the next night").split()
@@ -172,7 +172,7 @@ def test_the_next_night_shows_the_answers_to_the_tasks(folder: Path) -> None:
     later = _list_tasks(folder, "--now", "2026-03-05T06:45")
     assert set(later) == {"B205", "R103"}
     assert later["B205"]["due"] == tasks["B205"]["due"]
-    assert [result.code for result in esr.results(case["reference"])] == ["B205", "B205"]
+    assert [result.code for result in esr.results(reference)] == ["B205", "B205"]
     newly_certified = [row for row in totara.completions() if row["completed"] and row["id"] not in certified]
     assert f"999-{tasks['copy-removed']['person_id']}" in {row["user_idnumber"] for row in newly_certified}
     assert _parse_table(printed)["completions sent to esr/open"] == 0

@@ -133,6 +133,7 @@ def test_only_the_console_recalls_rereading_and_lookups_may_call_other_services(
     recalls = {("competency", service) for service in ("ingest", "outbound")}
     rereading = {("ingest", service) for service in ("people", "competency")}
     lookups = {(service, "people") for service in ("competency", "outbound", "confirmations")}
+    lookups.add(("confirmations", "outbound"))
     assert pairs == {("console", service) for service in SERVICES} | recalls | rereading | lookups
 
 
