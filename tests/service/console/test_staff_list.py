@@ -44,7 +44,7 @@ def read_form(page):
 
 async def test_manager_is_told_why_nobody_is_shown_without_a_list(site):
     browser, csrf = await site.sign_in("manager")
-    search = await browser.post("/trusts/991/people", data={"csrf": csrf, "text": "Sampleton"})
+    search = await browser.post("/trusts/991/people", data={"csrf": csrf, "text": "Sampleton"}, follow_redirects=True)
     for page in (search, await browser.get("/trusts/991/starters")):
         assert re.search("data-post-gap>No wards are known.*Ask your", page.text)
         assert "0 of 0" not in page.text
@@ -101,7 +101,7 @@ async def test_command_follows_a_renamed_heading(site, tmp_path):
         assert re.search("second.csv.*complete.*match nobody: 1", await run("status"), re.DOTALL)
 
 
-@pytest.mark.parametrize(("source", "advice"), [("", "source: staff-list"), ("esr-go-gdw", "no columns to choose")])
+@pytest.mark.parametrize(("source", "advice"), [("", "has no staff list"), ("esr-go-gdw", "no columns to choose")])
 async def test_trust_without_a_list_is_told_why(tmp_path, source, advice):
     async with open_guarded_bridge(tmp_path, profile=PROFILE, posts={"source": source}) as site:
         browser, _ = await site.sign_in("operator")
