@@ -101,8 +101,9 @@ def test_completions_are_found_and_decided_without_javascript(browser: Browser, 
     with open_console_page(browser, axe, busy, java_script_enabled=False) as checker:
         sign_in(busy, checker.page.context, "operator")
         page = checker.page
-        page.goto(f"{COMPLETIONS_PAGE}/cases")
-        page.get_by_role("button", name="Show completions for case 2").click()
+        page.goto(COMPLETIONS_PAGE)
+        page.fill("#staff", PERSON)
+        page.get_by_role("button", name="Find by staff number").click()
         page.get_by_role("radio", name="Withdraw it").last.check()
         page.fill("#life-2-why", "not theirs")
         page.get_by_role("button", name="Confirm decision").last.click()

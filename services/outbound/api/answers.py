@@ -14,7 +14,7 @@ from services.outbound.rules.answers.accounts import answer_sign_in, note_misses
 from services.outbound.rules.answers.phrases import answer_wait
 from services.outbound.rules.answers.training import answer_completion, answer_copy
 from services.outbound.rules.outcomes.sign_in import has_lost_account, judge_sign_in
-from services.outbound.store.outcomes import people as store
+from services.outbound.store.reports import answer_store as store
 from shared.config import TrustConfig
 from shared.contracts.attention import answers as contract
 from shared.contracts.attention.states import AccountState, CompletionState, CopyState

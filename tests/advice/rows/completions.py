@@ -130,7 +130,8 @@ def rejected_training_is_entered_by_hand(case, trust):
     trust.esr.add(person, FIRE, trust.ago(5), add_years(trust.ago(5), 2))
     trust.run_nights()
     case.assert_trained(person, FIRE, trust.ago(5))
-    assert "In ESR: Yes. In the LMS: Yes." in trust.run_for_text("people explain", person)
+    (subject,) = trust.run("people explain", person, "--json")["subjects"]
+    assert (subject["in_esr"], subject["in_lms"], subject["notes"]) == ("Yes", "Yes", [])
 
 
 @row(IssueKind.COMPLETIONS)

@@ -33,7 +33,6 @@ def profile_is_too_strict(case, trust):
         "correct the profile and replay them with `esrbridge dead plan --all` and `esrbridge dead run`",
         code="R102",
         runbook="esrbridge dead plan TARGET --all --code CODE --why REASON esrbridge dead run TARGET NUMBER",
-        beside=[IssueKind.DEAD_LETTERS],
     )
 
     assert [group["code"] for group in trust.run("dead groups", "--json")] == ["R102"]
@@ -50,7 +49,7 @@ def values_are_wrong_in_esr(case, trust):
     for person in people:
         trust.esr.edit_person(person, last_name="")
     trust.run_nights()
-    case.expect("Otherwise have them corrected and sent again.", beside=[IssueKind.DEAD_LETTERS])
+    case.expect("Otherwise have them corrected and sent again.")
 
     for person, name in names.items():
         trust.esr.edit_person(person, last_name=name)
@@ -66,7 +65,6 @@ def export_has_lost_its_numbers(case, trust):
     case.expect(
         "Correct the export and send it again. Then discard the failed records with "
         "`esrbridge dead plan --all --code L113 --discard`.",
-        beside=[IssueKind.DEAD_LETTERS],
     )
 
     put_export(trust, [f"C{person},{get_number(trust, person)},FIRE,{trust.ago(5)}" for person in people])

@@ -177,7 +177,7 @@ def file_comes_after_newer_ones(case, trust):
     answer(trust, "approve", f"file-{newer.name}")
     put_file(path, content)
     trust.run_nights()
-    case.expect("so it cannot be applied. Request a full file.", code="F015", beside=[IssueKind.FULL_FILE_NEEDED])
+    case.expect("so it cannot be applied. Request a full file.", code="F015")
 
     trust.run("files request", *WHY, "--json")
     trust.run_nights(2)

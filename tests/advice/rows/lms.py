@@ -284,7 +284,7 @@ def certification_with_another_id_number(case, trust, source):
         trust.apply_mappings()
         del trust.settings["lms"], trust.settings["mode"]
     case.go_live(0)
-    case.expect("Correct its ID number in the LMS", beside=[IssueKind.CERTIFICATION_MISSING])
+    case.expect("Correct its ID number in the LMS")
 
     assign_everyone(trust, "FS")
     trust.lms.complete(trust.account(learner), "FS", trust.ago(10))

@@ -28,7 +28,6 @@ def no_audience_has_the_starters(case, trust):
         "Look at what these people have in common",
         code="starters-ready",
         runbook="If starters have no training, check the LMS's cron, its audiences or cohorts",
-        beside=[IssueKind.OUTCOME_MISSED],
     )
 
     trust.lms.assign_group("FIRE")

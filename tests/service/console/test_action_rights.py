@@ -178,6 +178,7 @@ FORMS = {
     },
     "mappings.SAVE_DRAFT": ("mappings/draft", {}),
     "mappings.ANSWER_QUESTION": ("mappings/answer", {"number": "1", "answer": "ended"}),
+    "requirements.ACCEPT_CHANGES": ("requirements/accept", {"latest": "2026-03-04T00:00:00Z"}),
     "requirements.SAVE_DRAFT": ("requirements/versions/0", {}),
     "outbound.WRITE_COMPLETION_FILE": ("completions/write", {}),
     "outbound.DECIDE_COMPLETION": ("completions/decide", {"decision": "resend", "code": "B201"}),

@@ -12,7 +12,7 @@ from sqlalchemy.engine import make_url
 
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.rules.answers.training import answer_completion
-from services.outbound.store.outcomes.people import locate_completions
+from services.outbound.store.reports.answer_store import locate_completions
 from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events

@@ -10,6 +10,7 @@ from starlette.responses import Response
 
 from services.console.night_figures import Standing, get_standing
 from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.file_statuses import STATUS_STYLES
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     form_field,
@@ -24,7 +25,6 @@ from services.console.web.pages.files.decisions import (
     awaits_admission,
     send_decision,
 )
-from services.console.web.pages.files.statuses import STATUS_STYLES
 from services.console.web.pages.overview.night_summary import (
     count_finished_lines,
     date_in_file_name,

@@ -23,7 +23,7 @@ from services.console.night_figures import (
     select_last_sent,
 )
 from services.console.web import formatting
-from services.console.web.pages.files.statuses import STATUS_STYLES
+from services.console.web.file_statuses import STATUS_STYLES
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
 from shared.contracts.attention.declaration import Category, Topic
