@@ -1,6 +1,6 @@
 """Completion incidents: ESR never confirmed a file, or rejected all of it."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
@@ -32,7 +32,7 @@ class _MissingCompletions(Incident):
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        newest = _latest_items(seen)
+        newest = _find_latest(seen.items)
         number = len(self._learners)
         verdict.require("completions" not in seen.report["tasks"]["kinds"], "no completion needs a decision")
         all_resent = len(newest) == number and all(item["sent"]["change"] == "resend" for item in newest.values())
@@ -47,8 +47,8 @@ class _MissingCompletions(Incident):
     def solve(self, shell: Shell) -> None:
         """Resolve the incident by following the runbook."""
         shell.esrbridge("tasks", "list", "FOLDER", "--kind", "completions", *self.trust)
-        rejected = shell.esrbridge("completions", "list", "FOLDER", "--state", "rejected", *self.trust)
-        for file in sorted({item["sent"]["sent_file"] for item in rejected if item["code"].startswith("F")}):
+        items = shell.esrbridge("completions", "list", "FOLDER", *self.trust)
+        for file in sorted({item["sent"]["sent_file"] for item in _find_latest(items).values()}):
             why = ("--file", file, "--why", "fixed in ESR, confirmed by its service desk")
             shell.esrbridge("completions", "resend", "FOLDER", *why, *self.trust, *self.now)
         shell.esrbridge("tasks", "list", "FOLDER", "--kind", "completions", *self.trust)
@@ -58,11 +58,9 @@ class _MissingCompletions(Incident):
         return {PROFILE.file_name(self.vpd, "CMP", day(night), seq) for night in range(5) for seq in (1, 2)}
 
 
-def _latest_items(seen: TrustState) -> dict[str, Mapping[str, Any]]:
+def _find_latest(items: Iterable[Mapping[str, Any]]) -> dict[str, Mapping[str, Any]]:
     """Return the latest item sent for each person's completion."""
-    return {
-        item["sent"]["person_id"]: item for item in sorted(seen.items, key=lambda item: str(item["sent"]["sent_at"]))
-    }
+    return {item["sent"]["person_id"]: item for item in sorted(items, key=lambda item: str(item["sent"]["sent_at"]))}
 
 
 class Silence(_MissingCompletions):

@@ -81,7 +81,7 @@ def test_record_corrected_in_the_console_is_applied_and_resolved(
         page.fill("#edit-value", "2026-02-28")
         page.fill("#edit-why", "typing error")
         page.get_by_role("button", name="Save and replay").click()
-        expect(page.get_by_text("The record has been edited and replayed.")).to_be_visible()
+        expect(page.get_by_text("typing error").first).to_be_visible()
         # Playwright's objects belong to this thread, so the wait polls with the session's cookies.
         cookies = {cookie["name"]: cookie["value"] for cookie in page.context.cookies()}
         dead_letter_url = page.url

@@ -69,7 +69,7 @@ def load_and_map(checker, full_file):
     page.get_by_role("link", name="Home", exact=True).click()
     page.get_by_role("link", name="everything on hold").click()
     checker.check("inbox-draft")
-    page.get_by_role("link", name="Preview and apply the draft mappings").click()
+    page.get_by_role("link", name=re.compile("Review and decide.*Draft mappings")).click()
     page.fill("#apply-why", "agreed by the learning team")
     page.keyboard.press("Enter")
     expect(page.get_by_text("The draft has been applied")).to_be_visible()

@@ -18,7 +18,7 @@ class Presence(NamedTuple):
 YES: Final = Presence("Yes")
 NO: Final = Presence("No")
 
-_WORDS: Final = {"yes": "Yes", "no": "No", "not-yet": "Not yet", "unknown": "Not known"}
+_WORDS: Final = {"no": "No", "not-yet": "Not yet", "unknown": "Not known"}
 _WORDS_BY_STATE: Final = {"held": "On hold", "declined": "Rejected"} | dict.fromkeys(
     ("sent", "overdue", "unanswered"), "Sent"
 )
@@ -80,4 +80,6 @@ def find_presence(  # noqa: C901, PLR0911 - one case for each state
 def _follow(answer: Answer) -> Presence:
     if answer.state in ("delivered", "confirmed", "held_by_esr"):
         return YES
+    if answer.verdict == "yes":
+        return Presence("Yes", answer)
     return Presence(_WORDS_BY_STATE.get(answer.state, _WORDS[answer.verdict]), answer)

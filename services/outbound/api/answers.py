@@ -108,7 +108,7 @@ async def _answer_person(
         account = None if state is AccountState.OTHER_TRUST else facts.row.seen
     to_lms: dict[str, dict[str, contract.Answer]] = defaultdict(dict)
     for copy in await store.locate_copies(connection, vpd, people, today):
-        to_lms[copy.person_id][copy.key] = answer_copy(copy, sign_in, delays).model_copy(update={"about": copy.title})
+        to_lms[copy.person_id][copy.key] = answer_copy(copy, sign_in, delays)
     unseen = CompletionState.PLANNED if "completions" in delays.closed_stages else CompletionState.WAITING
     return contract.PersonAnswers(
         holder=holder,

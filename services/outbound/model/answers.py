@@ -40,6 +40,8 @@ class LocatedCopy(msgspec.Struct, frozen=True):
     code: str = ""
     decided_by: str = ""
     title: str = ""
+    is_correction: bool = False
+    """Whether the other system already has this day's training."""
 
 
 class LocatedCompletion(msgspec.Struct, frozen=True):
@@ -60,3 +62,5 @@ class LocatedCompletion(msgspec.Struct, frozen=True):
     look_on: date | None = None
     decided_by: str = ""
     title: str = ""
+    is_correction: bool = False
+    """Whether the other system already has this day's training."""

@@ -71,7 +71,7 @@ def draft_of_mappings(case, trust, action):
     trust.run(f"mappings {action}", *WHY)
     trust.esr.add(person, FIRE, trust.ago(30))
     trust.run_nights()
-    assert trust.lms.completions(trust.account(person), "FIRE") == ([trust.ago(30)] if action == "apply" else [])
+    assert trust.lms.completions(trust.account(person), "FIRE") == ({trust.ago(30)} if action == "apply" else set())
 
 
 @row(IssueKind.SUBJECTS_DIFFER)
@@ -103,7 +103,7 @@ def mapping_that_ended(case, trust, answer):
     if answer == "wrong":
         decide(trust, "approve", "recall-1")
     trust.run_nights()
-    assert trust.lms.completions(trust.account(person), "FIRE") == ([trust.ago(30)] if answer == "ended" else [])
+    assert trust.lms.completions(trust.account(person), "FIRE") == ({trust.ago(30)} if answer == "ended" else set())
     assert trust.esr.days(person, FIRE) == [trust.ago(30)]
 
 
@@ -273,12 +273,13 @@ def month_that_counted_false_training(case, trust, action):
 @row(IssueKind.REQUIREMENTS_DRAFT, action="discard")
 def draft_of_requirements(case, trust, action):
     case.go_live(0)
+    before = count_required(trust)
     import_draft(trust, "requirements", {"esr_requirements": "ignored", "rules": [FIRE_RULE]})
     case.expect("Preview it, then apply or discard it.")
 
     trust.run("requirements preview")
     trust.run(f"requirements {action}", *WHY)
-    assert count_required(trust) == (action == "apply")
+    assert count_required(trust) == (1 if action == "apply" else before)
 
 
 @row(IssueKind.REQUIREMENTS_JUMP)

@@ -11,6 +11,7 @@ import pytest
 
 from esrbridge.documents.cli_page import list_commands
 from services.console.web.access.rights import ROLES
+from services.console.web.context import SEARCH_PARAMETER
 from shared.catalogue import list_commands as list_declared_commands
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
@@ -240,6 +241,8 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
                 data = form | {"csrf": csrf, "why": "a test"}
                 response = await browser.post(f"/trusts/991/{path}", data=data, files=files)
                 assert (response.status_code == 403) == (role != allowed), (name, role)
+                if f"?{SEARCH_PARAMETER}=" in response.headers.get("location", ""):
+                    await browser.get(response.headers["location"])
         if name in FORMS:
             entries = await site.list_audit_entries()
             added = [entry for entry in entries if entry not in before and not entry["deed"].startswith(VIEWS)]

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
-from typing import Literal
+from typing import Final, Literal
 
 from services.competency.reporting.training_record.destinations import decide_for_esr, decide_for_lms
 from services.competency.training.renewal.periods import format_optional_day
@@ -18,6 +18,8 @@ from shared.contracts.reporting.training_record import Training, TrainingState
 from shared.formats.cstf import shorten_competence_name
 
 Family = tuple[str, ...]
+
+_REMOVED_OWN: Final = ("lms", "removed")
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,9 +54,14 @@ def group_trainings(
     described: dict[tuple[Family, str], tuple[Definition | None, str]] = {}
     for item in _drop_bookkeeping(decisions):
         for definition, name in _identify(item, catalogue):
-            key = (version_family(definition) if definition else ("", name), item.day)
+            key = _make_key(definition, name, item.day)
             groups[key].append(item)
             described.setdefault(key, (definition, name))
+    # Withdrawing a completion removes its decision, but `outbound` still knows it by that key.
+    for item in decisions:
+        if (item.decision.source, item.decision.verdict) == _REMOVED_OWN and item.decision.competence_id:
+            for definition, name in _identify(item, catalogue):
+                groups.get(_make_key(definition, name, item.day), []).append(item)
     held = _index_holdings(holdings, catalogue)
     placed = []
     for key, members in groups.items():
@@ -62,6 +69,10 @@ def group_trainings(
         training = _build_training(shorten_competence_name(name), members, held.get(key), catalogue, today)
         placed.append(PlacedTraining(training, key[0], definition))
     return sorted(placed, key=lambda item: (item.training.achieved_on, item.training.title), reverse=True)
+
+
+def _make_key(definition: Definition | None, name: str, day: str) -> tuple[Family, str]:
+    return version_family(definition) if definition else ("", name), day
 
 
 def _index_holdings(holdings: Iterable[Holding], catalogue: Catalogue) -> dict[tuple[Family, str], Holding]:
@@ -116,7 +127,7 @@ def _identify(item: PersonDecision, catalogue: Catalogue) -> list[tuple[Definiti
 def _build_training(
     title: str, members: Sequence[PersonDecision], holding: Holding | None, catalogue: Catalogue, today: date
 ) -> Training:
-    decisions = [item.decision for item in members]
+    decisions = [item.decision for item in members if (item.decision.source, item.decision.verdict) != _REMOVED_OWN]
     owned = [(item.person_id, item.decision) for item in members]
     achieved_on = members[0].day
     if holding is None:

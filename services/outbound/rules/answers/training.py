@@ -30,8 +30,20 @@ _WITHOUT_ACCOUNT: Final = (
 _FINISHED: Final = (State.CONFIRMED, State.HELD_BY_ESR, State.WRITTEN, State.WITHDRAWN, State.ABANDONED)
 
 
-def answer_copy(copy: LocatedCopy, sign_in: Answer, delays: Delays) -> Answer:  # noqa: C901, PLR0911, PLR0912 - one case for each state
+def answer_copy(copy: LocatedCopy, sign_in: Answer, delays: Delays) -> Answer:
     """Return whether the LMS has some of ESR's training."""
+    return _add_context(_describe_copy(copy, sign_in, delays), copy, "The LMS")
+
+
+def _add_context(answer: Answer, record: LocatedCopy | LocatedCompletion, system: str) -> Answer:
+    answer.about = record.title
+    if record.is_correction and answer.state in ("waiting", "held", "declined", "refused"):
+        answer.verdict = "yes"
+        answer.text = f"{system} has it without its latest correction. {answer.text}"
+    return answer
+
+
+def _describe_copy(copy: LocatedCopy, sign_in: Answer, delays: Delays) -> Answer:  # noqa: C901, PLR0911, PLR0912 - one case for each state
     state = copy.state
     match state:
         case CopyState.DELIVERED:
@@ -68,10 +80,9 @@ def answer_copy(copy: LocatedCopy, sign_in: Answer, delays: Delays) -> Answer:  
 
 def answer_completion(completion: LocatedCompletion, today: date) -> CompletionStatus:
     """Return whether ESR has a completion, and what an operator can do about it."""
-    answer = _describe(completion, today)
+    answer = _add_context(_describe(completion, today), completion, "ESR")
     if completion.reference and answer.page == IssueKind.COMPLETIONS.page:
         answer.page = f"completions/references/{completion.reference}"
-    answer.about = completion.title
     return CompletionStatus(**dict(answer), actions=_list_actions(completion))
 
 

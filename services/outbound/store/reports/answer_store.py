@@ -134,16 +134,23 @@ FROM (SELECT CAST(:vpd AS text) AS vpd, CAST(:person_id AS text) AS person_id,
     (SELECT person FROM outbound.accounts WHERE (vpd, person_id) = (:vpd, :person_id)) AS person) a
 """)
 
-_TITLE: Final = "concat_ws(', ', content->>'certification', content->>'achieved_on') AS title"
+_TITLE: Final = "concat_ws(', ', NULLIF(content->>'certification', ''), content->>'achieved_on') AS title"
 
-_COPIES: Final = text(
-    f"SELECT person_id, key, code, {COPY_STATE} AS state, {_TITLE} FROM outbound.deliveries d WHERE {_OF_PEOPLE}"
+_COPIES: Final = text(f"""
+SELECT person_id, key, code, {COPY_STATE} AS state, {_TITLE}, written @> jsonb_build_array(jsonb_build_object(
+    'certification', content->'certification', 'completed_on', content->'achieved_on')) AS is_correction
+FROM outbound.deliveries d WHERE {_OF_PEOPLE}
+""")
+
+_IS_LOADED: Final = select_last_item(
+    "i.change <> 'withdrawal' AND i.content->'achieved_on' = c.content->'achieved_on'", "i.state = 'confirmed'"
 )
 
 _COMPLETIONS: Final = text(f"""
 SELECT person_id, key, code, {COMPLETION_STATE} AS state, {_REFERENCE} AS reference, fault_column, look_on, {_TITLE},
     NOT (withdrawn OR barred) AS is_active, barred AS is_barred, (given_up = revision) IS TRUE AS is_abandoned,
-    {select_last_item("i.state IN ('sent', 'rejected')")} IS TRUE AS is_unloaded, {MAY_BE_SENT} AS may_be_sent
+    {select_last_item("i.state IN ('sent', 'rejected')")} IS TRUE AS is_unloaded, {MAY_BE_SENT} AS may_be_sent,
+    {_IS_LOADED} IS TRUE AS is_correction
 FROM outbound.completions c WHERE {_OF_PEOPLE}
 """)
 

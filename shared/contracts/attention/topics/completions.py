@@ -22,6 +22,7 @@ COMPLETIONS: Final = Declaration(
 
     ```sh
     esrbridge tasks list TARGET --kind completions
+    esrbridge completions list TARGET
     esrbridge completions resend TARGET --file NAME --why REASON
     ```
 

@@ -51,10 +51,13 @@ def _list_answers(page):
 def _check_systems(person, page, facts):
     is_open = facts.get(Fact(person, "account")) == "open"
     if page.sign_in.verdict != "unknown" and page.sign_in.state != "question":
-        assert (page.sign_in.verdict == "yes") == is_open, f"the page of {person} says {page.sign_in.text!r}"
+        is_said_open = page.sign_in.verdict == "yes" or page.sign_in.state == "no_password"
+        assert is_said_open == is_open, f"the page of {person} says {page.sign_in.text!r}"
     for subject in page.subjects:
         name = name_training(subject.title)
         shown = {name: subject.in_lms} | ({"sent": subject.in_esr} if name == OWN else {})
+        if name == OWN and subject.in_esr in ("On hold", "Rejected"):
+            del shown[name]  # the bridge looks for the LMS's own training only once it may go to ESR
         for fact_name, word in shown.items():
             is_there = Fact(person, fact_name, subject.achieved_on) in facts
             claim = f"the page of {person} says {word!r} of {fact_name} on {subject.achieved_on}: {subject.notes}"
