@@ -1,6 +1,6 @@
 """HTTP API for the list of approvals."""
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Depends
 
 from services.console.approvals.collection import collect_holds
 from services.console.issues.collection import collect_issues
@@ -8,12 +8,12 @@ from services.console.tasks.collection import collect_tasks
 from shared.contracts.lms import approvals
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
-from shared.platform.service.routing import Vpd, handle, require_trust
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters, require_trust
 
 
 def make_approvals_router(context: Context, client: ServiceClient, read_own_issues: IssueReader) -> APIRouter:
     """Return the route. ``read_own_issues`` returns the console's own issues."""
-    router = APIRouter(tags=["approvals"])
+    router = APIRouter(tags=["approvals"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, approvals.LIST_APPROVALS)
     async def list_approvals(vpd: Vpd) -> approvals.Holds:

@@ -45,8 +45,9 @@ class AttentionReport:
 
 
 def rank_issue(issue: Issue) -> tuple[int, ...]:
-    """Return an issue's sort key, which puts incidents first."""
-    return (not issue.is_incident, list_kinds().index(issue.what))
+    """Return an issue's sort key, which puts incidents first, and then the tasks that are due at once."""
+    can_wait = not (issue.is_incident or issue.what.declaration.is_due_at_once)
+    return (not issue.is_incident, can_wait, list_kinds().index(issue.what))
 
 
 def list_lasting(issues: Sequence[Issue], now: datetime) -> list[Issue]:

@@ -88,7 +88,9 @@ def test_held_file_lists_its_actions_and_is_applied_when_released(folder: Path) 
     ]
     assert (folder / VPD / "to-esr" / request["file"]).is_file()
 
-    (after,) = files_json("release", folder, HELD, "--why", "ESR cannot make them again", *NOW)
+    checksum = json.loads(run("approvals", "show", folder, f"file-{HELD}", "--json", *NOW))["checksum"]
+    run("approvals", "approve", folder, f"file-{HELD}", "--checksum", checksum, "--why", "ESR cannot remake them", *NOW)
+    (after,) = files_json("show", folder, HELD)
     assert (after["status"], after["adds_up"], after["released"], after["offers"]) == ("complete", True, True, [])
     assert [confirmation["status"] for confirmation in after["confirmations"]] == ["SUCCESS"]
     assert f"cannot discard file {HELD} because it is complete" in run(

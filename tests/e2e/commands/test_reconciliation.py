@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from sandbox.lms.http import create_app
 from shared.config import BridgeConfig
 from tests.e2e import feed, story
 from tests.e2e.trusts import LMS, open_lms, write_settings
@@ -114,8 +115,8 @@ def test_difference_that_returned_is_accepted_then_repaired(folder: Path) -> Non
     assert list_suspended(folder)[0]
 
 
-def test_unreadable_lms_is_a_failure_and_changes_nothing(folder: Path) -> None:
-    (folder / f"lms-{VPD}.token").write_text("another token")
+def test_unreadable_lms_is_a_failure_and_changes_nothing(folder: Path, monkeypatch) -> None:
+    monkeypatch.setattr("sandbox.lms.http.create_app", lambda site, **_: create_app(site, token="another token"))
     assert "has not finished (LMS_MISCONFIGURED" in run("reconciliation", "run", folder, *EVENING, code=2)
     assert json.loads(run("reconciliation", "list", folder, "--view", "repairs")) == []
 

@@ -34,7 +34,7 @@ async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection)
     await history.record_night_issues(connection, [Issue("991", IssueKind.FILE_LATE, 1)], MORNING - timedelta(hours=8))
     await history.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 9)], MORNING)
     await history.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 2)], MORNING + timedelta(hours=4))
-    await history.record_night_issues(connection, [Issue("991", IssueKind.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
+    await history.record_night_issues(connection, [Issue("991", IssueKind.FILE_LOST, 3)], NOON + timedelta(hours=1))
     today, last, before, *_ = (await history.list_nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))[
         "991"
     ]

@@ -33,7 +33,7 @@ def test_a_folder_runs_its_step_and_reports_its_issues(tmp_path):
     (tmp_path / "bridge.yaml").write_text(format_settings({"trusts": [{"vpd": "991"}]}))
     report = read_report("once", "2026-03-02T01:00")
     assert [issue["what"] for issue in report["needs_somebody"]] == KINDS
-    run_cli("admin", "acknowledge", tmp_path, "no-applicants", "--why", "we have none", "--now", "2026-03-02T01:00")
+    run_cli("tasks", "set-aside", tmp_path, "no-applicants", "--why", "we have none", "--now", "2026-03-02T01:00")
     status = read_report("status", "2026-03-03T01:00")
     assert [issue["what"] for issue in status["needs_somebody"]] == ["no-employees"]
     assert "headcount" in [step["step"] for step in status["late_steps"]]

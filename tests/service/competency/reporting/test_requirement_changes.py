@@ -155,7 +155,8 @@ async def test_a_jump_stays_until_it_is_corrected_or_accepted(trust):
     assert await trust.run_night() == ["requirements-jump"]
     assert not await trust.list_doubts(date(2026, 2, 28)), "an earlier month keeps its own bridge.yaml"
     now = trust.rig.work.clock.now()
-    assert await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now - timedelta(hours=1)) == 0
+    with pytest.raises(DecisionError, match="no such change"):
+        await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now - timedelta(hours=1))
     assert await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now) == 1
     assert await trust.run_night() == await trust.list_doubts() == []
 

@@ -8,7 +8,9 @@ async def test_training_that_never_reached_the_lms_is_no_difference_but_is_undel
 
     async def count_undelivered():
         async with outbound.work.reading() as connection:
-            return (await agreement_store.count_backlog(connection, outbound.trust.vpd)).undelivered
+            return (
+                await agreement_store.count_backlog(connection, outbound.trust.vpd, outbound.clock.today())
+            ).undelivered
 
     await outbound.receive(outbound.person(), outbound.achieved())
     assert await count_undelivered() == 0
