@@ -21,7 +21,7 @@ REJECTED = {release: {"repairs"} for release in ("0.3.0", "0.4.0", "0.5.0", "0.6
 
 GROUPS = {"audit": "reports", "compliance": "reports", "starters": "reports", "nights": "admin", "merger": "accounts"}
 """The recordings call these commands without their groups."""
-REMOVED_COMMANDS = ("withdrawals held", "accounts held", "accounts guards")
+REMOVED_COMMANDS = ("withdrawals held", "accounts held", "accounts guards", "completions cases")
 REMOVED_KEYS = re.compile(r"incidents_only|^\.defaults|\.on_removal|901\.accounts\.none")
 """The changelog has the first two. Mappings leave out a default, and the one person without an account is undecided."""
 

@@ -115,6 +115,9 @@ class Explorer:
     def _follow(self, page):
         for url in page.links:
             self._add("GET", url)
+            if find_page("GET", url) == f"GET {_BASE}/people/{{person}}":
+                # Only a completion that was never sent links to all of a person's, and the story has none.
+                self._add("GET", url.replace("/people/", "/completions/people/"))
         for form in page.forms:
             name = find_page("POST", form.action)
             people = [key for key in form.typed if key in (*PERSON_PARAMETERS, "number")]

@@ -49,6 +49,8 @@ WITHOUT_ROWS = {
     "links",  # needs an agreement with another trust
     "merger",  # likewise
     "files/{name}/missing",  # needs a held full file
+    # These holds are answered as a whole, so they list no changes.
+    *("approvals/draft-{name}", "approvals/file-{name}", "approvals/plan-{number}", "approvals/restriction"),
     "completions/files",  # it shares its model of a text with single records
     "reconciliation",  # its only decision is about a hold
 }
