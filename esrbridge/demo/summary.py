@@ -8,6 +8,7 @@ from rich.table import Table
 from esrbridge.demo.scenario import VPD, Correction
 from esrbridge.documents.codes import advice
 from shared.accounting import GROUPS, WORDS
+from shared.contracts.attention.issues import IssueKind
 
 
 def print_summary(trust: dict[str, Any], nights: int, screen: Console) -> None:
@@ -58,8 +59,9 @@ def print_summary(trust: dict[str, Any], nights: int, screen: Console) -> None:
         table.add_row(f"  {WORDS[group]}", f"{number:,}", "")
     table.add_row("  accounted for", f"{sum(sums.values()):,}", "all" if sum(sums.values()) == lines else "MISSING")
     screen.print(table)
-    for code, number in trust["refused_by_esr"].items():
-        screen.print(f"rejected by ESR: {number} with {code}: {advice(code)}")
+    for issue in trust["needs_somebody"]:
+        if issue["what"] == IssueKind.COMPLETIONS:
+            screen.print(f"rejected by ESR: {issue['number']} with {issue['code']}: {advice(issue['code'])}")
     for dead_letter in trust["dead_letter_list"]:
         screen.print(
             f"failed record: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: "

@@ -50,7 +50,7 @@ _TRAINING_WORDS: Final = {
 _COMPLETION_WORDS: Final = {
     "waiting": "waiting to be sent", "written": "in a file that is not delivered yet", "sent": "not confirmed yet",
     "held_by_esr": "already in ESR", "settled": "abandoned", "unsendable": "with a missing or invalid value",
-    "worklist": "waiting for ESR's administrator",
+    "worklist": "waiting for ESR's administrator", "unapproved": "on hold or rejected",
 }  # fmt: skip
 
 

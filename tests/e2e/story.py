@@ -159,7 +159,7 @@ async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str)
             for outcome in block.lines()
         }
     async with readers["outbound"].trust(vpd) as connection:
-        counts = await report_store.count_by_state(connection, vpd)
+        counts = await report_store.count_by_state(connection, vpd, bridge.clock.today())
     async with readers["confirmations"].trust(vpd) as connection:
         items = {
             item.sent.reference: (item.state, item.code) for item in await confirmations.list_items(connection, vpd, {})

@@ -55,11 +55,12 @@ def find_presence(  # noqa: C901, PLR0911 - one case for each state
             is_delivered = any(answer.verdict == "yes" for answer in answers)
             return Presence("As evidence" if is_delivered else "No", stuck or note)
         case "copy" if answers and all(answer.state == "withdrawn" for answer in answers):
-            return NO
+            return Presence("No", answers[0])
         case "has" | "copy":
             return Presence("Yes", stuck)
         case "lacks":
-            return next((_follow(answer) for answer in answers if answer.verdict == "yes"), NO)
+            lacking = Presence("No", next((answer for answer in answers if answer.state == "withdrawn"), None))
+            return next((_follow(answer) for answer in answers if answer.verdict == "yes"), lacking)
         case "other_date":
             return Presence("Other date")
         case "other_record":

@@ -183,20 +183,29 @@ def _explain_uncounted(row: SubjectRow, evidence: Evidence) -> Iterator[Answer]:
     if failed:
         yield failed.describe("A record of this training arrived, but")
     relevant = _find_relevant(row, evidence)
-    if relevant:
+    # `outbound` knows who held, rejected or withdrew it, and where that can be changed.
+    decided = _list_notes(relevant, evidence) if relevant and relevant.state in ("held", "rejected") else []
+    if relevant and decided:
+        yield build_note("uncounted", f"The training from {_format_day(relevant.achieved_on)} does not count.")
+        yield from (note for note in decided if note.state not in _STOPPED and note.verdict != "yes")
+    elif relevant:
         template, page = _NOT_COUNTING[relevant.state]
         day = _format_day(relevant.achieved_on) if relevant.achieved_on else "an unknown date"
         yield build_note(
             relevant.state, template.format(day=day if relevant.state == "future" else f"from {day}"), page
         )
     for training in row.not_counting:
-        notes = [presence.note for presence in _locate([training], evidence.answers) if presence.note]
+        notes = _list_notes(training, evidence)
         yield from (
             note for note in notes if note.state in _STOPPED or (training is relevant and note.verdict == "yes")
         )
     if row.is_met_by_duplicate:
         text = "The training is recorded under another ESR record that may be the same person."
         yield build_note("duplicate", text, "duplicates", Owner.ESR)
+
+
+def _list_notes(training: Training, evidence: Evidence) -> list[Answer]:
+    return [presence.note for presence in _locate([training], evidence.answers) if presence.note]
 
 
 def _format_day(day: str) -> str:

@@ -24,7 +24,7 @@ def make_router(
     async def get_summary(vpd: Vpd) -> contract.OutboundSummary:
         """Count accounts, certifications, evidence items and completions by state."""
         async with reader.trust(vpd) as connection:
-            counts = await report_store.count_by_state(connection, vpd)
+            counts = await report_store.count_by_state(connection, vpd, work.clock.today())
         return contract.OutboundSummary(**counts)
 
     @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)

@@ -96,7 +96,7 @@ async def _end_backoff(context: Context) -> int:
 async def _count_by_state(request: StatusRequest) -> Json:
     from services.outbound.store.reports import report_store
 
-    counts = await report_store.count_by_state(request.connection, request.vpd)
+    counts = await report_store.count_by_state(request.connection, request.vpd, request.now.date())
     return {
         "accounts": counts["accounts"],
         "certifications": counts["certification"],

@@ -113,7 +113,8 @@ COMMANDS: Final = (
         (Argument("person_id", PERSON_HELP, name="WHO"),),
         omit=("within",),
         text=(
-            "{person.name} (person {person.person_id}[, employee number {person.employee_number}]): {person.state}",
+            "{person.name} (person {person.person_id}[, employee number {person.employee_number}]): "
+            "{person.state}, on {day}",
             _list_account_lines,
             "[  {sign_in.text}][ {sign_in.next}][ (page: {sign_in.page})]",
             Each(_NOTE, of="notes"),

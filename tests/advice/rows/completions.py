@@ -120,6 +120,7 @@ def cause_cannot_be_corrected(case, trust, code):
 
     decide_case(trust, "settle")
     trust.run_nights()
+    assert trust.run("reports outcomes", "--json") == []
 
 
 @row(IssueKind.COMPLETIONS)
@@ -140,6 +141,12 @@ def rejected_training_is_withdrawn(case, trust):
     case.expect("Once ESR has it", code="B201")
 
     decide_case(trust, "withdraw")
+    trust.run_nights()
+    (task,) = trust.run("tasks list", "--json")["tasks"]
+    assert (task["what"], task["page"].rpartition("/")[0]) == ("rejection-uncorrected", "completions/references")
+    (subject,) = trust.run("people explain", person, "--json")["subjects"]
+    assert "It was withdrawn by" in subject["notes"][-1]["text"]
+
     trust.lms.remove(trust.account(person), "FIRE", trust.ago(5))
     trust.run_nights()
     case.assert_trained(person, FIRE)

@@ -72,7 +72,9 @@ async def test_surge_waits_from_its_first_batch_and_follows_decisions(open_trust
         assert [list_certified(outbound, each) for each in (OLD, "2026-03-01", day)] == ["1", "2", "3456"]
         assert await count_issues(outbound) == {"rejection-uncorrected": 1}
         async with outbound.work.reading() as connection:
-            counts = (await report_store.count_by_state(connection, outbound.trust.vpd))["certification"]
+            counts = (await report_store.count_by_state(connection, outbound.trust.vpd, outbound.clock.today()))[
+                "certification"
+            ]
         assert (counts.get("wanted"), counts.get("unapproved")) == (None, 1)
 
 

@@ -29,6 +29,7 @@ _ADDRESS_FAULTS: Final = {
     "A107": "Several people share their e-mail address in ESR",
     "A104": "Their e-mail address in ESR is not valid",
 }
+_TOLD_BY_STATE: Final = (IssueKind.COMPLETIONS, IssueKind.ESR_COMPLETIONS, IssueKind.LMS_COMPLETIONS)
 _TOLD_BY_SIGN_IN: Final = (
     MissReason.NO_ACCOUNT,
     MissReason.SUSPENDED,
@@ -118,8 +119,9 @@ def _describe_absence(person: Person) -> str:
 
 
 def note_misses(misses: Sequence[Miss]) -> list[MissNote]:
-    """Return the misses of which ``answer_sign_in`` does not tell."""
-    return [_note_miss(miss) for miss in misses if miss.reason not in _TOLD_BY_SIGN_IN]
+    """Return the misses of which no other answer tells. Those are always current, while a miss may be minutes old."""
+    untold = [miss for miss in misses if miss.reason not in _TOLD_BY_SIGN_IN and miss.cause not in _TOLD_BY_STATE]
+    return [_note_miss(miss) for miss in untold]
 
 
 def _note_miss(miss: Miss) -> MissNote:

@@ -25,7 +25,8 @@ def answer_held(state: str, text: str, kind: HoldKind, verdict: Verdict = "not-y
 def answer_declined(state: str, change: str, who: str, kind: HoldKind, verdict: Verdict = "no") -> Answer:
     """Return the answer for a change that was rejected in its hold."""
     text = f"{change} was rejected by {who or 'an operator'}."
-    next_step = "Correct the record where it was entered, or approve it after all."
+    record = "their leaving date in ESR" if kind is HoldKind.SUSPENSIONS else "the record where it was entered"
+    next_step = f"Correct {record}, or approve it after all."
     owner = IssueKind.REJECTION_UNCORRECTED.get_owner(kind)
     return Answer(verdict=verdict, state=state, code="", text=text, next=next_step, page=kind.page, owner=owner)
 

@@ -4,6 +4,7 @@ from typing import Final
 
 from services.outbound.model.holds import HoldKind
 from services.outbound.store.conditions import AWAITS_ADMISSION, TRAINING_FINGERPRINT
+from services.outbound.store.states import select_last_item
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.topics.lms import LEAVER_CORRECTION_DAYS
 from shared.platform.task_causes import TaskQuery
@@ -20,7 +21,8 @@ def _select_last_day(record: str) -> str:
 
 
 _IN_LMS: Final = f"""
-SELECT h.vpd, '{HoldKind.ESR_COMPLETIONS}' AS kind, h.person_id, c.content->>'certification' AS subject
+SELECT h.vpd, '{HoldKind.ESR_COMPLETIONS}' AS kind, h.person_id, c.content->>'certification' AS subject,
+    CASE WHEN c.barred THEN concat('completions', '/references/' || {select_last_item("i.reference")}) END AS own_page
 FROM outbound.copy_statuses h JOIN outbound.completions c USING (vpd, person_id, key)
 WHERE h.vpd = ANY(CAST(:vpds AS text[])) AND h.source = 'lms' AND h.status->>'hold' = 'rejected'
     AND h.status->>'achieved_on' = c.content->>'achieved_on' AND NOT c.withdrawn AND {_IS_STAFF} AND (
@@ -35,14 +37,14 @@ Reconciliation takes rejected prior learning out of the LMS, so that needs no ta
 """
 
 _IN_ESR: Final = f"""
-SELECT h.vpd, h.kind, h.person_id, d.content->>'certification'
+SELECT h.vpd, h.kind, h.person_id, d.content->>'certification', NULL
 FROM outbound.held_changes h
 JOIN outbound.deliveries d ON (d.vpd, d.person_id, d.key) = (h.vpd, h.person_id, {_OWN_KEY})
 WHERE {_REJECTED} AND h.kind = '{HoldKind.LMS_COMPLETIONS}' AND d.state = 'wanted' AND {_IS_STAFF}
     AND h.fingerprint = {TRAINING_FINGERPRINT} AND {_select_last_day("d.content")} >= {_TODAY}"""
 
 _LEAVERS: Final = f"""
-SELECT h.vpd, h.kind, h.person_id, CAST(day AS text)
+SELECT h.vpd, h.kind, h.person_id, CAST(day AS text), NULL
 FROM outbound.held_changes h JOIN outbound.accounts a ON (a.vpd, a.person_id) = (h.vpd, h.person_id),
     GREATEST(a.closes_on, CAST(h.since AT TIME ZONE 'Europe/London' AS date)) AS day
 WHERE {_REJECTED} AND h.kind = '{HoldKind.SUSPENSIONS}' AND {AWAITS_ADMISSION}
@@ -61,8 +63,8 @@ _MEANINGS: Final = f"""CASE kind
 TASKS: Final = TaskQuery(
     IssueKind.REJECTION_UNCORRECTED,
     f"""
-SELECT vpd, kind AS code, subject, array_agg(DISTINCT person_id) AS person_ids, count(*) AS number,
-    {_MEANINGS} AS meaning, 'approvals/holds/' || kind AS page
-FROM {_UNCORRECTED} GROUP BY vpd, kind, subject""",
+SELECT vpd, kind AS code, concat(subject, own_page) AS subject, array_agg(DISTINCT person_id) AS person_ids,
+    count(*) AS number, {_MEANINGS} AS meaning, COALESCE(own_page, 'approvals/holds/' || kind) AS page
+FROM {_UNCORRECTED} GROUP BY vpd, kind, rejected.subject, own_page""",
 )
-"""One task for each course, and for each day's leavers."""
+"""One task for each course, and for each day's leavers. A completion that an operator withdrew is in no hold."""

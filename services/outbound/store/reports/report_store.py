@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from datetime import date
 from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import text
@@ -13,6 +14,7 @@ from services.outbound.store.schema import (
     HAS_TASKS,
     IS_QUESTION,
 )
+from services.outbound.store.states import COMPLETION_STATE
 from shared.common.json_types import Json
 from shared.db.conditions import any_of, has_rows
 from shared.platform.erasure.findings import Findings
@@ -22,10 +24,10 @@ if TYPE_CHECKING:  # a quiet night does not load this contract
     from shared.platform.subject_access import DataSubject
 
 
-async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
+async def count_by_state(connection: AsyncConnection, vpd: str, day: date) -> dict[str, dict[str, int]]:
     """Count a trust's accounts, deliveries and completions by state."""
     totals: dict[str, dict[str, int]] = {"accounts": {}, "certification": {}, "evidence": {}, "completions": {}}
-    for kind, state, number in await connection.execute(_STATES, {"vpd": vpd}):
+    for kind, state, number in await connection.execute(_STATES, {"vpd": vpd, "day": day}):
         totals[kind][state] = number
     return totals
 
@@ -112,7 +114,10 @@ FROM outbound.deliveries d WHERE vpd = :vpd AND NOT (state = 'wanted'
     AND person_id IN (SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND person->>'same_as' <> ''))
 GROUP BY 1, 2
 UNION ALL
-SELECT 'completions', state, count(*) FROM outbound.completions WHERE vpd = :vpd GROUP BY 2
+SELECT 'completions', CASE WHEN state = 'confirmed' THEN state ELSE CASE {COMPLETION_STATE}
+    WHEN 'held' THEN 'unapproved' WHEN 'declined' THEN 'unapproved' WHEN 'held_by_esr' THEN 'held_by_esr'
+    ELSE state END END, count(*)
+FROM outbound.completions c WHERE vpd = :vpd GROUP BY 2
 """)
 """A merged record's pending training is left out, because the holder's record delivers it."""
 

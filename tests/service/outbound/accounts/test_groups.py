@@ -155,7 +155,7 @@ async def test_undo_takes_the_address_and_job_of_the_record_that_leaves_a_group(
         assert [row["account"] for row in outbound.lms.jobs()] == [f"{VPD}-{OLD}"]
         await outbound.handle_events(evidence(NEW))
         async with outbound.work.reading() as connection:
-            counts = await report_store.count_by_state(connection, VPD)
+            counts = await report_store.count_by_state(connection, VPD, outbound.clock.today())
         assert (counts["accounts"], counts["evidence"]) == ({"permanent": 1, "merged": 2}, {})
 
         await outbound.sync_people(

@@ -273,7 +273,10 @@ def _summarise_completions(data: NightData) -> SummarySection:
     if newest.open or notes:
         sentence = "Some are awaiting confirmation." if newest.open else "ESR rejected some completions."
         return replace(section, state="wait", sentence=sentence)
-    return replace(section, sentence="ESR confirmed all completions.")
+    sentence = (
+        "Nothing that ESR rejected still needs a decision." if newest.refused else "ESR confirmed all completions."
+    )
+    return replace(section, sentence=sentence)
 
 
 def _summarise_installation(data: NightData) -> SummarySection:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Final
 
@@ -21,7 +21,7 @@ from services.console.issues.collection import (
 from services.console.issues.history import Night
 from services.console.night_figures import SENT_PERIOD
 from services.console.tasks.collection import collect_tasks
-from services.console.tasks.rules import count_tasks
+from services.console.tasks.rules import count_tasks, select_listed
 from services.console.web.access.rights import OpenAccess
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.navigation import find_start_page, list_entries
@@ -127,18 +127,19 @@ async def tonight(context: PageRequest) -> Response:
     needs, nights = await asyncio.gather(
         context.site.fetch_issues([context.trust]), _read_nights(context, [context.trust])
     )
-    outcomes, data, tasks = await asyncio.gather(
+    outcomes, data, report = await asyncio.gather(
         fetch_outcomes(context.site.client, context.vpd),
         _fetch_night_data(context, needs),
-        _describe_tasks(context, needs),
+        collect_tasks(context.site.client, context.site.work, context.trust, needs),
     )
+    data = replace(data, issues=select_listed(data.issues, report.tasks))
     parts = summarise_night(data)
     return context.page(
         "overview/tonight.html",
         trust=context.trust,
         outcomes=outcomes,
         is_verified=_are_verified(outcomes),
-        tasks=tasks,
+        tasks=describe_totals(count_tasks(report.tasks, context.site.clock.today()).to_json()),
         parts=sort_by_state(parts),
         problems=[part for part in parts if part.state == "act" and not data.of(part.key)],
         state=worst_state(parts),
@@ -170,12 +171,6 @@ def _select_night_issues(night: Night) -> list[Issue]:
         return incidents
     # A late file is only a task, but without it the night would look like one on which no file was due.
     return [issue for issue in night.issues if issue.what is IssueKind.FILE_LATE]
-
-
-async def _describe_tasks(context: PageRequest, needs: AttentionReport) -> str:
-    """Return a sentence about the tasks."""
-    report = await collect_tasks(context.site.client, context.site.work, context.trust, needs)
-    return describe_totals(count_tasks(report.tasks, context.site.clock.today()).to_json())
 
 
 async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> NightData:
