@@ -12,7 +12,7 @@ import typer
 
 from esrbridge.commands.options import exit_on_error
 from esrbridge.folder import clock_at
-from esrbridge.folder_console.server import HOST, choose_clock, create_console_app, serve
+from esrbridge.folder_console.server import HOST, create_console_app, serve
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
 
 __all__ = ["console", "create_console_app"]
@@ -35,7 +35,7 @@ def console(
         f"Password:    {password}",
     ]
     with exit_on_error():
-        clock = clock_at(None) if now == "now" else choose_clock(folder, datetime.fromisoformat(now) if now else None)
+        clock = clock_at(None) if now == "now" else clock_at(datetime.fromisoformat(now) if now else None, folder)
         serve(folder, clock, port, lambda bridge: DemoAccounts(bridge.config, password), greeting)
 
 

@@ -7,6 +7,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from esrbridge.demo_folder import MorningClock, read_day
 from shared.common.clock import Clock, FixedClock, SystemClock
 from shared.common.structured_logging import configure_logging
 from shared.config import BridgeConfig, TrustConfig
@@ -29,8 +30,10 @@ def archive_of(folder: Path) -> Path:
     return folder / STATE / "archive"
 
 
-def clock_at(now: datetime | None) -> Clock:
+def clock_at(now: datetime | None, folder: Path | None = None) -> Clock:
     """Return a clock fixed at ``now`` or ``ESRBRIDGE_NOW``, or else the system clock.
+
+    A demo's folder has its own, because months of real time would end its people's offers and employments.
 
     Raises ConfigurationError if the variable is not a timestamp.
     """
@@ -41,6 +44,8 @@ def clock_at(now: datetime | None) -> Clock:
             raise ConfigurationError(
                 f"{NOW} is {value!r}, which is not a valid timestamp. Use the format 2026-03-03T06:00"
             ) from None
+    if now is None and folder and read_day(folder):
+        return MorningClock(folder)
     return FixedClock(now) if now else SystemClock()
 
 

@@ -58,7 +58,7 @@ async def run_once(
         return await collect_report(bridge, on_issues=notify)
 
     await asyncio.to_thread(wait_for_writers, folder, load_config(folder / CONFIG))
-    return await with_bridge(folder, clock_at(now), work)
+    return await with_bridge(folder, clock_at(now, folder), work)
 
 
 async def _record_and_notify(

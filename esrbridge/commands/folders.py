@@ -80,7 +80,7 @@ def status(
 
     folder = Path(target)
     with exit_on_error():
-        clock = clock_at(now)
+        clock = clock_at(now, Path(target))
     _print_report(run_async(with_tables(folder, clock, partial(collect_report, vpd=trust))), folder, json_=json_)
 
 

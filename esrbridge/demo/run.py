@@ -7,9 +7,9 @@ from typing import Any, Final
 from rich.console import Console
 
 from esrbridge.demo.earlier_months import import_earlier_months
-from esrbridge.demo.folder import FIRST_DAY, LMS_STATE, THIRD_DAY, read_day
 from esrbridge.demo.scenario import VPD, Scenario
 from esrbridge.demo.summary import print_repairs, print_summary
+from esrbridge.demo_folder import FIRST_DAY, LMS_STATE, THIRD_DAY, read_day
 from esrbridge.embedded import Bridge
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import CONFIG

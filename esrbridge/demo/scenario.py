@@ -7,7 +7,7 @@ from typing import Final
 
 from rich.console import Console
 
-from esrbridge.demo.folder import ESR_STATE, FIRST_DAY, LMS_STATE, THIRD_DAY, read_day, save_day
+from esrbridge.demo_folder import ESR_STATE, FIRST_DAY, LMS_STATE, THIRD_DAY, read_day, save_day
 from esrbridge.embedded import Bridge, OnProgress
 from esrbridge.local_client import create_local_client
 from esrbridge.progress import progress_bars

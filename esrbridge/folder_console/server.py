@@ -15,7 +15,7 @@ import uvicorn
 from starlette.middleware.trustedhost import TrustedHostMiddleware
 from starlette.types import ASGIApp
 
-from esrbridge.demo.folder import MorningClock, is_demo
+from esrbridge.demo_folder import is_demo
 from esrbridge.embedded import Bridge
 from esrbridge.folder import clock_at
 from esrbridge.folder_console.runner import FolderRunner
@@ -48,11 +48,6 @@ def create_console_app(bridge: Bridge, clock: Clock, sign_in: SignIn, faults: Se
     )
 
 
-def choose_clock(folder: Path, now: datetime | None) -> Clock:
-    """Return the clock for a folder's console. Only the demo's stands still by default."""
-    return MorningClock(folder) if now is None and is_demo(folder) else clock_at(now)
-
-
 def serve_with_links(folder: Path, now: datetime | None, port: int) -> None:
     """Serve until stopped, for the user who runs the command. Raises ConfigurationError."""
     address = f"http://{HOST}:{port}"
@@ -61,7 +56,7 @@ def serve_with_links(folder: Path, now: datetime | None, port: int) -> None:
         f"Open this link, which works once: {address}{links.path}",
         "New files and nightly steps are processed while the console is open. Press Ctrl-C to stop.",
     ]
-    serve(folder, choose_clock(folder, now), port, lambda _: links, greeting)
+    serve(folder, clock_at(now, folder), port, lambda _: links, greeting)
 
 
 def serve(

@@ -41,7 +41,7 @@ class Target:
 
     def resolve_day(self, day: datetime | None) -> date:
         """Return the date of ``day``, defaulting to the current business day."""
-        return day.date() if day else clock_at(self._now).today()
+        return day.date() if day else clock_at(self._now, Path(self._address)).today()
 
     async def read(self, operation: Operation[Fields, Any], /, *args: Fields.args, **fields: Fields.kwargs) -> Any:  # noqa: ANN401 - JSON
         """Call a read-only operation and return its JSON response."""
@@ -70,7 +70,7 @@ class Target:
         with use_credential(FOLDER):
             return await with_tables(
                 Path(self._address),
-                clock_at(self._now),
+                clock_at(self._now, Path(self._address)),
                 lambda tables: work(FolderSession(tables, self._trust, self.who)),
             )
 
@@ -88,6 +88,8 @@ class Target:
             return {"result": await work(FolderSession(bridge, self._trust, self.who))}
 
         with use_credential(FOLDER):
-            outcome = await with_bridge(Path(self._address), clock_at(self._now), run, counts_events=False)
+            outcome = await with_bridge(
+                Path(self._address), clock_at(self._now, Path(self._address)), run, counts_events=False
+            )
         result: Result = outcome["result"]
         return result

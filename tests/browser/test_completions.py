@@ -107,5 +107,5 @@ def test_completions_are_found_and_decided_without_javascript(browser: Browser, 
         page.get_by_role("radio", name="Withdraw it").last.check()
         page.fill("#life-2-why", "not theirs")
         page.get_by_role("button", name="Confirm decision").last.click()
-        expect(page.get_by_text("The next file will ask ESR to remove it")).to_be_visible()
+        expect(page.get_by_text("It has been withdrawn.")).to_be_visible()
         assert PERSON not in page.url

@@ -5,6 +5,7 @@ and one record cannot succeed until it is corrected. The LMS sends completions; 
 """
 
 from collections.abc import Iterable, Mapping
+from datetime import date
 from pathlib import Path
 from typing import Any
 
@@ -159,7 +160,7 @@ async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str)
             for outcome in block.lines()
         }
     async with readers["outbound"].trust(vpd) as connection:
-        counts = await report_store.count_by_state(connection, vpd, bridge.clock.today())
+        counts = await report_store.count_by_state(connection, vpd, date(2026, 3, 4))
     async with readers["confirmations"].trust(vpd) as connection:
         items = {
             item.sent.reference: (item.state, item.code) for item in await confirmations.list_items(connection, vpd, {})

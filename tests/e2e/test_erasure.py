@@ -7,6 +7,7 @@ import asyncpg
 import pytest
 
 from shared.contracts.administration import console, dead_letters
+from shared.contracts.attention.tasks import SET_TASK_ASIDE
 from shared.contracts.lms import approvals
 from shared.contracts.reporting import exemptions
 from shared.contracts.staff import erasure, people
@@ -134,7 +135,7 @@ async def test_a_name_does_not_outlive_its_erasure_in_text_that_is_filed_elsewhe
     [other] = await trust.query("SELECT id FROM console.dead_letters WHERE type = 'assignment.upsert'")
     await client.call(dead_letters.EDIT_LETTER.at(VPD, other), columns={"effective_start": "2002-02-02"}, **typed)
     await client.call(dead_letters.LINK_TICKET.at(VPD), ids=[other], ticket="INC1 Quillfeather", **typed)
-    await client.call(console.ACKNOWLEDGE_ISSUE.at(VPD), what="dead-letters", **typed)
+    await client.call(SET_TASK_ASIDE.at(VPD), key="dead-letters", **typed)
     await client.call(console.RUN_STEP_EVERYWHERE.at(VPD, "purge", "2026-03-02"), **typed)
     await client.call(console.START_FULL_RESYNC.at(VPD), **typed)
     await client.call(people.DECIDE_DUPLICATE.at(VPD, RECENT, FAILED), decision="different", **typed)

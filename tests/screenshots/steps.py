@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from esrbridge.demo.folder import FIRST_DAY, LMS_STATE
 from esrbridge.demo.scenario import VPD
+from esrbridge.demo_folder import FIRST_DAY, LMS_STATE
 from sandbox.totara.site import SandboxTotara
 from tests.browser.servers import poll
 from tests.screenshots.trusts import OpenTrust

@@ -12,6 +12,7 @@ from shared.common.clock import format_day
 from shared.contracts.attention.answers import Answer, MissNote, PersonAnswers
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.explanations import CountedTraining, SubjectExplanation
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import MissReason
 from shared.contracts.attention.task_wording import write_out_days
 from shared.contracts.reporting.training_record import SubjectRow, Training, TrainingRecord, TrainingState
@@ -72,7 +73,7 @@ class FailedRecord:
         """Return the note for it. ``subject`` begins the sentence."""
         meaning = code_meaning(self.code)
         text = f"{subject} could not be loaded{meaning and f': {meaning}'} ({self.code})."
-        return build_note("failed_record", text, f"dead-letters/{self.id}", Owner.HOSTING)
+        return build_note("failed_record", text, f"dead-letters/{self.id}", IssueKind.DEAD_LETTERS.get_owner(self.code))
 
     def is_about(self, row: SubjectRow) -> bool:
         """Whether it is training in the row's subject."""

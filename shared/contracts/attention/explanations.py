@@ -84,7 +84,10 @@ def describe_sign_in(verdict: str) -> str:
 
 def _list_account_lines(explanation: Any) -> list[str]:  # noqa: ANN401 - JSON
     username = f", as {explanation['username']}" if explanation["username"] else ""
-    return [f"LMS account: {describe_sign_in(explanation['sign_in']['verdict'])}{username}"]
+    return [
+        f"In ESR: {explanation['person']['state'].replace('_', ' ')}",
+        f"LMS account: {describe_sign_in(explanation['sign_in']['verdict'])}{username}",
+    ]
 
 
 def _list_warnings(explanation: Any) -> list[str]:  # noqa: ANN401 - JSON
@@ -100,7 +103,7 @@ def _list_subject_heading(subject: Any) -> list[str]:  # noqa: ANN401 - JSON
     return [f"{format_competence_name(subject['title'])}: {status}. {required}."]
 
 
-_NOTE: Final = "  {text}[ {next}][ (page: {page})]"
+_NOTE: Final = "  {text}[ {next}][ (in the console: {page})]"
 
 COMMANDS: Final = (
     Command(
@@ -113,10 +116,9 @@ COMMANDS: Final = (
         (Argument("person_id", PERSON_HELP, name="WHO"),),
         omit=("within",),
         text=(
-            "{person.name} (person {person.person_id}[, employee number {person.employee_number}]): "
-            "{person.state}, on {day}",
+            "{person.name} (person {person.person_id}[, employee number {person.employee_number}]) on {day}",
             _list_account_lines,
-            "[  {sign_in.text}][ {sign_in.next}][ (page: {sign_in.page})]",
+            "[  {sign_in.text}][ {sign_in.next}][ (in the console: {sign_in.page})]",
             Each(_NOTE, of="notes"),
             _list_warnings,
             Each(

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from esrbridge.demo.folder import ESR_STATE, LMS_STATE, THIRD_DAY
-from esrbridge.folder_console.server import choose_clock
+from esrbridge.demo_folder import ESR_STATE, LMS_STATE, THIRD_DAY
+from esrbridge.folder import clock_at
 from sandbox.esr.inspector import EsrInspector
 from sandbox.totara.site import SandboxTotara
 from tests.support.cli import run_cli
@@ -153,9 +153,10 @@ def test_demo_ends_with_the_starters_figures(shown: tuple[DemoOutput, DemoOutput
 
 @pytest.mark.usefixtures("shown")
 def test_the_next_night_shows_the_answers_to_the_tasks(folder: Path) -> None:
-    tasks, clock = _list_tasks(folder, *MORNING), choose_clock(folder, None)
+    tasks, clock = _list_tasks(folder, *MORNING), clock_at(None, folder)
     assert set(tasks) == {"B205", "R103", "copy-removed"}
     assert clock.today() == THIRD_DAY
+    assert json.loads(run_cli("status", folder, "--json").stdout)["exit"] == 0, "at the real date its feed is silent"
     totara, esr = SandboxTotara(folder / LMS_STATE), EsrInspector(folder / ESR_STATE)
     certified = {row["id"] for row in totara.completions() if row["completed"]}
     reference = tasks["B205"]["items"][0]["page"].rpartition("/")[2]

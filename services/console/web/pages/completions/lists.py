@@ -9,6 +9,7 @@ from services.console.web.page_helpers import (
     fetch,
     fetch_optional,
 )
+from shared.contracts.attention.answers import LIST_COMPLETION_STATUSES
 from shared.contracts.completions import confirmations
 from shared.contracts.operation import Operation
 from shared.network.service_client import RefusedError
@@ -43,11 +44,16 @@ async def show_items(
     result = await _fetch_page(context, confirmations.LIST_ITEMS, limit=PAGE_SIZE + 1, after=after, **params)
     shown = result[:PAGE_SIZE]
     last = shown[-1].sent if len(result) > PAGE_SIZE else None
+    people = sorted({item.sent.person_id for item in shown})
+    statuses = (
+        await fetch_optional(context, LIST_COMPLETION_STATUSES.at(context.vpd), person_ids=people) if people else {}
+    )
     return context.page(
         "completions/items.html",
         status,
         trust=context.trust,
         records=shown,
+        statuses=statuses,
         asked=filters,
         states=STATES,
         paged=bool(after),

@@ -46,8 +46,7 @@ Problem = tuple[str, str]
 
 SUCCESS_MESSAGES: Final = {
     "resend": "It will be sent again in the next file, marked as a resend.",
-    "withdraw": "The next file will ask ESR to remove it, or it will go on the worklist if ESR cannot. "
-    "If it has not been sent yet, it will not be sent.",
+    "withdraw": "It has been withdrawn. Its status says whether ESR still has to remove it.",
     "restore": "It has been restored and will be sent in the next file.",
     "settle": "It has been abandoned. Nothing more will be sent for it unless it changes in the LMS.",
     "reopen": "It has been reopened.",
