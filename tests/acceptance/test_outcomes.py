@@ -32,7 +32,7 @@ def test_starters_to_whom_nothing_is_assigned_are_an_incident(trust):
     assert list_sentences(trust)[0] == "Starters: 3 people not verified"
     trust.run_nights()
     assert list_sentences(trust)[0] == "0 of 3 starters are ready"
-    assert list_issues(trust) == {"outcome-failing": 3, "outcome-missed": 3}
+    assert list_issues(trust) == {"outcome-failing": 3}
     first_seen = trust.clock.today().isoformat()
     for starter in starters[1:]:
         trust.lms.assign(trust.account(starter), "FIRE")

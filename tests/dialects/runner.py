@@ -128,7 +128,10 @@ async def _handle_cases(client, trust):
         (item.now.code, item.items[-1].sent) for item in completions if item.items and item.now.state in CASE_STATES
     ]
     if trust.dialect.loading.repeat == "loads":
-        for name in {sent.sent_file for code, sent in cases if code == _NOT_RESENT}:
+        # ESR's feed may have ended the task, but only a confirmation ends the incident.
+        shown = [item.items[-1] for item in completions if item.items and item.now.state == "held_by_esr"]
+        unanswered = {sent.sent_file for code, sent in cases if code == _NOT_RESENT}
+        for name in sorted(unanswered | {item.sent.sent_file for item in shown if item.overdue}):
             trust.esr.send_answer(name)
     if not trust.dialect.explains_rejections:
         for reference in [sent.reference for code, sent in cases if code == _UNCLASSIFIED]:
