@@ -159,12 +159,13 @@ def _sort_tasks(component: Component, *, is_embedded: bool) -> Component:
 
 
 def _build_router(service: Service, context: Context) -> APIRouter:
-    from fastapi import APIRouter  # noqa: PLC0415 - a folder's run serves no routes
+    from fastapi import APIRouter, Depends  # noqa: PLC0415 - a folder's run serves no routes
 
     from shared.platform.erasure.api import add_erasure_route  # noqa: PLC0415
+    from shared.platform.service.routing import reject_nul_characters  # noqa: PLC0415
     from shared.platform.subject_access_api import add_export_route  # noqa: PLC0415
 
-    router = APIRouter(tags=[service.name])
+    router = APIRouter(tags=[service.name], dependencies=[Depends(reject_nul_characters)])
     for feature in service.features:
         if feature.add_routes:
             feature.add_routes(router, context)
