@@ -81,7 +81,7 @@ def review(checker):
     page = checker.page
     start_task(page, "Make and review a plan")
     page.get_by_role("button", name="Make a new plan").click()
-    expect(page.locator("#announcer")).to_contain_text("shows the result. Plan", timeout=1000 * TIMEOUT_SECONDS)
+    expect(page.locator("#announcer")).to_contain_text("result. Nothing is written", timeout=1000 * TIMEOUT_SECONDS)
     wait_for_task(page, "Answer the questions", "3 people")
     start_task(page, "Make and review a plan", "Completed")
     page.get_by_role("link", name="Links to existing accounts").click()

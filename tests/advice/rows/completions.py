@@ -43,6 +43,11 @@ def reject_training(case, trust, code):
     return person
 
 
+def explain_fire_safety(trust, person):
+    subjects = trust.run("people explain", person, "--json")["subjects"]
+    return next(subject for subject in subjects if "Fire" in subject["title"])
+
+
 def decide_case(trust, verdict):
     (task,) = trust.run("tasks list", "--kind", "completions", "--json")["tasks"]
     reference = task["items"][0]["detail"].partition("reference ")[2]
@@ -131,7 +136,7 @@ def rejected_training_is_entered_by_hand(case, trust):
     trust.esr.add(person, FIRE, trust.ago(5), add_years(trust.ago(5), 2))
     trust.run_nights()
     case.assert_trained(person, FIRE, trust.ago(5))
-    (subject,) = trust.run("people explain", person, "--json")["subjects"]
+    subject = explain_fire_safety(trust, person)
     assert (subject["in_esr"], subject["in_lms"], subject["notes"]) == ("Yes", "Yes", [])
 
 
@@ -144,7 +149,7 @@ def rejected_training_is_withdrawn(case, trust):
     trust.run_nights()
     (task,) = trust.run("tasks list", "--json")["tasks"]
     assert (task["what"], task["page"].rpartition("/")[0]) == ("rejection-uncorrected", "completions/references")
-    (subject,) = trust.run("people explain", person, "--json")["subjects"]
+    subject = explain_fire_safety(trust, person)
     assert "It was withdrawn by" in subject["notes"][-1]["text"]
 
     trust.lms.remove(trust.account(person), "FIRE", trust.ago(5))

@@ -56,8 +56,8 @@ def _check_systems(person, page, facts):
     for subject in page.subjects:
         name = name_training(subject.title)
         shown = {name: subject.in_lms} | ({"sent": subject.in_esr} if name == OWN else {})
-        if name == OWN and subject.in_esr in ("On hold", "Rejected"):
-            del shown[name]  # the bridge looks for the LMS's own training only once it may go to ESR
+        if name == OWN and any(note.state in ("held", "declined", "recalled") for note in subject.notes):
+            del shown[name]  # the bridge looks for the LMS's own training only while it may go to ESR
         for fact_name, word in shown.items():
             is_there = Fact(person, fact_name, subject.achieved_on) in facts
             claim = f"the page of {person} says {word!r} of {fact_name} on {subject.achieved_on}: {subject.notes}"
