@@ -6,7 +6,9 @@ from datetime import UTC, date, datetime, timedelta
 import asyncpg
 import pytest
 
+from services.console.issues.acknowledgements import acknowledge
 from shared.contracts.administration import console, dead_letters
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.attention.tasks import SET_TASK_ASIDE
 from shared.contracts.lms import approvals
 from shared.contracts.reporting import exemptions
@@ -136,6 +138,9 @@ async def test_a_name_does_not_outlive_its_erasure_in_text_that_is_filed_elsewhe
     await client.call(dead_letters.EDIT_LETTER.at(VPD, other), columns={"effective_start": "2002-02-02"}, **typed)
     await client.call(dead_letters.LINK_TICKET.at(VPD), ids=[other], ticket="INC1 Quillfeather", **typed)
     await client.call(SET_TASK_ASIDE.at(VPD), key="dead-letters", **typed)
+    async with trust.bridge.components["console"].work.engine.begin() as connection:
+        lost = Issue(VPD, IssueKind.FILE_LOST, 1)
+        await acknowledge(connection, [lost], lost.what, None, "a test", text, trust.clock.now())
     await client.call(console.RUN_STEP_EVERYWHERE.at(VPD, "purge", "2026-03-02"), **typed)
     await client.call(console.START_FULL_RESYNC.at(VPD), **typed)
     await client.call(people.DECIDE_DUPLICATE.at(VPD, RECENT, FAILED), decision="different", **typed)
@@ -148,6 +153,7 @@ async def test_a_name_does_not_outlive_its_erasure_in_text_that_is_filed_elsewhe
         await client.call(erasure.ERASE_PERSON.at(VPD), person_id=str(STAYS), **typed)
     with_text = (await search_tables(trust.url, ["QUILLFEATHER's case"])).keys()
     assert {"settings.audit", "console.edits", "console.acknowledgements", "competency.exemptions"} <= with_text
+    assert "console.task_marks" in with_text
 
     await trust.erase(MANAGER)
     await trust.bridge.until_idle()
