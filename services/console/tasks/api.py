@@ -7,6 +7,7 @@ from services.console.tasks import store
 from services.console.tasks.collection import TaskReport, collect_tasks
 from services.console.tasks.labels import label_tasks
 from services.console.tasks.rules import count_tasks, select_tasks
+from shared.audit.scope import note_outcome
 from shared.contracts.attention import tasks as contract
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
@@ -29,6 +30,8 @@ def make_tasks_router(context: Context, client: ServiceClient, read_own_issues: 
         """List what someone must decide or correct, by due date. With ``reveal`` it has names, and is audited."""
         report = await collect(vpd)
         selected = select_tasks(report.tasks, query.owner, kind=query.kind, set_aside=query.set_aside)
+        if not any(task.people for task in selected):
+            note_outcome("nothing found")
         return contract.TaskList(
             tasks=await label_tasks(client, context.work, vpd, selected, reveal=query.reveal),
             totals=count_tasks(report.tasks, context.clock.today()),

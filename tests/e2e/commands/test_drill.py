@@ -50,6 +50,7 @@ UNMET_CHECKS = {
 """The check that each kind of incident fails when it is only silenced."""
 TASKS = {
     "poison": {"dead-letters"},
+    "gap": {"file-held"},
     "half": {"file-held"},
     "leavers": {"suspensions"},
     "mistaken": {"suspensions"},

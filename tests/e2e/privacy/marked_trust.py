@@ -7,6 +7,7 @@ from pathlib import Path
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
 from sandbox.lms.operations import EnsureAccount, UpdateAccount
+from services.console.schema import OPERATIONS
 from shared.contracts.administration import dead_letter_runs
 from shared.contracts.completions import confirmations, outbound
 from shared.contracts.feeds import staff_list
@@ -22,6 +23,7 @@ from tests.service.console.guarded_bridge import WARD, write_tokens
 
 VPD = "991"
 DAYS = (date(2026, 2, 27), date(2026, 3, 3), date(2026, 3, 4), date(2026, 3, 5))
+HELD_FILE = feed.name(VPD, DAYS[-1], 9)
 """Those of ESR's files. A month ends after the first."""
 FIRST_MORNING, LAST_MORNING = "2026-02-27T06:00", "2026-03-05T06:00"
 REASON = {"who": "the-story", "why": "a test"}
@@ -122,6 +124,10 @@ class MarkedTrust:
         await self.call(recalls.OPEN_RECALL, course="BLS")
         await self.call(erasure.ERASE_PERSON, person_id=self._refer("gone")[0])
         await self.call(dead_letter_runs.PLAN_RUN, match={"code": "R103"})
+        async with self.bridge.components["console"].work.engine.begin() as connection:
+            # Really needing a second person would take more failed records than the story can afford.
+            await connection.execute(OPERATIONS.update().values(state="proposed"))
+        await self._put(HELD_FILE, feed.feed(VPD, DAYS[-1], 9, [], since=DAYS[-2]))
         await self.call(requirements.SAVE_DRAFT, content={"rules": RULES[::-1]})
         await self.call(requirements.APPLY_DRAFT)
         await self.call(requirements.SAVE_DRAFT, content={"rules": RULES[:1]})

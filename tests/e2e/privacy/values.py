@@ -11,7 +11,7 @@ from shared.contracts.feeds import ingest
 from shared.contracts.lms import approvals, plan
 from tests.e2e import story
 from tests.e2e.privacy.calls import Question, list_questions
-from tests.e2e.privacy.marked_trust import VPD
+from tests.e2e.privacy.marked_trust import HELD_FILE, VPD
 
 PERSON_PARAMETERS = ("person_id", "person", "staff", "q", "text", "one")
 
@@ -66,6 +66,7 @@ async def collect_values(trust):
     latest_plan = (await read(plan.GET_PLAN_STATUS)).plan
     by_name = {
         ("approvals/recall-", "number"): [1],
+        ("approvals/file-", "name"): [HELD_FILE],
         ("approvals/draft-", "name"): ["mappings", "requirements"],
         ("approvals/recall-{number}/approve", "only"): [[cast["stranger"].person_id]],
         ("approvals/recall-{number}/reject", "only"): [[cast["exempt"].name]],
@@ -80,7 +81,7 @@ async def collect_values(trust):
         "ids": [[letter] for letter in letters],
         "hold": holds,
         "hold_id": [*holds, "recall-1"],
-        "name": [file.name for file in await read(ingest.LIST_FILES)][-2:],
+        "name": [file.name for file in await read(ingest.LIST_FILES) if file.name != HELD_FILE][-2:],
         "line": [8],
         "other": [cast["other twin"].person_id],
         "reference": [record.reference for record in sent[:1]],
