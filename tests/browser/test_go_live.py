@@ -91,9 +91,8 @@ def review(checker):
     expect(first.locator("strong")).not_to_contain_text("Person ")
     ward = first.locator(".app-aside").inner_text().rpartition(", person ")[0]
 
-    page.get_by_role("link", name="Home", exact=True).click()
-    page.get_by_role("link", name="everything on hold").click()
-    checker.check("inbox-go-live")
+    start_task(page, "Answer the questions")
+    checker.check("questions-go-live")
     page.get_by_role("radio", name="Link account 4 ").check()
     page.locator(".app-row", has_text="person 9000003").get_by_role("radio", name="Create a new account").check()
     page.get_by_role("radio", name="Link account 6 ").check()

@@ -47,7 +47,7 @@ def find_presence(  # noqa: C901, PLR0911 - one case for each state
     match state:
         case "bound":
             current = [answer for answer in answers if answer.state != "withdrawn"] or answers or [unseen]
-            return _follow(next((answer for answer in current if answer.verdict != "yes"), current[0]))
+            return follow_answer(next((answer for answer in current if answer.verdict != "yes"), current[0]))
         case "evidence":
             page = "mappings" if destination.why == "unmapped" else ""
             reason = _EVIDENCE.get(destination.why)
@@ -60,7 +60,7 @@ def find_presence(  # noqa: C901, PLR0911 - one case for each state
             return Presence("Yes", stuck)
         case "lacks":
             lacking = Presence("No", next((answer for answer in answers if answer.state == "withdrawn"), None))
-            return next((_follow(answer) for answer in answers if answer.verdict == "yes"), lacking)
+            return next((follow_answer(answer) for answer in answers if answer.verdict == "yes"), lacking)
         case "other_date":
             return Presence("Other date")
         case "other_record":
@@ -78,7 +78,8 @@ def find_presence(  # noqa: C901, PLR0911 - one case for each state
             assert_never(state)
 
 
-def _follow(answer: Answer) -> Presence:
+def follow_answer(answer: Answer) -> Presence:
+    """Return the word for an answer, with the answer itself unless all is well."""
     if answer.state in ("delivered", "confirmed", "held_by_esr"):
         return YES
     if answer.verdict == "yes":

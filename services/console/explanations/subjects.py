@@ -7,7 +7,7 @@ from datetime import date
 from typing import Final
 
 from services.console.codes import code_meaning
-from services.console.explanations.presence import NO, YES, Presence, build_note, find_presence
+from services.console.explanations.presence import NO, YES, Presence, build_note, find_presence, follow_answer
 from shared.common.clock import format_day
 from shared.contracts.attention.answers import Answer, MissNote, PersonAnswers
 from shared.contracts.attention.declaration import Owner
@@ -113,7 +113,10 @@ def list_other_notes(evidence: Evidence, subjects: Sequence[SubjectExplanation])
 
 
 def _list_stopped(answers: PersonAnswers | None) -> list[Answer]:
-    by_record: list[Mapping[str, Answer]] = [*answers.to_esr.values(), *answers.to_lms.values()] if answers else []
+    if answers is None:
+        return []
+    by_record: list[Mapping[str, Answer]] = [*answers.to_esr.values(), *answers.to_lms.values()]
+    by_record += answers.back_to_lms.values()
     return [answer for by_key in by_record for answer in by_key.values() if answer.state in _STOPPED]
 
 
@@ -168,10 +171,18 @@ def _locate(parts: Sequence[Training], answers: PersonAnswers | None) -> tuple[P
     if answers is None:
         return Presence("Not known"), Presence("Not known")
     in_esr = [find_presence(part.in_esr, answers.to_esr, answers.unseen_by_esr, "") for part in parts]
-    in_lms = [find_presence(part.in_lms, answers.to_lms, answers.unseen_by_lms, answers.holder) for part in parts]
+    in_lms = [_locate_in_lms(part, answers) for part in parts]
     if answers.has_lost_account:
         in_lms = [part._replace(word="Not known") for part in in_lms]
     return _find_worst(in_esr), _find_worst(in_lms)
+
+
+def _locate_in_lms(training: Training, answers: PersonAnswers) -> Presence:
+    for person_id, key in training.in_esr.records:
+        restoring = answers.back_to_lms.get(person_id, {}).get(key)
+        if restoring and restoring.state not in ("delivered", "withdrawn"):
+            return follow_answer(restoring)
+    return find_presence(training.in_lms, answers.to_lms, answers.unseen_by_lms, answers.holder)
 
 
 def _find_worst(parts: Sequence[Presence]) -> Presence:

@@ -9,6 +9,7 @@ from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.answers import LocatedCompletion, LocatedCopy
+from services.outbound.model.copies import RESTORE_KEY_PREFIX
 from services.outbound.model.holds import HoldKind
 from services.outbound.rules.answers.accounts import answer_sign_in, note_misses
 from services.outbound.rules.answers.phrases import answer_wait
@@ -107,8 +108,10 @@ async def _answer_person(
         sign_in = answer_sign_in(state, facts, delays, who)
         account = None if state is AccountState.OTHER_TRUST else facts.row.seen
     to_lms: dict[str, dict[str, contract.Answer]] = defaultdict(dict)
+    back_to_lms: dict[str, dict[str, contract.Answer]] = defaultdict(dict)
     for copy in await store.locate_copies(connection, vpd, people, today):
-        to_lms[copy.person_id][copy.key] = answer_copy(copy, sign_in, delays)
+        answers = back_to_lms if copy.key.startswith(RESTORE_KEY_PREFIX) else to_lms
+        answers[copy.person_id][copy.key.removeprefix(RESTORE_KEY_PREFIX)] = answer_copy(copy, sign_in, delays)
     unseen = CompletionState.PLANNED if "completions" in delays.closed_stages else CompletionState.WAITING
     return contract.PersonAnswers(
         holder=holder,
@@ -117,6 +120,7 @@ async def _answer_person(
         sign_in=sign_in,
         has_lost_account=account is not None and facts is not None and has_lost_account(facts),
         to_lms=to_lms,
+        back_to_lms=back_to_lms,
         to_esr=await _answer_completions(connection, trust, people, today),
         unseen_by_lms=answer_copy(LocatedCopy("", "", CopyState.WAITING), sign_in, delays),
         unseen_by_esr=answer_completion(LocatedCompletion("", "", unseen), today),

@@ -51,6 +51,8 @@ class PersonAnswers(ResponseModel):
     has_lost_account: bool = False
     to_lms: dict[str, dict[str, Answer]]
     to_esr: dict[str, dict[str, CompletionStatus]]
+    back_to_lms: dict[str, dict[str, Answer]] = Field(default_factory=dict)
+    """The LMS's own completions that it has lost, and that are to be written back."""
     unseen_by_lms: Answer
     unseen_by_esr: Answer
     """These two stand for training that ``competency`` has decided on, and that has yet to reach ``outbound``."""
