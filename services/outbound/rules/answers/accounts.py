@@ -29,7 +29,12 @@ _ADDRESS_FAULTS: Final = {
     "A107": "Several people share their e-mail address in ESR",
     "A104": "Their e-mail address in ESR is not valid",
 }
-_TOLD_BY_STATE: Final = (IssueKind.COMPLETIONS, IssueKind.ESR_COMPLETIONS, IssueKind.LMS_COMPLETIONS)
+_TOLD_BY_STATE: Final = (
+    IssueKind.COMPLETIONS,
+    IssueKind.ESR_COMPLETIONS,
+    IssueKind.LMS_COMPLETIONS,
+    IssueKind.REJECTION_UNCORRECTED,
+)
 _TOLD_BY_SIGN_IN: Final = (
     MissReason.NO_ACCOUNT,
     MissReason.SUSPENDED,
