@@ -22,6 +22,7 @@ _WORDS: Final = {"no": "No", "not-yet": "Not yet", "unknown": "Not known"}
 _WORDS_BY_STATE: Final = {"held": "On hold", "declined": "Rejected"} | dict.fromkeys(
     ("sent", "overdue", "unanswered"), "Sent"
 )
+_REMOVALS: Final = {"withdrawal_held": "Removal on hold", "withdrawing": "Being removed"}
 _EVIDENCE: Final = {
     "unmapped": "ESR has it, but it is not mapped to a certification in the LMS.",
     "not_assigned": "It will count in the LMS once they are assigned to the certification there.",
@@ -56,6 +57,8 @@ def find_presence(  # noqa: C901, PLR0911 - one case for each state
             return Presence("As evidence" if is_delivered else "No", stuck or note)
         case "copy" if answers and all(answer.state == "withdrawn" for answer in answers):
             return Presence("No", answers[0])
+        case "copy" if stuck and stuck.state in _REMOVALS:
+            return follow_answer(stuck)
         case "has" | "copy":
             return Presence("Yes", stuck)
         case "lacks":
@@ -82,6 +85,8 @@ def follow_answer(answer: Answer) -> Presence:
     """Return the word for an answer, with the answer itself unless all is well."""
     if answer.state in ("delivered", "confirmed", "held_by_esr"):
         return YES
+    if answer.state in _REMOVALS:
+        return Presence(_REMOVALS[answer.state], answer)
     if answer.verdict == "yes":
         return Presence("Yes", answer)
     return Presence(_WORDS_BY_STATE.get(answer.state, _WORDS[answer.verdict]), answer)

@@ -19,6 +19,8 @@ from shared.contracts.reporting.training_record import SubjectRow, Training, Tra
 
 _ORIGINS: Final = {"esr": "ESR", "lms": "LMS", "transfer": "Earlier employer", "other_record": "Linked record"}
 
+_NOT_KNOWN: Final = Presence("Not known")
+
 _IF_MISTAKEN: Final = "If that was a mistake, it needs entering there again."
 
 _NOT_COUNTING: Final[dict[TrainingState, tuple[str, str]]] = {
@@ -145,6 +147,8 @@ def _explain_subject(row: SubjectRow, evidence: Evidence) -> SubjectExplanation:
         notes = [_explain_gap(row, evidence)]
     # The last check has seen the LMS itself, so it overrules what the LMS said when it was written to.
     for miss in _list_misses(evidence):
+        if miss.certification in row.certifications and miss.is_about_esr and in_lms.word == NO.word:
+            in_lms = _NOT_KNOWN  # it saw a pass that the LMS has not reported
         is_explained = (in_esr if miss.is_about_esr else in_lms).note or any(
             note.page == miss.answer.page != "" for note in notes
         )
@@ -169,7 +173,7 @@ def _locate(parts: Sequence[Training], answers: PersonAnswers | None) -> tuple[P
     if not parts:
         return NO, NO
     if answers is None:
-        return Presence("Not known"), Presence("Not known")
+        return _NOT_KNOWN, _NOT_KNOWN
     in_esr = [find_presence(part.in_esr, answers.to_esr, answers.unseen_by_esr, "") for part in parts]
     in_lms = [_locate_in_lms(part, answers) for part in parts]
     if answers.has_lost_account:
@@ -182,6 +186,8 @@ def _locate_in_lms(training: Training, answers: PersonAnswers) -> Presence:
         restoring = answers.back_to_lms.get(person_id, {}).get(key)
         if restoring and restoring.state not in ("delivered", "withdrawn"):
             return follow_answer(restoring)
+    if training.in_lms.state == "copy" and not training.in_lms.records:
+        return _NOT_KNOWN  # the LMS once reported the bridge's copy, and nothing tracks it now
     return find_presence(training.in_lms, answers.to_lms, answers.unseen_by_lms, answers.holder)
 
 

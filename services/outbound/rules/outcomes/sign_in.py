@@ -22,13 +22,13 @@ def judge_sign_in(facts: AccountFacts, vpd: str, today: date) -> AccountState:
     account = _choose_account(facts)
     if account is None or account.suspended:
         return _explain_closed(facts, today, has_account=account is not None)
-    if barrier := find_barrier(row, account):
-        return barrier
-    if row.is_leaver(today):
+    if row.is_leaver(today):  # an open account matters more than a missing password
         hold = facts.obstacles.holds.get(HoldKind.SUSPENSIONS)
         if hold:
             return AccountState.SUSPENSION_HELD if hold == "held" else AccountState.SUSPENSION_DECLINED
         return AccountState.CLOSING
+    if barrier := find_barrier(row, account):
+        return barrier
     return AccountState.OPEN if account is facts.observed else AccountState.UNVERIFIED
 
 

@@ -79,7 +79,9 @@ def _check_holds(pages, holds, tasks):
     for hold in holds:
         for change in hold.changes:
             state = _ANSWERS_BY_HOLD.get((hold.kind, change.state))
-            if state and to_person(change.person_id) in pages:
+            page = pages.get(to_person(change.person_id))
+            # Someone may have suspended the account by hand while its suspension waits.
+            if state and page and not (hold.kind == "suspensions" and page.sign_in.verdict == "no"):
                 listed.add((to_person(change.person_id), hold.kind, state))
     told = set()
     for person, page in pages.items():
