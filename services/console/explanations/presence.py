@@ -22,7 +22,7 @@ _WORDS: Final = {"no": "No", "not-yet": "Not yet", "unknown": "Not known"}
 _WORDS_BY_STATE: Final = {"held": "On hold", "declined": "Rejected"} | dict.fromkeys(
     ("sent", "overdue", "unanswered"), "Sent"
 )
-_REMOVALS: Final = {"withdrawal_held": "Removal on hold", "withdrawing": "Being removed"}
+_REMOVALS: Final = {"withdrawal_held": "Removal on hold", "withdrawing": "Being removed", "kept": "Not removed"}
 _EVIDENCE: Final = {
     "unmapped": "ESR has it, but it is not mapped to a certification in the LMS.",
     "not_assigned": "It will count in the LMS once they are assigned to the certification there.",
@@ -36,7 +36,7 @@ def build_note(cause: str, text: str, page: str = "", owner: Owner | None = Owne
     return Answer(verdict="no", state=cause, code="", text=text, next="", page=page, owner=owner if page else None)
 
 
-def find_presence(  # noqa: C901, PLR0911 - one case for each state
+def find_presence(  # noqa: C901, PLR0911, PLR0912 - one case for each state
     destination: Destination, known: Mapping[str, Mapping[str, Answer]], unseen: Answer, holder: str
 ) -> Presence:
     """Return whether a system has some training. Of merged records, only the ``holder``'s training goes to the LMS."""

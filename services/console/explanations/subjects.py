@@ -155,7 +155,7 @@ def _explain_subject(row: SubjectRow, evidence: Evidence) -> SubjectExplanation:
         if miss.certification in row.certifications and not is_explained:
             notes.append(_name(miss.answer, miss.certification) if len(row.certifications) > 1 else miss.answer)
             if miss.reason is MissReason.NOT_IN_LMS:
-                in_lms = NO
+                in_lms = _NOT_KNOWN if row.not_counting else NO  # it may mean one of the others
     return SubjectExplanation(
         **row.model_dump(include={"title", "is_required", "required_by", "status", "expires_on", "due_on"}),
         is_valid=_is_valid(row),

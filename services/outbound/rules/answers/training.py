@@ -64,7 +64,7 @@ def _describe_copy(copy: LocatedCopy, sign_in: Answer, delays: Delays) -> Answer
             text = f"ESR has it, but the LMS refused it ({copy.code})."
             return build_answer("no", state, text, kind.get_advice(copy.code), kind, copy.code)
         case CopyState.LOST:
-            text = "It was sent to the LMS, but the last check did not find it there."
+            text = "The LMS had it, but the last check did not find it there."
             return build_answer("no", state, text, task=IssueKind.DIFFERENCES)
         case CopyState.WITHDRAWAL_HELD:
             return answer_held(state, "Removing it from the LMS is on hold.", HoldKind.LMS_WITHDRAWALS, "yes")

@@ -10,6 +10,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.answers import AccountFacts, Delays, LocatedCompletion, LocatedCopy
+from services.outbound.model.copies import RESTORE_KEY_PREFIX
+from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.outcomes import Miss
 from services.outbound.store.accounts.people_store import load_accounts
@@ -137,10 +139,17 @@ FROM (SELECT CAST(:vpd AS text) AS vpd, CAST(:person_id AS text) AS person_id,
 _TITLE: Final = "concat_ws(', ', NULLIF(content->>'certification', ''), content->>'achieved_on') AS title"
 
 _COPIES: Final = text(f"""
-SELECT person_id, key, code, {COPY_STATE} AS state, {_TITLE}, written @> jsonb_build_array(jsonb_build_object(
-    'certification', content->'certification', 'completed_on', content->'achieved_on')) AS is_correction
+SELECT person_id, key, code, {COPY_STATE} AS state, {_TITLE}, EXISTS (SELECT FROM outbound.deliveries w
+    WHERE (w.vpd, w.person_id) = (d.vpd, d.person_id) AND w.written @> jsonb_build_array(jsonb_build_object(
+        'certification', d.content->'certification', 'completed_on', d.content->'achieved_on'))) AS is_correction
 FROM outbound.deliveries d WHERE {_OF_PEOPLE}
-""")
+UNION ALL SELECT person_id, concat(CAST(:restore_prefix AS text), key), '', '{CopyState.LOST}', {_TITLE}, false
+FROM outbound.completions c WHERE {_OF_PEOPLE} AND EXISTS (SELECT FROM outbound.differences x
+    WHERE (x.vpd, x.person_id, x.code) = (c.vpd, c.person_id, '{DifferenceCode.COMPLETION_MISSING}')
+    AND (x.change->>'reference', x.change->>'completed_on') = (content->>'certification', content->>'achieved_on')
+    AND x.state <> 'repaired')
+""").bindparams(restore_prefix=RESTORE_KEY_PREFIX)
+"""ESR's training, and the LMS's own that it has lost."""
 
 _IS_LOADED: Final = select_last_item(
     "i.change <> 'withdrawal' AND i.content->'achieved_on' = c.content->'achieved_on'", "i.state = 'confirmed'"
