@@ -204,7 +204,7 @@ def _explain_uncounted(row: SubjectRow, evidence: Evidence) -> Iterator[Answer]:
     # `outbound` knows who held, rejected or withdrew it, and where that can be changed.
     decided = _list_notes(relevant, evidence) if relevant and relevant.state in ("held", "rejected") else []
     if relevant and decided:
-        yield build_note("uncounted", f"The training from {_format_day(relevant.achieved_on)} does not count.")
+        yield build_note(relevant.state, f"The training from {_format_day(relevant.achieved_on)} does not count.")
         yield from (note for note in decided if note.state not in _STOPPED and note.verdict != "yes")
     elif relevant:
         template, page = _NOT_COUNTING[relevant.state]
