@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections import Counter
 from types import SimpleNamespace
 
 import pytest
@@ -145,12 +146,18 @@ def test_decisions_on_holds_are_kept(upgrade):
 
 
 def test_next_night_continues_the_files_and_completions(upgrade):
+    def count_completions(trust):
+        """Earlier releases counted held completions as waiting."""
+        counts = Counter(trust["completions"])
+        held = counts.pop("unapproved", 0)
+        return counts + Counter(waiting=held)
+
     def summarise(output):
         """An early plugin's cursor restarts, so the LMS may be listed once more."""
         return {
             vpd: (
                 {file["name"]: file["status"] for file in trust["files"] if not file["name"].startswith("api-")},
-                {state: number for state, number in trust["completions"].items() if number},
+                count_completions(trust),
             )
             for vpd, trust in output["json"]["trusts"].items()
         }
