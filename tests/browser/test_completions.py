@@ -94,7 +94,7 @@ def test_rejected_completion_is_resent_by_keyboard(browser: Browser, axe: str, b
         type_in(page, "#life-1-why", "mended at the trust")
         page.keyboard.press("Enter")
         expect(page.get_by_text("It will be sent again in the next file")).to_be_visible()
-        assert busy.site.posted[0][1]["decision"] == "resend"
+        assert busy.site.posted[-1][1]["decision"] == "resend"
 
 
 def test_completions_are_found_and_decided_without_javascript(browser: Browser, axe: str, busy: RunningConsole) -> None:

@@ -59,7 +59,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     filled = {"vpd": "991", "name": word, "line": "1", "person_id": word, "letter": word, "receipt": receipt}
     filled |= {"one": word, "other": f"{word}x", "number": "1", "hold": "suspensions" if word == "a" else word}
     if word == "a" and app.title.endswith("competency"):
-        filled["hold"] = "recall-1"
+        filled["name"] = "mappings"
     step = STEPS.get(app.title.rpartition(" ")[2], "")
     filled |= {"step": step if word == "a" else word, "day": "2026-03-03"}
     requests = [

@@ -210,7 +210,7 @@ async def test_decisions_by_code_file_or_person_return_to_their_page(site: Conso
     person = await site.form(
         COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="withdraw", why="not theirs", **selector
     )
-    assert (person.status_code, "The next file will ask ESR to remove it" in person.text) == (200, True)
+    assert (person.status_code, "It has been withdrawn." in person.text) == (200, True)
     assert [fields["decision"] for _, fields in site.posted] == ["resend", "resend", "withdraw"]
     assert site.posted[-1][1].keys() == {"who", "why", "decision", "person_id", "key"}
 
