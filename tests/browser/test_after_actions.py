@@ -16,7 +16,7 @@ def test_a_replay_that_fails_again_gets_its_forms_back(browser, axe, console):
         sign_in(console, page.context, "operator")
         page.goto(LETTER)
         page.locator("#replay-task").evaluate("task => task.open = true")
-        page.fill("#replay-why", "mended")
+        page.fill("#replay-why", "fixed")
         page.get_by_role("button", name="Replay", exact=True).click()
         expect(page.locator("[data-progress]")).to_contain_text("has been replayed")
         console.run(console.site.add_dead_letter(replay=1))

@@ -40,7 +40,7 @@ def test_only_the_frame_has_a_success_banner() -> None:
 
 async def test_a_replay_that_fails_again_says_so_and_offers_its_forms(site: ConsoleRig) -> None:
     assert "failed again" not in (await site.browser.get(LETTER)).text
-    response = await site.form(LETTER, f"{LETTER}/replay", why="mended")
+    response = await site.form(LETTER, f"{LETTER}/replay", why="fixed")
     await site.add_dead_letter(replay=1)
     body = (await site.browser.get(response.headers["location"])).text
     assert ("The replay failed again" in body, "Save and replay" in body, 'id="done"' in body) == (True, True, False)
@@ -51,7 +51,7 @@ async def test_a_rejected_form_keeps_its_values_and_has_a_readable_error(site: C
     for kept in ('<option value="hold" selected>', 'value="soon"', 'value="HR is away"'):
         assert response.text.count(kept) == 1
     await site.form(LETTER, f"{LETTER}/look-after", kind="hold", value="31/03/2026", why="HR is away")
-    refused = await site.form(LETTER, f"{LETTER}/replay", why="mended")
+    refused = await site.form(LETTER, f"{LETTER}/replay", why="fixed")
     assert "This record is on hold until 31 March 2026, 12:00am." in refused.text
 
 
