@@ -52,7 +52,6 @@ async def _find_failing_channels(
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console import attention
-    from services.console.approvals.api import make_approvals_router
     from services.console.attention_api import make_attention_router
     from services.console.notifications.api import make_notifications_router
     from services.console.tasks.api import make_tasks_router
@@ -62,7 +61,6 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     router.routes += make_notifications_router(context.share(_build_notifier)).routes
     read_own_issues = context.share(attention.build_issue_check)
     router.routes += make_attention_router(context, client, read_own_issues, in_folder=context.embedded).routes
-    router.routes += make_approvals_router(context, client, read_own_issues).routes
     router.routes += make_tasks_router(context, client, read_own_issues).routes
 
 

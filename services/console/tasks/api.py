@@ -1,14 +1,16 @@
-"""HTTP API for listing tasks and setting one aside."""
+"""HTTP API for listing tasks and approvals, and setting a task aside."""
 
 from fastapi import APIRouter, Depends
 
 from services.console.issues.collection import collect_issues
 from services.console.tasks import store
+from services.console.tasks.approvals import collect_holds
 from services.console.tasks.collection import TaskReport, collect_tasks
 from services.console.tasks.labels import label_tasks
 from services.console.tasks.rules import count_tasks, select_tasks
 from shared.audit.scope import note_outcome
 from shared.contracts.attention import tasks as contract
+from shared.contracts.lms import approvals
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters, require_trust
@@ -37,6 +39,11 @@ def make_tasks_router(context: Context, client: ServiceClient, read_own_issues: 
             totals=count_tasks(report.tasks, context.clock.today()),
             unread=report.unread,
         )
+
+    @handle(router, approvals.LIST_APPROVALS)
+    async def list_approvals(vpd: Vpd) -> approvals.Holds:
+        """List everything that waits for a yes or a no, and the rejections that can be reversed."""
+        return await collect_holds(client, context.reader, vpd, await collect(vpd))
 
     @handle(router, contract.SET_TASK_ASIDE)
     async def set_task_aside(vpd: Vpd, decision: contract.SetAsideRequest) -> contract.SetAsideResult:

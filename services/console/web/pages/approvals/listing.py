@@ -5,7 +5,7 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.approvals.collection import collect_holds
+from services.console.tasks.approvals import collect_holds
 from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.approvals.holds import find_hold_url
