@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
+from functools import partial
 from typing import Final, NamedTuple
 
 
@@ -126,3 +127,9 @@ class Declaration:
     """None if the status report itself shows the details."""
     escalation: Alert | None = None
     """A second alert, for an issue that has lasted too long."""
+
+
+declare_approval: Final = partial(
+    Declaration, category=Category.TASK, needs_decision=True, page="approvals", command=NextCommand("approvals list")
+)
+"""Declares a kind of task whose answer is yes or no."""

@@ -11,6 +11,7 @@ from shared.contracts.attention.declaration import (
     NextCommand,
     Owner,
     Topic,
+    declare_approval,
 )
 
 LEAVER_CORRECTION_DAYS: Final = 7
@@ -70,15 +71,11 @@ LMS_WAITS: Final = Declaration(
     ),
 )
 
-SUSPENSIONS: Final = Declaration(
+SUSPENSIONS: Final = declare_approval(
     "suspensions",
     meaning="the number of accounts to suspend is over the trust's daily limit",
     advice="Ask HR whether these people have left. Then approve or reject the suspensions.",
     is_due_at_once=True,
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert("SuspensionsWait", after="15m"),
     topic=Topic.LMS,
@@ -218,14 +215,10 @@ JOBS_REFUSED: Final = Declaration(
     """,
 )
 
-ACCOUNT_UPDATES: Final = Declaration(
+ACCOUNT_UPDATES: Final = declare_approval(
     "account-updates",
     meaning="account updates wait: ID numbers that do not match ESR's, or one field of unusually many accounts",
     advice="Look at the values. For many, check ESR's last file and the settings. Then approve or reject them.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("AccountUpdatesHeld", after="15m"),
     topic=Topic.LMS,
     runbook="""
@@ -238,14 +231,10 @@ ACCOUNT_UPDATES: Final = Declaration(
     """,
 )
 
-JOB_UPDATES: Final = Declaration(
+JOB_UPDATES: Final = declare_approval(
     "job-updates",
     meaning="unusually many job assignments would change, or one that an administrator entered would be replaced",
     advice="Check them with HR or the LMS's administrator. Then approve or reject the updates.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("JobUpdatesHeld", after="15m"),
     topic=Topic.LMS,
     runbook="""
@@ -271,14 +260,10 @@ VALUES_NOT_CLEARED: Final = Declaration(
     """,
 )
 
-UPCOMING_SUSPENSIONS: Final = Declaration(
+UPCOMING_SUSPENSIONS: Final = declare_approval(
     "upcoming-suspensions",
     meaning="the number of accounts to suspend on a coming day is over the trust's daily limit",
     advice="Check the leavers with HR, then approve or reject them in advance.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert("UpcomingSuspensionsOverLimit"),
     topic=Topic.LMS,

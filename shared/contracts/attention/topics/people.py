@@ -2,7 +2,15 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
+from shared.contracts.attention.declaration import (
+    Alert,
+    Category,
+    Declaration,
+    NextCommand,
+    Owner,
+    Topic,
+    declare_approval,
+)
 
 DUPLICATES: Final = Declaration(
     "duplicates",
@@ -77,14 +85,10 @@ POSTS_UNMATCHED: Final = Declaration(
     """,
 )
 
-RESTRICTION: Final = Declaration(
+RESTRICTION: Final = declare_approval(
     "restriction",
     meaning="a restriction was changed in bridge.yaml but has not been applied yet",
     advice="Check who it affects, then approve or reject it.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert("RestrictionNotApplied"),
     topic=Topic.PEOPLE,
@@ -94,14 +98,10 @@ RESTRICTION: Final = Declaration(
     """,
 )
 
-RESTRICTION_UNMATCHED: Final = Declaration(
+RESTRICTION_UNMATCHED: Final = declare_approval(
     "restriction-unmatched",
     meaning="a value in the restriction matches nobody, so the people whom it may concern keep their present access",
     advice="Correct the value in bridge.yaml and approve the restriction. If the value is right, approve it unchanged.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     owner=Owner.ESR,
     is_due_at_once=True,
     alert=Alert("RestrictionUnmatched"),
@@ -133,14 +133,10 @@ ERASURE_UNFINISHED: Final = Declaration(
     """,
 )
 
-ERASURES_HELD: Final = Declaration(
+ERASURES_HELD: Final = declare_approval(
     "erasures-held",
     meaning="unusually many people are past their retention period, so their erasure needs approval",
     advice="Check their leaving dates and the periods. Then approve or reject the erasures.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     owner=Owner.ESR,
     alert=Alert("ErasuresHeld"),
     topic=Topic.PEOPLE,

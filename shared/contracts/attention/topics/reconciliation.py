@@ -2,16 +2,13 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Topic, declare_approval
 
-REPAIRS: Final = Declaration(
+REPAIRS: Final = declare_approval(
     "repairs",
     meaning="repairs to the LMS need approval, because they are over the daily limit or come from a first check",
     advice=("Check that it is the right site, and what would be overwritten. Then approve or reject the repairs."),
     page="reconciliation",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("RepairsHeld", after="5m"),
     topic=Topic.RECONCILIATION,
     runbook="""

@@ -2,7 +2,15 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
+from shared.contracts.attention.declaration import (
+    Alert,
+    Category,
+    Declaration,
+    NextCommand,
+    Owner,
+    Topic,
+    declare_approval,
+)
 
 NOTHING_MAPPED: Final = Declaration(
     "nothing-mapped",
@@ -51,14 +59,11 @@ MONTH_IN_DOUBT: Final = Declaration(
     """,
 )
 
-RECALL_WAITING: Final = Declaration(
+RECALL_WAITING: Final = declare_approval(
     "recall-waiting",
     meaning="a recall of false training needs approval",
     advice="Check whose training it covers, then approve or reject it.",
     page="recalls",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("RecallWaits"),
     topic=Topic.TRAINING,
     runbook="""
@@ -198,13 +203,11 @@ MAPPINGS_INVALID: Final = Declaration(
     """,
 )
 
-REQUIREMENTS_DRAFT: Final = Declaration(
+REQUIREMENTS_DRAFT: Final = declare_approval(
     "requirements-draft",
     meaning="a draft of the training requirements needs approval",
     advice="Preview it, then apply or discard it.",
     page="requirements",
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("RequirementsDraftWaits", after="1d"),
     topic=Topic.TRAINING,
     runbook="""
@@ -367,15 +370,11 @@ COMPLETIONS_PARKED: Final = Declaration(
     """,
 )
 
-LMS_COMPLETIONS: Final = Declaration(
+LMS_COMPLETIONS: Final = declare_approval(
     "lms-completions",
     meaning="training from ESR needs approval, because it would certify unusually many people in the LMS",
     advice="Check the mappings, and ask ESR's administrator about a bulk load. Then approve or reject the training.",
-    page="approvals",
-    command=NextCommand("approvals list"),
     alert=Alert("LmsCompletionsHeld", after="15m"),
-    needs_decision=True,
-    category=Category.TASK,
     topic=Topic.TRAINING,
     runbook="""
     ESR or a mapping has brought [far more certifications than usual](reference/approvals.md#training-into-the-lms). See
@@ -384,14 +383,10 @@ LMS_COMPLETIONS: Final = Declaration(
     """,
 )
 
-ESR_COMPLETIONS: Final = Declaration(
+ESR_COMPLETIONS: Final = declare_approval(
     "esr-completions",
     meaning="completions for ESR need approval: they may not be training, are unusually many, or expire too late",
     advice="Check in the LMS whether the training took place. Then approve or reject the completions.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("EsrCompletionsHeld", after="15m"),
     topic=Topic.COMPLETIONS,
     runbook="""
@@ -411,14 +406,10 @@ ESR_COMPLETIONS: Final = Declaration(
     """,
 )
 
-ASSIGNMENT_REMOVALS: Final = Declaration(
+ASSIGNMENT_REMOVALS: Final = declare_approval(
     "assignment-removals",
     meaning="the LMS still has individual assignments that the bridge made when it recorded training",
     advice="Check who would stop being required to do the training. Then approve or reject the removals.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("AssignmentRemovalsHeld"),
     topic=Topic.TRAINING,
     runbook="""
@@ -428,14 +419,10 @@ ASSIGNMENT_REMOVALS: Final = Declaration(
     """,
 )
 
-ESR_WITHDRAWALS: Final = Declaration(
+ESR_WITHDRAWALS: Final = declare_approval(
     "esr-withdrawals",
     meaning="the number of completions to withdraw from ESR is over the trust's daily limit",
     advice="Check whether the LMS has lost data. Then approve or reject the withdrawals.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("EsrWithdrawalsHeld", after="15m"),
     topic=Topic.COMPLETIONS,
     runbook="""
@@ -453,14 +440,10 @@ ESR_WITHDRAWALS: Final = Declaration(
     """,
 )
 
-LMS_WITHDRAWALS: Final = Declaration(
+LMS_WITHDRAWALS: Final = declare_approval(
     "lms-withdrawals",
     meaning="the number of training records to withdraw from the LMS is over the trust's daily limit",
     advice="Check that they were removed from ESR on purpose. Then approve or reject the withdrawals.",
-    page="approvals",
-    command=NextCommand("approvals list"),
-    needs_decision=True,
-    category=Category.TASK,
     alert=Alert("LmsWithdrawalsHeld", after="15m"),
     topic=Topic.TRAINING,
     runbook="""
