@@ -17,6 +17,7 @@ import typer
 
 from esrbridge.exit_codes import ATTENTION, FAILED
 from esrbridge.reports.printable import make_printable
+from shared.common.counts import format_count
 from shared.errors import (
     BridgeError,
     ConfigurationError,
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from esrbridge.targets.target import Target
     from shared.contracts.command import Text
     from shared.contracts.operation import AnyOperation
+    from shared.formats.spreadsheets import Sheet
 
 Function = TypeVar("Function", bound=Callable[..., None])
 
@@ -51,6 +53,7 @@ def _parse_date(value: str | datetime) -> datetime:
 Now = Annotated[datetime | None, date_option(help="Run as if it were this UK local time.", metavar="DATETIME")]
 TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="A folder, or the URL of the console.")]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON instead of text.")]
+CsvOutput = Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)]
 Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]
 Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 Why = Annotated[str, typer.Option("--why", help="Reason to record in the audit trail with your name.")]
@@ -106,6 +109,21 @@ def save_file(path: Path, content: bytes) -> None:
     if not path.parent.is_dir():
         raise ConfigurationError(f"cannot write {path}: the folder {path.parent} does not exist")
     write_atomically(path, content)
+
+
+def check_csv_output(output: Path | None, *, as_json: bool) -> None:
+    """End the command if its ``--output`` cannot be written as CSV."""
+    if output is not None and (as_json or output.suffix.lower() != ".csv"):
+        _fail(str(ConfigurationError("--output needs a file name that ends in .csv, and no --json")))
+
+
+def save_csv(path: Path, sheet: "Sheet") -> None:
+    """Write a sheet to a file that the user named, and say how many rows it has."""
+    from shared.formats.spreadsheets import write_csv
+
+    with exit_on_error():
+        save_file(path, write_csv([sheet.headings, *sheet.rows]))
+    typer.echo(f"{path}: {format_count(len(sheet.rows), 'row')}")
 
 
 def returns(*operations: "AnyOperation", note: str = "") -> Callable[[Function], Function]:

@@ -1,25 +1,25 @@
 """``esrbridge completions recall``: a recall's progress and lists of people, and its undo."""
 
-from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from esrbridge.commands.options import (
+    CsvOutput,
     JsonOption,
     Now,
     Reveal,
     TargetArgument,
     Trust,
     Why,
+    check_csv_output,
     create_target,
     exit_on_error,
     print_result,
     returns,
     run_async,
-    save_file,
+    save_csv,
 )
-from shared.common.counts import format_count
 from shared.common.person_numbers import split_at_commas
 from shared.contracts.command import Table, Text
 from shared.contracts.personal import WITHHELD_NOTE, is_withheld
@@ -60,32 +60,27 @@ def show(
     target: TargetArgument,
     number: Number,
     rows: Annotated[RowList, typer.Option("--list", help="Which records to list.")] = "all",
-    output: Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)] = None,
+    output: CsvOutput = None,
     reveal: Reveal = False,
     json_: JsonOption = False,
     trust: Trust = "",
     now: Now = None,
 ) -> None:
     """Show what each side holds of a recall, who is now untrained, and who has left with the record."""
-    from shared.formats.spreadsheets import write_csv
     from shared.sheets.recall_sheet import build_sheet
 
-    with exit_on_error():
-        if output is not None and (json_ or output.suffix.lower() != ".csv"):
-            raise ConfigurationError("--output needs a file name that ends in .csv, and no --json")
-        destination = create_target(target, trust, now)
+    check_csv_output(output, as_json=json_)
+    destination = create_target(target, trust, now)
     recall = run_async(
         destination.run_reads(lambda session: session.call(GET_RECALL.at(number), rows=rows, reveal=reveal))
     )
     if output is None:
         print_result(recall.to_json(), _TEXT, as_json=json_)
         return
-    sheet = build_sheet(recall.rows)
     with exit_on_error():
         if is_withheld(recall, "rows"):
             raise ConfigurationError(f"{WITHHELD_NOTE} Leave out --output")
-        save_file(output, write_csv([sheet.headings, *sheet.rows]))
-    typer.echo(f"{output}: {format_count(len(recall.rows), 'row')}")
+    save_csv(output, build_sheet(recall.rows))
 
 
 @returns(UNDO_RECALL)

@@ -2,25 +2,26 @@
 
 from collections.abc import Iterator, Mapping
 from functools import partial
-from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
 
 from esrbridge.commands.options import (
+    CsvOutput,
     JsonOption,
     Now,
     TargetArgument,
     Trust,
+    check_csv_output,
     create_target,
     exit_on_error,
     print_result,
     returns,
     run_async,
-    save_file,
+    save_csv,
 )
 from esrbridge.exit_codes import ATTENTION
-from esrbridge.reports.next_steps import next_step
+from esrbridge.reports.next_steps import find_task_step
 from shared.common.counts import format_count
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issue_kinds import IssueKind, list_kinds
@@ -38,7 +39,7 @@ def list_tasks(
     kind: Annotated[str | None, typer.Option(help="Only tasks of this kind, such as completions.")] = None,
     set_aside: Annotated[bool, typer.Option("--set-aside", help="List the tasks that were set aside.")] = False,
     reveal: Annotated[bool, typer.Option("--reveal", help="Add names and employee numbers. This is audited.")] = False,
-    output: Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)] = None,
+    output: CsvOutput = None,
     json_: JsonOption = False,
     trust: Trust = "",
     now: Now = None,
@@ -47,14 +48,12 @@ def list_tasks(
 
     The exit code is 1 if a service does not respond, because the list may then be incomplete.
     """
-    from shared.formats.spreadsheets import write_csv
     from shared.sheets.task_sheet import build_sheet
 
+    check_csv_output(output, as_json=json_)
     with exit_on_error():
-        if output is not None and (json_ or output.suffix.lower() != ".csv"):
-            raise ConfigurationError("--output needs a file name that ends in .csv, and no --json")
         chosen = read_kind(kind) if kind else None
-        destination = create_target(target, trust, now)
+    destination = create_target(target, trust, now)
     reading = destination.run_reads(
         lambda session: session.call(LIST_TASKS, owner=owner, kind=chosen, set_aside=set_aside, reveal=reveal)
     )
@@ -62,10 +61,7 @@ def list_tasks(
     if output is None:
         print_result(LIST_TASKS.to_json(listed), partial(_describe_list, target=target, vpd=trust), as_json=json_)
     else:
-        sheet = build_sheet(listed.tasks)
-        with exit_on_error():
-            save_file(output, write_csv([sheet.headings, *sheet.rows]))
-        typer.echo(f"{output}: {format_count(len(listed.tasks), 'row')}")
+        save_csv(output, build_sheet(listed.tasks))
     if listed.unread:
         typer.echo(f"The list may be incomplete, because {', '.join(listed.unread)} did not respond.", err=True)
         raise typer.Exit(ATTENTION)
@@ -89,7 +85,7 @@ def _describe_list(listed: Mapping[str, Any], target: str, vpd: str) -> Iterator
             yield f"    {line}"
         if task["set_aside"]:
             yield f"  Set aside by {task['set_aside']['who']}: {task['set_aside']['why']}"
-        elif task["owner"] != Owner.HR and (command := next_step(task["what"], target, vpd)):
+        elif task["owner"] != Owner.HR and (command := find_task_step(task, target, vpd)):
             yield f"  next: {command}"
     yield f"All teams: {describe_totals(listed['totals'])}"
 

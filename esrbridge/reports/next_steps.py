@@ -4,6 +4,8 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from shared.common.person_numbers import refer_to
+from shared.contracts.attention.declaration import NextCommand
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.topics.files import CUT_OFF_CODES, RELEASE_EFFECTS
 
@@ -25,8 +27,21 @@ _GAP_CODES: Final = ("F006", "F008", "F015")
 def next_step(what: str, target: str, vpd: str) -> str:
     """Return the command to run next, or an empty string."""
     command = IssueKind(what).declaration.command
-    if command is None:
-        return ""
+    return _format_command(command, target, vpd) if command else ""
+
+
+def find_task_step(task: Mapping[str, Any], target: str, vpd: str) -> str:
+    """Return the command that shows more of an ``OperatorTask``, given as JSON, than the list of tasks does."""
+    command = IssueKind(task["what"]).declaration.command
+    if task["hold"]:
+        command = NextCommand("approvals show", shlex.quote(task["hold"]))
+    elif command and command.words == "tasks list":
+        people = [part["person_id"] for part in (task, *task.get("items", ())) if part.get("person_id")]
+        command = NextCommand("people explain", shlex.quote(refer_to(people[0]))) if people else None
+    return _format_command(command, target, vpd) if command else ""
+
+
+def _format_command(command: NextCommand, target: str, vpd: str) -> str:
     trust = f" --trust {vpd}" if vpd else ""
     return f"esrbridge {command.words} {shlex.quote(target)}{trust} {command.options}".rstrip()
 

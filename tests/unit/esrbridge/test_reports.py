@@ -11,7 +11,7 @@ from typer.main import get_command
 
 from esrbridge.cli import app
 from esrbridge.folder import select_single_vpd, select_trusts
-from esrbridge.reports.next_steps import next_step
+from esrbridge.reports.next_steps import find_task_step, next_step
 from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_service_report
 from esrbridge.settings.variables import read_variable
@@ -142,3 +142,17 @@ def test_status_of_the_services_shows_an_outcome_that_has_no_figures_yet() -> No
     screen = Console(record=True)
     print_service_report({"trusts": {"999": trust}}, screen, "https://bridge.example")
     assert "Starters: not verified" in screen.export_text()
+
+
+@pytest.mark.parametrize(
+    ("task", "step"),
+    [
+        ({"what": "file-held", "hold": "file-a b.csv"}, "esrbridge approvals show here 'file-a b.csv'"),
+        ({"what": "completions", "person_id": "7"}, "esrbridge people explain here id:7"),
+        ({"what": "completions", "items": [{"person_id": "8"}]}, "esrbridge people explain here id:8"),
+        ({"what": "completions"}, ""),
+        ({"what": "duplicates", "person_id": "7"}, "esrbridge people duplicates here"),
+    ],
+)
+def test_a_task_leads_to_its_own_hold_or_person_and_never_back_to_the_list(task, step) -> None:
+    assert find_task_step({"hold": ""} | task, "here", "") == step
