@@ -9,6 +9,7 @@ import shutil
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from contextvars import ContextVar
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, NoReturn, TypeVar
@@ -32,6 +33,8 @@ if TYPE_CHECKING:
 
 Function = TypeVar("Function", bound=Callable[..., None])
 
+_WANTS_JSON: ContextVar[bool] = ContextVar("wants_json", default=False)
+
 
 def date_option(*names: str, help: str, metavar: str = "DATE") -> Any:  # noqa: A002, ANN401 - as in typer.Option
     """Declare a ``datetime`` option that accepts 31/03/2026, 31 March 2026 or 2026-03-31, with an optional time."""
@@ -48,9 +51,16 @@ def _parse_date(value: str | datetime) -> datetime:
     raise typer.BadParameter("enter a real date, day first, like 31/03/2026, '31 March 2026' or 2026-03-31")
 
 
+def _note_json(context: typer.Context, as_json: bool) -> bool:
+    """Tell ``exit_on_error`` about ``--json``, until the command ends."""
+    token = _WANTS_JSON.set(as_json)
+    context.call_on_close(lambda: _WANTS_JSON.reset(token))
+    return as_json
+
+
 Now = Annotated[datetime | None, date_option(help="Run as if it were this UK local time.", metavar="DATETIME")]
 TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="A folder, or the URL of the console.")]
-JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON instead of text.")]
+JsonOption = Annotated[bool, typer.Option("--json", callback=_note_json, help="Print JSON instead of text.")]
 Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]
 Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 Why = Annotated[str, typer.Option("--why", help="Reason to record in the audit trail with your name.")]
@@ -139,6 +149,8 @@ def exit_on_error() -> Iterator[None]:
         yield
     except (NoSuchPersonError, UnclearPersonError) as error:
         typer.echo(str(error), err=True)
+        if _WANTS_JSON.get():  # exit code 1 says that the command ran, so a script expects JSON
+            print_json({"code": error.code, "detail": error.sentence})
         raise typer.Exit(ATTENTION) from None
     except BridgeError as error:
         _fail(str(error))

@@ -264,6 +264,8 @@ def test_commands_exit_with_1_unless_it_is_clear_who_is_meant_and_write_the_form
         for command, *options in (
             ("mappings explain",),
             ("people show",),
+            ("people explain",),
+            ("people file", "--why", "asked"),
             ("people erase",),
             ("accounts show",),
             ("dead list", "--staff"),
@@ -272,7 +274,11 @@ def test_commands_exit_with_1_unless_it_is_clear_who_is_meant_and_write_the_form
         ):
             arguments = (*command.split(), tmp_path, *options)
             assert "NO_SUCH_PERSON" in run_cli(*arguments, "404404", code=1).stderr
-            assert "id:9000723  Sam Twin" in run_cli(*arguments, CLASH, code=1).stderr
+            choice = run_cli(*arguments, CLASH, code=1)
+            assert ("id:9000723  Sam Twin" in choice.stderr, choice.stdout) == (True, "")
+            for text, code in (("Twin", "UNCLEAR_PERSON"), ("404404", "NO_SUCH_PERSON")):
+                refusal = run_cli(*arguments, text, "--json", code=1)
+                assert json.loads(refusal.stdout) == {"code": code, "detail": refusal.stderr.strip().partition(": ")[2]}
 
         export = ("people", "file", tmp_path, "Myrtle O'Mockley", "--why", "asked", "--output")
         for name, start in (("sar.HTML", b"<!DOCTYPE html>"), ("sar.csv", codecs.BOM_UTF8), ("sar.json", b"{")):
