@@ -7,7 +7,7 @@ from typing import Annotated, Final
 
 import typer
 
-from esrbridge.commands.dead import runs
+from esrbridge.commands.dead import runs, workflows
 from esrbridge.commands.options import (
     JsonOption,
     Now,
@@ -68,8 +68,6 @@ def list_(
 
     Without --trust, lists all trusts of a folder. The exit code is 0 even if there are failed records.
     """
-    from esrbridge.commands.dead import workflows
-
     filters = {"state": state, "code": code, "type": type_, "cause": cause, "file": file, "line": line}
     filters |= {"staff": staff, "assignee": assignee}
     rows = run_async(workflows.list_letters(create_target(target, trust), filters, limit))
@@ -96,8 +94,6 @@ def show(
 
     Also lists the record's current validation errors.
     """
-    from esrbridge.commands.dead import workflows
-
     result = run_async(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
     print_result(result, _EDITS_TEXT if edits else _LETTER_TEXT, as_json=json_)
 
@@ -118,8 +114,6 @@ def edit(
     Every edit is kept too. An edit that adds an error is refused. With --replay, nothing is changed or sent if the
     record still has an error.
     """
-    from esrbridge.commands.dead import workflows
-
     with exit_on_error():
         changes = dict(_parse_assignment(assignment) for assignment in set_)
     operation = contract.EDIT_AND_REPLAY_LETTER if replay else contract.EDIT_LETTER
@@ -145,8 +139,6 @@ def replay(
     A record keeps its version, so a replay never overwrites newer data. The exit code is 0 even if a record fails
     again. For more than 500 records, use `dead plan`.
     """
-    from esrbridge.commands.dead import workflows
-
     with exit_on_error():
         if not letters and not everything:
             raise ConfigurationError("specify the dead letters to replay, or use --all")
@@ -165,8 +157,6 @@ def discard(target: TargetArgument, letter: LetterId, why: Why, trust: Trust = "
 
     Its line still counts as dead-lettered.
     """
-    from esrbridge.commands.dead import workflows
-
     result = run_async(workflows.change_letter(create_target(target, trust), contract.DISCARD_LETTER, letter, why))
     print_result(result, _STATE_TEXT, as_json=json_)
 
@@ -181,14 +171,12 @@ def undo(
     json_: JsonOption = False,
 ) -> None:
     """Reopen a discarded record, or all that a plan discarded."""
-    from esrbridge.commands.dead import workflows
-
     with exit_on_error():
         if bool(letter) == bool(plan):
             raise ConfigurationError("specify either a dead letter or --plan")
     destination = create_target(target, trust)
     if plan:
-        print_result(run_async(workflows.control_run(destination, plan, "undo", why)), runs.RUN_TEXT, as_json=json_)
+        print_result(run_async(workflows.control_run(destination, UNDO_RUN, plan, why)), runs.RUN_TEXT, as_json=json_)
     else:
         result = run_async(workflows.change_letter(destination, contract.REOPEN_LETTER, letter, why))
         print_result(result, _STATE_TEXT, as_json=json_)

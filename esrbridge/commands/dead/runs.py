@@ -1,10 +1,12 @@
 """``esrbridge dead`` in bulk: assign, hold, note, link, and plans that become runs."""
 
+from collections.abc import Callable
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 import typer
 
+from esrbridge.commands.dead import workflows
 from esrbridge.commands.options import (
     JsonOption,
     Now,
@@ -22,10 +24,8 @@ from shared.contracts.administration import dead_letter_runs as contract
 from shared.contracts.administration.dead_letters import ADD_NOTE, ASSIGN_LETTERS, HOLD_LETTERS, LINK_TICKET
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
 from shared.contracts.command import Table, Text
+from shared.contracts.operation import AnyOperation
 from shared.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from shared.contracts.operation import AnyOperation
 
 FOLDER_RUNS_LISTED: Final = 50
 
@@ -180,54 +180,33 @@ def runs(
     print_result(run_async(reading), text, as_json=json_)
 
 
-@returns(contract.START_RUN)
-def run(
-    target: TargetArgument,
-    number: Number,
-    why: Why = "started from the command line",
-    trust: Trust = "",
-    now: Now = None,
-    json_: JsonOption = False,
-) -> None:
-    """Run a plan: a few records first, then more, then the rest. For a folder, wait until it has finished."""
-    _decide(target, trust, number, "start", why, json_, now)
+def _build_control(operation: AnyOperation, verb: str, description: str) -> Callable[..., None]:
+    """Return a command that changes a run's state. ``verb`` is for its default reason."""
+
+    @returns(operation)
+    def control(
+        target: TargetArgument,
+        number: Number,
+        why: Why = f"{verb} from the command line",
+        trust: Trust = "",
+        now: Now = None,
+        json_: JsonOption = False,
+    ) -> None:
+        result = run_async(workflows.control_run(create_target(target, trust, now), operation, number, why))
+        print_result(result, RUN_TEXT, as_json=json_)
+
+    control.__doc__ = description
+    return control
 
 
-@returns(contract.PAUSE_RUN)
-def pause(
-    target: TargetArgument,
-    number: Number,
-    why: Why = "paused from the command line",
-    trust: Trust = "",
-    json_: JsonOption = False,
-) -> None:
-    """Pause a run until it is resumed."""
-    _decide(target, trust, number, "pause", why, json_)
-
-
-@returns(contract.RESUME_RUN)
-def resume(
-    target: TargetArgument,
-    number: Number,
-    why: Why = "resumed from the command line",
-    trust: Trust = "",
-    now: Now = None,
-    json_: JsonOption = False,
-) -> None:
-    """Resume a run that was paused or halted."""
-    _decide(target, trust, number, "resume", why, json_, now)
-
-
-@returns(contract.STOP_RUN)
-def stop(
-    target: TargetArgument,
-    number: Number,
-    why: Why = "stopped from the command line",
-    trust: Trust = "",
-    json_: JsonOption = False,
-) -> None:
-    """Stop a plan or run permanently."""
-    _decide(target, trust, number, "stop", why, json_)
+run: Final = _build_control(
+    contract.START_RUN,
+    "started",
+    "Run a plan: a few records first, then more, then the rest. For a folder, wait until it has finished.",
+)
+pause: Final = _build_control(contract.PAUSE_RUN, "paused", "Pause a run until it is resumed.")
+resume: Final = _build_control(contract.RESUME_RUN, "resumed", "Resume a run that was paused or halted.")
+stop: Final = _build_control(contract.STOP_RUN, "stopped", "Stop a plan or run permanently.")
 
 
 def _create_filters(
@@ -246,24 +225,13 @@ def _create_filters(
 def _change(
     target: str,
     trust: str,
-    operation: "AnyOperation",
+    operation: AnyOperation,
     letters: list[str] | None,
     filters: dict[str, str] | None,
     why: str,
     as_json: bool,
     **fields: object,
 ) -> None:
-    from esrbridge.commands.dead import workflows
-
     change = workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields)
     text = RUN_TEXT if operation is contract.PLAN_RUN else "Updated {letters:failed record}."
     print_result(run_async(change), text, as_json=as_json)
-
-
-def _decide(
-    target: str, trust: str, number: int, action: str, why: str, as_json: bool, now: datetime | None = None
-) -> None:
-    from esrbridge.commands.dead import workflows
-
-    result = run_async(workflows.control_run(create_target(target, trust, now), number, action, why))
-    print_result(result, RUN_TEXT, as_json=as_json)

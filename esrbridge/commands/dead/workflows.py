@@ -1,13 +1,12 @@
 """Multi-request ``dead`` workflows: pagination, ID expansion and waiting for local replays."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from esrbridge.targets.session import Session
-from esrbridge.targets.target import Target
-from services.console.limits import DeadLetterLimits
 from shared.common.json_types import Json
 from shared.contracts.administration import dead_letter_runs as runs
 from shared.contracts.administration import dead_letters as contract
@@ -15,17 +14,13 @@ from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import AnyOperation
 from shared.errors import ConfigurationError, NoSuchPersonError
 
+if TYPE_CHECKING:
+    from esrbridge.targets.session import Session
+    from esrbridge.targets.target import Target
+
 POLL_SECONDS: Final = 0.5
 FULL_ID_LENGTH: Final = 32
 ACTIVE_RUN_STATES: Final = ("collecting", "running")
-
-RUN_ACTIONS: Final = {
-    "start": runs.START_RUN,
-    "pause": runs.PAUSE_RUN,
-    "resume": runs.RESUME_RUN,
-    "stop": runs.STOP_RUN,
-    "undo": runs.UNDO_RUN,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +78,8 @@ async def replay_letters(target: Target, prefixes: Sequence[str], filters: Json 
 
     For a folder target, the result contains their state after the replay.
     """
+    from services.console.limits import DeadLetterLimits
+
     limit = DeadLetterLimits().replays_alone
 
     async def work(session: Session) -> list[Json]:
@@ -129,14 +126,14 @@ async def change_selection(
     return await target.run_actions(work)
 
 
-async def control_run(target: Target, number: int, action: str, why: str) -> Json:
+async def control_run(target: Target, operation: AnyOperation, number: int, why: str) -> Json:
     """Start, pause, resume, stop or undo a run.
 
     For a folder target, keep processing until the run is no longer active.
     """
 
     async def work(session: Session) -> Json:
-        run = await session.call(RUN_ACTIONS[action].at(number), who=target.who, why=why)
+        run: runs.RunDetail = await session.call(operation.at(number), who=target.who, why=why)
         while not target.is_remote and run.state in ACTIVE_RUN_STATES:
             await session.wait_until_idle()
             run = await session.call(runs.GET_RUN.at(number))
