@@ -65,10 +65,7 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
     async def get_alarm(vpd: Vpd) -> contract.AgeAlarm:
         """Show the age of the oldest open dead letter that is not on hold, and whether it is too old."""
         async with reader.trust(vpd) as connection:
-            age = await watch.get_alarm(connection, vpd)
-        return contract.AgeAlarm(
-            oldest=age.oldest, oldest_seconds=age.oldest_seconds, alarm_hours=age.alarm_hours, alarm=age.alarm
-        )
+            return await watch.get_alarm(connection, vpd)
 
     @handle(router, contract.LIST_ACTIONS)
     async def list_actions(vpd: Vpd, query: contract.ActionQuery) -> list[contract.LetterAction]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
@@ -16,26 +15,10 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 
 if TYPE_CHECKING:
     from services.console.limits import DeadLetterLimits
+    from services.console.store import AnyRow
+    from shared.contracts.administration.dead_letters import AgeAlarm
 
 log = structlog.get_logger(__name__)
-
-
-@dataclass(frozen=True, slots=True)
-class OldestLetter:
-    """A trust's oldest open dead letter."""
-
-    id: str
-    first_at: datetime
-
-
-@dataclass(frozen=True, slots=True)
-class AgeStatus:
-    """The age of a trust's oldest open dead letter, and whether it exceeds the limit."""
-
-    oldest: str | None
-    oldest_seconds: int
-    alarm_hours: float
-    alarm: bool
 
 
 class AgeMonitor:
@@ -70,14 +53,16 @@ class AgeMonitor:
                 self._alarmed.add(vpd)
         return 0
 
-    async def get_alarm(self, connection: AsyncConnection, vpd: str) -> AgeStatus:
+    async def get_alarm(self, connection: AsyncConnection, vpd: str) -> AgeAlarm:
         """Return a trust's oldest open dead letter, its age, and whether that exceeds the limit."""
         now = self._work.clock.now()
         return self._describe((await find_oldest(connection, [vpd], now)).get(vpd), now)
 
-    def _describe(self, row: OldestLetter | None, now: datetime) -> AgeStatus:
+    def _describe(self, row: AnyRow | None, now: datetime) -> AgeAlarm:
+        from shared.contracts.administration.dead_letters import AgeAlarm  # noqa: PLC0415 - slow for a quiet night
+
         seconds = int((now - row.first_at).total_seconds()) if row else 0
-        return AgeStatus(
+        return AgeAlarm(
             oldest=row.id if row else None,
             oldest_seconds=seconds,
             alarm_hours=self._limits.alarm_hours,
@@ -85,10 +70,10 @@ class AgeMonitor:
         )
 
 
-async def find_oldest(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, OldestLetter]:
+async def find_oldest(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, AnyRow]:
     """Return each trust's oldest open dead letter that is not on hold, omitting trusts with none."""
     rows = await connection.execute(_OLDEST, {"vpds": list(vpds), "now": now})
-    return {row.vpd: OldestLetter(row.id, row.first_at) for row in rows}
+    return {row.vpd: row for row in rows}
 
 
 _OLDEST: Final = text(

@@ -7,7 +7,6 @@ from collections import defaultdict
 from datetime import datetime, timedelta
 from typing import Final
 
-import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -22,6 +21,7 @@ from shared.config import TrustConfig
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.tasks import TaskCause, TaskItem
+from shared.platform.erasure.rules import get_owner, read_fields
 
 MAX_SEPARATE: Final = 20
 """More lines of one file than this with the same error have a common cause, which is not a typing error."""
@@ -36,11 +36,6 @@ _OWNERS: Final = {
     "non_staff": Owner.LEARNING,
 }
 _BAD_VALUE_CODES: Final = ("R1", "L1")
-
-
-class _PersonFields(msgspec.Struct):
-    person_id: str = ""
-    user_idnumber: str = ""
 
 
 async def find_causes(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
@@ -96,11 +91,7 @@ def _reword(reason: str, explanation: Explanation) -> str:
 
 
 def _list_people(vpd: str, row: AnyRow) -> list[str]:
-    try:
-        fields = msgspec.json.decode(decode_current(row).body, type=_PersonFields)
-    except msgspec.DecodeError:
-        return []
-    person_id = fields.person_id or fields.user_idnumber.partition(f"{vpd}-")[2]
+    person_id = get_owner(vpd, row.type, read_fields(decode_current(row)))
     # In a line whose columns have slipped, the field may hold a name or a birth date.
     return [person_id] if person_id.isdecimal() and row.code != "R111" else []
 

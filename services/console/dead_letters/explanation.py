@@ -3,9 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
-
-import msgspec
+from typing import Final
 
 from services.console.dead_letters import wording
 from services.console.dead_letters.validation import RecordFinding
@@ -16,6 +14,7 @@ from shared.events import NON_STAFF_PREFIX
 from shared.formats.cstf import format_competence_name
 from shared.formats.positions import position_title
 from shared.messaging.message import Message
+from shared.platform.erasure.rules import read_fields
 
 _ON_PERSON_PAGE: Final = frozenset(
     {"date_from", "date_to", "completed_at", "expires_on", "window_opens_on", "status", "competency_status"}
@@ -53,7 +52,7 @@ def explain_record(
     message: Message, code: str, reason: str, findings: Sequence[RecordFinding], *, is_edited: bool
 ) -> Explanation:
     """Explain a record as it is now. ``findings`` are its format errors; ``code`` and ``reason`` say why it failed."""
-    fields = _read_text_fields(message)
+    fields = {name: value for name, value in read_fields(message).items() if value}
     if not findings and not is_edited:
         findings = _find_in_reason(fields, code, reason)
     # Values may have slipped into other columns, where a date of birth could pass for a name or a start date.
@@ -85,16 +84,6 @@ def _describe_problem(finding: RecordFinding) -> str:
     if ": " in finding.text:
         return finding.text.partition(": ")[2]
     return re.sub(rf"^{re.escape(finding.column)} (value )?", "it ", finding.text)
-
-
-def _read_text_fields(message: Message) -> dict[str, str]:
-    """Return a record's columns, or the texts of an event and of its person."""
-    try:
-        body = msgspec.json.decode(message.body, type=dict[str, Any])
-    except msgspec.DecodeError:
-        return {}
-    person = body["person"] if isinstance(body.get("person"), dict) else {}
-    return {name: value for name, value in (person | body).items() if isinstance(value, str) and value}
 
 
 def _find_in_reason(fields: Mapping[str, str], code: str, reason: str) -> list[RecordFinding]:

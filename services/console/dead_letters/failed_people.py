@@ -9,6 +9,7 @@ import msgspec
 from sqlalchemy import delete, func, select
 from sqlalchemy.dialects.postgresql import insert
 
+from services.console.dead_letters.views import decode_fields
 from services.console.schema import LETTERS, LISTED_FAILURES
 from services.console.store import AnyRow, decode_current
 from shared import events
@@ -73,10 +74,7 @@ async def _publish_trust(uow: UnitOfWork, vpd: str, day: str) -> bool:
 
 def _identify_person(row: AnyRow) -> str:
     """Return whom a letter is about. A person's line without a readable ID still stands for somebody."""
-    try:
-        fields = msgspec.json.decode(decode_current(row).body, type=dict[str, str])
-    except msgspec.DecodeError:
-        fields = {}
+    fields = decode_fields(decode_current(row))
     if row.type.startswith("non_staff."):
         person = events.NON_STAFF_PREFIX + fields.get("reference", "")
     elif _SUBJECTS[row.type] == "lms_training":

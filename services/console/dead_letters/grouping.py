@@ -23,21 +23,16 @@ async def list_groups_by_cause(
     failure of the group's first line, and ``last_at`` the last failure of its last line.
     """
     rows = await connection.execute(_GROUPS, {"vpd": vpd, "state": state, "most": MAX_COUNTED + 1})
-    return [
-        LetterGroup(
-            cause=row.cause,
-            code=row.code,
-            queue=row.queue,
-            type=row.type,
-            meaning=get_meaning(row.code),
-            advice=get_advice(row.code),
-            letters=min(row.letters, MAX_COUNTED),
-            more=row.letters > MAX_COUNTED,
-            first_at=row.first_at,
-            last_at=row.last_at,
-        )
-        for row in rows
-    ]
+    groups = []
+    for row in rows:
+        derived = {
+            "meaning": get_meaning(row.code),
+            "advice": get_advice(row.code),
+            "letters": min(row.letters, MAX_COUNTED),
+            "more": row.letters > MAX_COUNTED,
+        }
+        groups.append(LetterGroup.model_validate(row._asdict() | derived))
+    return groups
 
 
 async def count_open_by_code(connection: AsyncConnection, vpd: str) -> tuple[dict[str, int], frozenset[str]]:

@@ -13,6 +13,7 @@ from services.console.dead_letters.validation import RecordValidator
 from services.console.search_hashes import SearchHashes, compute_search_hashes
 from services.console.store import add_staff_hashes, make_cause
 from shared.audit.hashes import get_or_create_staff_key
+from shared.db.bulk import execute_bulk
 from shared.messaging.message import Message, derived_id
 
 _PACK: Final = msgspec.msgpack.Encoder()
@@ -67,14 +68,9 @@ async def _store_distinct(
     added = {(row.vpd, row.id) for row in stored if not row.again}
     await close_repeats(connection, [(name, letter) for name, letter in batch if (letter.vpd, name) in added], now)
     reopened = [(row.vpd, row.id) for row in stored if row.again]
-    if reopened:
-        codes = {(message.vpd, name): message.code for name, message in batch}
-        params = {
-            "vpd": [vpd for vpd, _ in reopened],
-            "letter": [letter for _, letter in reopened],
-            "code": [codes[key] for key in reopened],
-        }
-        await connection.execute(_FAILED, params | {"at": now})
+    codes = {(message.vpd, name): message.code for name, message in batch}
+    failed_again = [(vpd, letter, codes[vpd, letter]) for vpd, letter in reopened]
+    await execute_bulk(connection, _FAILED, ("vpd", "letter", "code"), failed_again, at=now)
     others = await _rekey_conflicts(connection, batch, {(row.vpd, row.id) for row in stored})
     if others:
         reopened += await _store_distinct(connection, others, now, schemas, keys)
@@ -86,10 +82,8 @@ async def _rekey_conflicts(
 ) -> list[IdentifiedLetter]:
     """Return, under new ids, the events whose id was taken by another queue's dead letter of the same event."""
     events = [(name, message) for name, message in batch if not message.line and (message.vpd, name) not in stored]
-    if not events:
-        return []
-    params = {"vpd": [message.vpd for _, message in events], "id": [name for name, _ in events]}
-    queues = {(row.vpd, row.id): row.queue for row in await connection.execute(_QUEUES, params)}
+    rows = await execute_bulk(connection, _QUEUES, ("vpd", "id"), [(message.vpd, name) for name, message in events])
+    queues = {(row.vpd, row.id): row.queue for row in rows}
     return [
         (derived_id(name, message.queue), message)
         for name, message in events

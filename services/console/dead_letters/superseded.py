@@ -8,10 +8,10 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
-import msgspec
 from sqlalchemy import func, literal_column, select, tuple_
 
 from services.console.dead_letters.repeats import REPEATED
+from services.console.dead_letters.views import decode_fields
 from services.console.store import LETTERS, AnyRow, decode_current
 from shared.codes import LmsCode
 from shared.contracts.feeds.failed_lines import CLOSE_SUPERSEDED, KEY_FIELDS, FailedLine
@@ -112,10 +112,7 @@ def _read_identified(row: AnyRow) -> dict[str, str]:
     """Return a record's fields, or none if what identifies it is what is unreadable."""
     if row.type not in _TYPES or row.code == RecordCode.R111:  # its columns may have slipped
         return {}
-    try:
-        fields = msgspec.json.decode(decode_current(row).body, type=dict[str, str])
-    except msgspec.DecodeError:
-        return {}
+    fields = decode_fields(decode_current(row))
     if (
         row.type == "completion.upsert"
         and fields.keys() >= _COMPLETION_IDENTITY

@@ -15,32 +15,13 @@ MASK: Final = "***"
 
 def to_summary(row: store.AnyRow) -> contract.LetterSummary:
     """Return a dead letter for a list, without personal data."""
-    return contract.LetterSummary(
-        vpd=row.vpd,
-        id=row.id,
-        state=row.state,
-        code=row.code,
-        reason=row.reason,
-        meaning=get_meaning(row.code),
-        advice=get_advice(row.code),
-        type=row.type,
-        queue=row.queue,
-        cause=row.cause,
-        file=row.file,
-        line=row.line,
-        failures=row.failures,
-        replays=row.replay,
-        first_at=row.first_at,
-        last_at=row.last_at,
-        sent_at=row.sent_at,
-        closed_at=row.closed_at,
-        outcome=row.outcome,
-        edited=row.edited is not None,
-        edits=row.edits,
-        assignee=row.assignee,
-        hold_until=row.hold_until,
-        ticket=row.ticket,
-    )
+    derived = {
+        "meaning": get_meaning(row.code),
+        "advice": get_advice(row.code),
+        "replays": row.replay,
+        "edited": row.edited is not None,
+    }
+    return contract.LetterSummary.model_validate(row._asdict() | derived)
 
 
 def to_detail(row: store.AnyRow, *, reveal: bool, schemas: RecordValidator | None = None) -> contract.LetterDetail:
@@ -65,15 +46,8 @@ def to_edit_history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal:
     before, entries = store.decode_original(row), []
     for edit in edits:
         after = msgspec.structs.replace(before, body=edit.body)
-        entries.append(
-            contract.LetterEdit(
-                number=edit.number,
-                at=edit.at,
-                who=edit.who,
-                why=edit.why,
-                changes=_diff_fields(decode_fields(before), decode_fields(after), reveal=reveal),
-            )
-        )
+        changes = _diff_fields(decode_fields(before), decode_fields(after), reveal=reveal)
+        entries.append(contract.LetterEdit(**edit._asdict(), changes=changes))
         before = after
     return entries
 

@@ -34,15 +34,13 @@ if TYPE_CHECKING:
     from shared.messaging.consumer import Consumer
 
 
-def _read_limits() -> DeadLetterLimits:
+def _build_limits(context: Context) -> DeadLetterLimits | None:
+    """Read a service's limits, because it must refuse invalid ones at its start. A folder reads them on first use."""
+    if context.embedded:
+        return None
     from services.console.limits import DeadLetterLimits
 
     return DeadLetterLimits()
-
-
-def _build_limits(context: Context) -> DeadLetterLimits | None:
-    """Read a service's limits, because it must refuse invalid ones at its start. A folder reads them on first use."""
-    return None if context.embedded else _read_limits()
 
 
 def _build_validator(context: Context) -> RecordValidator:

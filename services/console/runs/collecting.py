@@ -16,6 +16,7 @@ from services.console.dead_letters.validation import RecordValidator
 from services.console.schema import LETTERS, LINE_FATES
 from shared.accounting import Block, Fate, block_of
 from shared.common.clock import Clock
+from shared.db.bulk import execute_bulk
 from shared.db.conditions import one_of
 
 CHUNK_SIZE: Final = 1_000
@@ -106,20 +107,12 @@ class PlanCollector:
 async def _insert_items(
     connection: AsyncConnection, row: store.AnyRow, letters: Sequence[store.AnyRow], forecasts: Mapping[str, Forecast]
 ) -> None:
-    await connection.execute(
-        _ADD,
-        {
-            "vpd": row.vpd,
-            "operation": row.id,
-            "total": row.total,
-            "letter": [letter.id for letter in letters],
-            "replay": [letter.replay for letter in letters],
-            "edits": [letter.edits for letter in letters],
-            "line": [letter.line for letter in letters],
-            "expected": [forecasts[letter.id].expected for letter in letters],
-            "because": [forecasts[letter.id].because for letter in letters],
-        },
-    )
+    items = []
+    for letter in letters:
+        forecast = forecasts[letter.id]
+        items.append((letter.id, letter.replay, letter.edits, letter.line, forecast.expected, forecast.because))
+    columns = ("letter", "replay", "edits", "line", "expected", "because")
+    await execute_bulk(connection, _ADD, columns, items, vpd=row.vpd, operation=row.id, total=row.total)
 
 
 async def _load_outcomes(

@@ -139,9 +139,9 @@ class BulkPlanner:
             check_decide(to_domain(row), checksum)
             if verdict == "approve":
                 check_approve(to_domain(row), who)
-                await self._change_state(uow, row, verdict, who, why, state="planned", approver=who)
+                await self.change_state(uow, row, verdict, who, why, state="planned", approver=who)
             else:
-                await self._change_state(uow, row, verdict, who, why, state="stopped", reason=f"rejected by {who}")
+                await self.change_state(uow, row, verdict, who, why, state="stopped", reason=f"rejected by {who}")
         return await self.show(vpd, number)
 
     async def start(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
@@ -149,7 +149,7 @@ class BulkPlanner:
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
             check_start(to_domain(row))
-            await self._change_state(uow, row, "start", who, why, state="running", starter=who)
+            await self.change_state(uow, row, "start", who, why, state="running", starter=who)
         return await self.show(vpd, number)
 
     async def pause(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
@@ -157,7 +157,7 @@ class BulkPlanner:
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
             check_pause(to_domain(row))
-            await self._change_state(uow, row, "pause", who, why, state="paused", reason=f"paused by {who}")
+            await self.change_state(uow, row, "pause", who, why, state="paused", reason=f"paused by {who}")
         return await self.show(vpd, number)
 
     async def resume(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
@@ -167,7 +167,7 @@ class BulkPlanner:
             check_resume(to_domain(row))
             failed = (await count_items(uow.connection, vpd, number)).get("failed", 0)
             forgiven = failed if row.state == "halted" else row.forgiven
-            await self._change_state(uow, row, "resume", who, why, state="running", reason="", forgiven=forgiven)
+            await self.change_state(uow, row, "resume", who, why, state="running", reason="", forgiven=forgiven)
         return await self.show(vpd, number)
 
     async def stop(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
@@ -175,7 +175,7 @@ class BulkPlanner:
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
             check_stop(to_domain(row))
-            await self._change_state(uow, row, "stop", who, why, state="stopped", reason=f"stopped by {who}")
+            await self.change_state(uow, row, "stop", who, why, state="stopped", reason=f"stopped by {who}")
         return await self.show(vpd, number)
 
     async def undo(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
@@ -222,7 +222,7 @@ class BulkPlanner:
                 await uow.connection.execute(statement.values(state="undone", at=self._work.clock.now()))
         return len(letters)
 
-    async def _change_state(
+    async def change_state(
         self,
         uow: UnitOfWork,
         row: store.AnyRow,
@@ -231,6 +231,7 @@ class BulkPlanner:
         why: str,
         **values: Any,  # noqa: ANN401 - columns
     ) -> None:
+        """Update a locked operation, and audit its change of state."""
         now = self._work.clock.now()
         await uow.connection.execute(build_update(row).values(changed_at=now, **values))
         entry = DeadLetterAction(who, action, why, row.id, (), {"state": row.state}, {"state": values["state"]})

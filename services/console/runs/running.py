@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
 import structlog
 from sqlalchemy import and_, func, select, text, update
@@ -39,7 +39,6 @@ REPLAY_COLUMNS: Final = tuple(
 
 ITEM_COLUMNS: Final = (ITEMS.c.place, ITEMS.c.letter, ITEMS.c.replay, ITEMS.c.edits, ITEMS.c.expected)
 
-EXPECTED_TO_FAIL: Final = frozenset({"fail_again"})
 
 log = structlog.get_logger(__name__)
 
@@ -148,13 +147,13 @@ class BulkRunner:
         reason = (
             f"{progress.failed - row.forgiven} of {progress.finished - row.forgiven} failed again (stage: {row.stage})"
         )
-        await self._change_state(uow, row, "halt", reason, state="halted", reason=reason)
+        await self._planner.change_state(uow, row, "halt", "console", reason, state="halted", reason=reason)
         log.warning("replay halted automatically", vpd=row.vpd, count=progress.failed)
 
     async def _next_stage(self, uow: UnitOfWork, row: store.AnyRow, progress: RunCounts) -> int:
         if row.place >= row.total:
             reason = f"{row.sent} sent, {progress.failed} failed again"
-            await self._change_state(uow, row, "end", reason, state="done", reason=reason)
+            await self._planner.change_state(uow, row, "end", "console", reason, state="done", reason=reason)
             return 1
         stage, end = next_stage(row.stage, row.place, row.stage_end, row.total, row.canary)
         await uow.connection.execute(build_update(row).values(stage=stage, stage_end=end))
@@ -206,7 +205,8 @@ class BulkRunner:
         position, count = row.place + len(items), row.sent + len(closed)
         await uow.connection.execute(build_update(row).values(place=position, sent=count))
         if position >= row.total:
-            await self._change_state(uow, row, "end", f"{count} discarded", state="done", reason=f"{count} discarded")
+            reason = f"{count} discarded"
+            await self._planner.change_state(uow, row, "end", "console", reason, state="done", reason=reason)
         return max(1, len(items))
 
     async def _load_next_items(self, uow: UnitOfWork, row: store.AnyRow, capacity: int) -> Sequence[store.AnyRow]:
@@ -222,7 +222,7 @@ class BulkRunner:
             return "CHANGED"
         if letter.hold_until and letter.hold_until > self._work.clock.now():
             return "HELD"
-        if item.expected in EXPECTED_TO_FAIL and not row.insist:
+        if item.expected == "fail_again" and not row.insist:
             return "EXPECTED_TO_FAIL"
         return "" if letter.queue else "NO_QUEUE"
 
@@ -232,12 +232,6 @@ class BulkRunner:
         if positions:
             change = update(ITEMS).where(match_positions(row.vpd, row.id, positions))
             await uow.connection.execute(change.values(state=state, code=code, at=now))
-
-    async def _change_state(self, uow: UnitOfWork, row: store.AnyRow, action: str, why: str, **values: Any) -> None:  # noqa: ANN401
-        now = self._work.clock.now()
-        await uow.connection.execute(build_update(row).values(changed_at=now, **values))
-        entry = DeadLetterAction("console", action, why, row.id, (), {"state": row.state}, {"state": values["state"]})
-        await record_actions(uow.connection, row.vpd, now, [("", entry)])
 
 
 def _is_unchanged(item: store.AnyRow, letter: store.AnyRow) -> bool:

@@ -72,21 +72,9 @@ async def list_items(
     statement = select(ITEMS).where(match_items(vpd, number), ITEMS.c.place > after)
     if state:
         statement = statement.where(ITEMS.c.state == state)
-    return [
-        RunItem(
-            place=row.place,
-            letter=row.letter,
-            expected=row.expected,
-            because=row.because,
-            state=row.state,
-            code=row.code,
-            at=row.at,
-        )
-        for row in await connection.execute(statement.order_by(ITEMS.c.place).limit(limit))
-    ]
+    rows = await connection.execute(statement.order_by(ITEMS.c.place).limit(limit))
+    return [RunItem(**row._asdict()) for row in rows]
 
 
 def _summarise(row: AnyRow) -> RunSummary:
-    return RunSummary(
-        operation=row.id, **{name: getattr(row, name) for name in RunSummary.model_fields if name != "operation"}
-    )
+    return RunSummary(**row._asdict(), operation=row.id)
