@@ -52,7 +52,7 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
         """
         async with reader.trust(vpd) as connection:
             try:
-                return await listing.page(connection, vpd, **dict(query))
+                return await listing.page(connection, vpd, query)
             except ValidationError:  # also a ValueError, but not the caller's mistake
                 raise
             except ValueError as error:

@@ -111,10 +111,12 @@ IS_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.nam
         AND (f.number > 0 OR o.received_at >= f.received_at)))"""
 
 
-FILE_HELD: Final = f"""
+_COUNT_BY_CODE: Final = f"""
 SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f.code
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {{}} GROUP BY f.vpd, f.code
 """
+
+FILE_HELD: Final = _COUNT_BY_CODE.format("f.status = 'held'")
 
 HELD_FILE_TASKS: Final = f"""
 SELECT vpd, code, sha256 AS subject, received_at AS since, 'files/' || name AS page, 'file-' || name AS hold
@@ -123,11 +125,7 @@ WHERE status = 'held' AND NOT released AND code = ANY('{{{",".join(RELEASE_EFFEC
 """
 """The held files that someone can approve. Most of them also stop the feed, which is an incident."""
 
-FILE_QUARANTINED: Final = f"""
-SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {IS_REJECTED} AND NOT {IS_REPLACED}
-GROUP BY f.vpd, f.code
-"""
+FILE_QUARANTINED: Final = _COUNT_BY_CODE.format(f"{IS_REJECTED} AND NOT {IS_REPLACED}")
 
 FULL_FILE_NEEDED: Final = f"""
 SELECT f.vpd, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
@@ -153,11 +151,7 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {WITH_PARKED_COMPLETIONS}
     AND f.received_at < CAST(:now AS timestamptz) - interval '{MAX_PARKED_AGE}' GROUP BY f.vpd
 """
 
-FILE_LOST: Final = f"""
-SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY
-    f.vpd, f.code
-"""
+FILE_LOST: Final = _COUNT_BY_CODE.format(f"f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}'")
 
 # A late or silent alarm is stored once, and is active until a newer file arrives.
 FILE_LATE: Final = f"""

@@ -13,8 +13,8 @@ from services.ingest.store import describe
 from services.ingest.to_esr import store
 from shared.accounting import Fate
 from shared.common.clock import LONDON
-from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
-from shared.contracts.feeds.ingest import FileConfirmation, FileDetail, FileSummary, LineOutcome
+from shared.contracts.choices import FileStatus
+from shared.contracts.feeds.ingest import FileConfirmation, FileDetail, FileQuery, FileSummary, LineOutcome
 from shared.contracts.training.recalls import ArrivalQuery
 from shared.db.ledger import OutcomeLedger
 
@@ -43,40 +43,28 @@ async def list_numbers(connection: AsyncConnection, vpd: str, wanted: ArrivalQue
     return {"esr": list(from_esr), "lms": list(from_lms)}
 
 
-async def page(
-    connection: AsyncConnection,
-    vpd: str,
-    after: str = "",
-    limit: int = DEFAULT_PAGE_SIZE,
-    *,
-    before: str = "",
-    status: FileStatus | None = None,
-    unsettled: bool = False,
-    requests: bool = True,
-    folders: bool = True,
-) -> list[FileSummary]:
-    """Return a page of files, newest first. ``after`` and ``before`` are as in ``FileQuery``.
+async def page(connection: AsyncConnection, vpd: str, query: FileQuery) -> list[FileSummary]:
+    """Return a page of files, newest first. Raises ValueError for an invalid cursor.
 
-    ``unsettled`` selects only files that are waiting or in progress. Without ``requests``, the files that the bridge
-    builds from LMS requests and responses are omitted; there may be thousands a day. Without ``folders``, only those
-    are listed. Raises ValueError for an invalid cursor.
+    Without ``requests``, the files that the bridge builds from LMS requests and responses are omitted; there may be
+    thousands a day. Without ``folders``, only those are listed.
     """
     conditions: list[ColumnElement[bool] | TextClause] = [FILES.c.vpd == vpd]
-    if after:
-        conditions.append(tuple_(*_SORT_KEY) < tuple_(*_parse_cursor(after)))
-    if status:
-        conditions.append(FILES.c.status == status)
-    if unsettled:
+    if query.after:
+        conditions.append(tuple_(*_SORT_KEY) < tuple_(*_parse_cursor(query.after)))
+    if query.status:
+        conditions.append(FILES.c.status == query.status)
+    if query.unsettled:
         conditions.append(FILES.c.status.in_(PENDING_STATUSES))
-    if not requests:
+    if not query.requests:
         conditions.append(text(OF_FOLDERS))
-    if not folders:
+    if not query.folders:
         conditions.append(text(f"NOT ({OF_FOLDERS})"))
-    if before:
-        conditions.append(tuple_(*_SORT_KEY) > tuple_(*_parse_cursor(before)))
-    order = _SORT_KEY if before else [column.desc() for column in _SORT_KEY]
-    rows = (await connection.execute(select(FILES).where(*conditions).order_by(*order).limit(limit))).all()
-    return [FileSummary(**describe(row)) for row in (reversed(rows) if before else rows)]
+    if query.before:
+        conditions.append(tuple_(*_SORT_KEY) > tuple_(*_parse_cursor(query.before)))
+    order = _SORT_KEY if query.before else [column.desc() for column in _SORT_KEY]
+    rows = (await connection.execute(select(FILES).where(*conditions).order_by(*order).limit(query.limit))).all()
+    return [FileSummary(**describe(row)) for row in (reversed(rows) if query.before else rows)]
 
 
 async def list_arrivals(connection: AsyncConnection, vpd: str, name: str) -> list[FileDetail]:

@@ -96,7 +96,7 @@ class FileSource(Protocol):
 
     def canonical_name(self, name: str) -> str:
         """Return the name in the format's spelling. A name that does not match the format is unchanged."""
-        ...
+        return name
 
     def identify(self, name: str) -> FileCheckResult:
         """Return the details given by the name alone, for a file that could not be validated."""
@@ -107,8 +107,9 @@ class FileSource(Protocol):
         ...
 
     def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
-        """Yield the people in a valid file's person records, in file order."""
-        ...
+        """Yield the people in a valid file's person records, in file order. Only ESR's files have any."""
+        del path, name
+        return iter(())
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield the data records after ``start`` in a file that passed ``check``."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
@@ -17,6 +17,7 @@ from services.ingest.domain import ACCEPTED_STATUSES, FEED_STREAMS, AdmissionDec
 from services.ingest.schema import FILES, METADATA
 from shared.accounting import Fate, summary
 from shared.db import locks
+from shared.db.bulk import execute_bulk
 from shared.db.conditions import has_rows, one_of
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
@@ -54,17 +55,7 @@ async def add_arrival(connection: AsyncConnection, arrival: Arrival, now: dateti
 
     RECOVERED means that the archive had lost the file and it has been supplied again.
     """
-    row = insert(FILES).values(
-        vpd=arrival.vpd,
-        name=arrival.name,
-        sha256=arrival.sha256,
-        origin=arrival.origin,
-        size=arrival.size,
-        mtime_ns=arrival.mtime_ns,
-        found_as=arrival.found_as,
-        received_at=now,
-        status="received",
-    )
+    row = insert(FILES).values(**asdict(arrival), received_at=now, status="received")
     added = await connection.execute(row.on_conflict_do_nothing().returning(FILES.c.name))
     if added.first() is not None:
         return NEW
@@ -88,13 +79,8 @@ async def find_known(
 
     For a file saved again under the same name only the newest version counts, as an older one may be put back.
     """
-    columns = {
-        "vpd": vpd,
-        "name": [name for name, _, _ in signatures],
-        "size": [size for _, size, _ in signatures],
-        "mtime": [mtime for _, _, mtime in signatures],
-    }
-    return {(row.name, row.size, row.mtime_ns) for row in await connection.execute(_KNOWN, columns)}
+    rows = await execute_bulk(connection, _KNOWN, ("name", "size", "mtime"), signatures, vpd=vpd)
+    return {(row.name, row.size, row.mtime_ns) for row in rows}
 
 
 HAS_UNREPORTED: Final = has_rows("ingest.files", "is_unreported")
@@ -128,10 +114,7 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
             status="quarantined" if first else "checked",
             code=first.code if first else "",
             reason=first.text if first else "",
-            faults=[
-                {"code": fault.code, "line": fault.line, "column": fault.column, "text": fault.text}
-                for fault in checked.faults or checked.warnings
-            ],
+            faults=[asdict(fault) for fault in checked.faults or checked.warnings],
             stream=checked.stream,
             kind=checked.kind,
             mode=checked.mode,
@@ -161,23 +144,7 @@ async def load_stream(connection: AsyncConnection, vpd: str, stream: str, recent
     """
     params = {"vpd": vpd, "stream": stream, "recent": recent or RECENT_FILE_COUNT}
     rows = await connection.execute(_STREAM_FILES, params)
-    return [
-        StreamFile(
-            name=row.name,
-            sha256=row.sha256,
-            number=row.number,
-            seq=row.seq,
-            mode=row.mode,
-            status=row.status,
-            code=row.code,
-            previous_run=row.previous_run,
-            current_run=row.current_run,
-            released=row.released,
-            name_taken=row.name_taken,
-            kind=row.kind,
-        )
-        for row in rows
-    ]
+    return [StreamFile(**row._asdict()) for row in rows]
 
 
 async def save_admission(connection: AsyncConnection, vpd: str, decision: AdmissionDecision, *, bundled: bool) -> None:

@@ -41,19 +41,23 @@ def add_upload_route(
             raise HTTPException(404, "trust not found on this bridge")
         if is_ignored_name(name):
             raise HTTPException(422, "files with this name are skipped")
-        content = bytearray()
-        async for chunk in request.stream():
-            content += chunk
-            if len(content) > MAX_UPLOAD_BYTES:
-                raise HTTPException(
-                    413,
-                    f"the file must be {MAX_UPLOAD_BYTES} bytes or smaller. Put larger files in their inbound folder",
-                )
+        refusal = f"the file must be {MAX_UPLOAD_BYTES} bytes or smaller. Put larger files in their inbound folder"
+        content = await read_body(request, MAX_UPLOAD_BYTES, refusal)
         digest = (await asyncio.to_thread(sha256, content)).hexdigest()
         candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
         async with work.unit() as uow:
             arrival = await versions.assign_name(uow.connection, candidate)
             if await is_earlier_list(uow.connection, arrival):  # unlike a copy in the folder, this is on purpose
                 arrival = await versions.name_next_version(uow.connection, candidate)
-            await accept_file(uow, archive_path, arrival, bytes(content), work.clock.now())
+            await accept_file(uow, archive_path, arrival, content, work.clock.now())
         return contract.UploadedFile(vpd=vpd, name=arrival.name, sha256=digest)
+
+
+async def read_body(request: Request, max_bytes: int, refusal: str) -> bytes:
+    """Read the body up to the size limit, whatever length it declares."""
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        if len(body) > max_bytes:
+            raise HTTPException(413, refusal)
+    return bytes(body)

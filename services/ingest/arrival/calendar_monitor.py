@@ -26,6 +26,7 @@ from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
+from shared.db.bulk import execute_bulk
 from shared.db.conditions import has_rows
 
 if TYPE_CHECKING:
@@ -162,12 +163,8 @@ async def _filter_new(
     connection: AsyncConnection, candidates: Sequence[tuple[str, CalendarAlarm]]
 ) -> list[tuple[str, CalendarAlarm]]:
     """Filter out alarms that have already been raised."""
-    columns = {
-        "vpd": [vpd for vpd, _ in candidates],
-        "kind": [alarm.kind for _, alarm in candidates],
-        "subject": [alarm.subject for _, alarm in candidates],
-    }
-    raised = {tuple(row) for row in await connection.execute(_RAISED, columns)} if candidates else set()
+    keys = [(vpd, alarm.kind, alarm.subject) for vpd, alarm in candidates]
+    raised = {tuple(row) for row in await execute_bulk(connection, _RAISED, ("vpd", "kind", "subject"), keys)}
     return [(vpd, alarm) for vpd, alarm in candidates if (vpd, alarm.kind, alarm.subject) not in raised]
 
 

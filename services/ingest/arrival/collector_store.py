@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import asdict
 from datetime import datetime
 from typing import Final
 
@@ -11,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.ingest.schema import COLLECTED
 from shared.db import locks
+from shared.db.bulk import execute_bulk
 from shared.network.transport.port import Entry
 
 
@@ -23,16 +25,8 @@ async def try_lock(engine: AsyncEngine, vpd: str, folder: str) -> AsyncIterator[
 
 async def filter_new(connection: AsyncConnection, vpd: str, folder: str, listed: Sequence[Entry]) -> set[Entry]:
     """Return the entries never fetched before. A known name with another size or time is a new file."""
-    rows = await connection.execute(
-        _NEW_ENTRIES,
-        {
-            "vpd": vpd,
-            "folder": folder,
-            "name": [entry.name for entry in listed],
-            "size": [entry.size for entry in listed],
-            "mtime_ns": [entry.mtime_ns for entry in listed],
-        },
-    )
+    entries = [(entry.name, entry.size, entry.mtime_ns) for entry in listed]
+    rows = await execute_bulk(connection, _NEW_ENTRIES, ("name", "size", "mtime_ns"), entries, vpd=vpd, folder=folder)
     return {Entry(row.name, row.size, row.mtime_ns) for row in rows}
 
 
@@ -40,15 +34,7 @@ async def record_fetched(
     connection: AsyncConnection, vpd: str, folder: str, entry: Entry, sha256: str, now: datetime
 ) -> None:
     """Record that a file was fetched completely into the local folder."""
-    row = insert(COLLECTED).values(
-        vpd=vpd,
-        folder=folder,
-        name=entry.name,
-        size=entry.size,
-        mtime_ns=entry.mtime_ns,
-        sha256=sha256,
-        collected_at=now,
-    )
+    row = insert(COLLECTED).values(vpd=vpd, folder=folder, **asdict(entry), sha256=sha256, collected_at=now)
     await connection.execute(row.on_conflict_do_nothing())
 
 

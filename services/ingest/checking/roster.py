@@ -16,7 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import AbsenceCount, StreamFile
 from services.ingest.schema import FILES, MENTIONS, ROSTER
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.conditions import has_rows
 from shared.esr.faults import FileCode
 
@@ -35,11 +35,8 @@ async def record_mentions(
     remaining = iter(mentions)
     while chunk := await asyncio.to_thread(_next_chunk, remaining):
         last = {mention.person_id: mention.deleted for mention in chunk}
-        people = sorted(last)
-        await connection.execute(
-            _UPSERT_MENTIONS,
-            {"vpd": vpd, "sha256": sha256, "person_id": people, "gone": [last[person_id] for person_id in people]},
-        )
+        rows = sorted(last.items())
+        await execute_bulk(connection, _UPSERT_MENTIONS, ("person_id", "gone"), rows, vpd=vpd, sha256=sha256)
 
 
 def _next_chunk(remaining: Iterator[PersonMention]) -> list[PersonMention]:

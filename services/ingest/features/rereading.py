@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
-from services.ingest.features.resources import build_archive, build_policies, list_profile_digests, load_usable_profiles
+from services.ingest.features.resources import build_archive, list_profile_digests, load_usable_profiles
 from services.ingest.features.to_esr import build_requester
 from services.ingest.rereading import issues, store
 from services.ingest.rereading.task import RereadingTask
@@ -28,11 +28,9 @@ def _build_rereader(context: Context) -> ArchiveRereader:
 
 
 async def _reread(context: Context, vpd: str) -> bool:
-    from services.ingest.rereading.rereader import TrustFeed
 
     profile = context.share(load_usable_profiles)[vpd]
-    feed = TrustFeed(profile, context.share(build_policies)[vpd].kinds)
-    return await context.share(_build_rereader).reread(vpd, profile.feed_digest, feed)
+    return await context.share(_build_rereader).reread(vpd, profile)
 
 
 async def _read_progress(context: Context) -> list[tuple[str, str, int, int]]:

@@ -1,6 +1,8 @@
 """The completions endpoint. A batch is stored and processed as a file, and a receipt reports its outcome."""
 
 import asyncio
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from pathlib import Path as FilePath
 from typing import Annotated, Any, Final
 
@@ -17,6 +19,7 @@ from services.ingest.lms.versions import resolve_version
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from services.ingest.to_esr import store as answers_store
+from services.ingest.upload import read_body
 from shared.accounting import Fate, LineFate
 from shared.audit.entry import Entry
 from shared.audit.trail import record
@@ -36,34 +39,6 @@ MAX_BODY_BYTES: Final = 10 * 1024 * 1024
 
 Receipt = Annotated[str, Path(pattern=r"^[0-9a-f]{32}$")]
 
-_TEXT: Final = {"type": "string", "maxLength": 255}
-_BODY: Final[dict[str, Any]] = {
-    "requestBody": {
-        "required": True,
-        "content": {
-            "application/json": {
-                "schema": {
-                    "type": "object",
-                    "required": ["completions"],
-                    "properties": {
-                        "completions": {
-                            "type": "array",
-                            "minItems": 1,
-                            "maxItems": MAX_BATCH_RECORDS,
-                            "items": {
-                                "type": "object",
-                                "required": [name for name in MANDATORY if name != "user_idnumber"],
-                                "properties": dict.fromkeys(
-                                    (*FIELDS, WITHDRAWN, "person_id", "employee_number"), _TEXT
-                                ),
-                            },
-                        }
-                    },
-                }
-            }
-        },
-    },
-}
 BATCH_ERRORS: Final = {
     404: {"description": "Unknown trust"},
     413: {"description": "Request too large"},
@@ -71,6 +46,15 @@ BATCH_ERRORS: Final = {
 }
 
 log = structlog.get_logger(__name__)
+
+
+def describe_body(name: str, required: Sequence[str], fields: Iterable[str]) -> dict[str, Any]:
+    """Return the OpenAPI description of a batch, whose records are in the list called ``name``."""
+    properties = {field: {"type": "string", "maxLength": 255} for field in fields}
+    item = {"type": "object", "required": required, "properties": properties}
+    items = {"type": "array", "minItems": 1, "maxItems": MAX_BATCH_RECORDS, "items": item}
+    schema = {"type": "object", "required": [name], "properties": {name: items}}
+    return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}
 
 
 def add_completion_routes(router: APIRouter, context: Context, archive_path: ArchivePathResolver) -> None:
@@ -82,15 +66,15 @@ def add_completion_routes(router: APIRouter, context: Context, archive_path: Arc
 def _add_batch_route(
     router: APIRouter, config: BridgeConfig, work: UnitOfWorkFactory, archive_path: ArchivePathResolver
 ) -> None:
-    @handle(router, contract.SEND_COMPLETIONS, openapi_extra=_BODY, responses=BATCH_ERRORS)
+    required = [name for name in MANDATORY if name != "user_idnumber"]
+    body = describe_body("completions", required, (*FIELDS, WITHDRAWN, "person_id", "employee_number"))
+
+    @handle(router, contract.SEND_COMPLETIONS, openapi_extra=body, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> contract.AcceptedBatch | Response:
         """Accept a batch of completions atomically. Resending a batch is safe and returns the same receipt."""
         trust = require_trust(config, vpd)
-        try:
-            batch = read_batch(vpd, await read_body(request), work.clock.today(), list_neighbours(config, trust))
-        except BatchTooLargeError:
-            raise HTTPException(413, f"a request must contain no more than {MAX_BATCH_RECORDS} completions") from None
-        return await respond_to_batch(work, archive_path, vpd, "lms", batch, response)
+        read = partial(read_batch, vpd, today=work.clock.today(), neighbours=list_neighbours(config, trust))
+        return await respond_to_batch(work, archive_path, vpd, "lms", read, request, response)
 
 
 async def respond_to_batch(
@@ -98,10 +82,16 @@ async def respond_to_batch(
     archive_path: ArchivePathResolver,
     vpd: str,
     origin: str,
-    batch: Batch | list[BatchFault],
+    read: Callable[[bytes], Batch | list[BatchFault]],
+    request: Request,
     response: Response,
 ) -> contract.AcceptedBatch | Response:
     """Store a valid batch and return its receipt, or return its validation errors."""
+    body = await read_body(request, MAX_BODY_BYTES, f"a request must be {MAX_BODY_BYTES} bytes or smaller")
+    try:
+        batch = read(body)
+    except BatchTooLargeError as error:
+        raise HTTPException(413, str(error)) from None
     if not isinstance(batch, Batch):
         error_body = {
             "detail": "the whole batch was rejected. All errors are listed",
@@ -113,16 +103,6 @@ async def respond_to_batch(
     url = f"/v1/trusts/{vpd}/receipts/{batch.receipt}"
     response.headers["Location"] = url
     return contract.AcceptedBatch(receipt=batch.receipt, records=batch.records, status_url=url)
-
-
-async def read_body(request: Request) -> bytes:
-    """Read the body up to the size limit, whatever length it declares."""
-    body = bytearray()
-    async for chunk in request.stream():
-        body += chunk
-        if len(body) > MAX_BODY_BYTES:
-            raise HTTPException(413, f"a request must be {MAX_BODY_BYTES} bytes or smaller")
-    return bytes(body)
 
 
 async def _store_batch(
@@ -168,19 +148,13 @@ def _add_receipts(
             _describe_record(reference, line, fates.get(line), codes)
             for reference, line in references[offset : offset + limit]
         ]
-        file = contract.FileSummary(**store.describe(row))
-        result = contract.Receipt(
-            receipt=receipt,
-            status=file.status,
-            code=file.code,
-            reason=file.reason,
-            accounted=file.accounted,
-            reasons=file.reasons,
-            adds_up=file.adds_up,
-            records=len(references) or row.records,
-            purged=purged,
-            next_offset=offset + limit if offset + limit < len(references) else None,
-        )
+        own = {
+            "receipt": receipt,
+            "records": len(references) or row.records,
+            "purged": purged,
+            "next_offset": offset + limit if offset + limit < len(references) else None,
+        }
+        result = contract.Receipt.model_validate(store.describe(row) | own)
         if row.origin == "lms":
             result.completions = outcomes
         else:

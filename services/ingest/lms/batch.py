@@ -142,7 +142,7 @@ def parse_items(body: bytes, name: str) -> list[Any] | None:
     if not isinstance(items, list) or not items:
         return None
     if len(items) > MAX_BATCH_RECORDS:
-        raise BatchTooLargeError
+        raise BatchTooLargeError(f"a request must contain no more than {MAX_BATCH_RECORDS} {name}")
     return items
 
 

@@ -10,7 +10,14 @@ from services.ingest import file_names
 from services.ingest.domain import LMS_STREAM as STREAM
 from services.ingest.domain import original_name
 from services.ingest.lms.neighbours import is_neighbours_account
-from services.ingest.source import FileCheckResult, FileOffset, PersonMention, ReportRowKey, SnapshotReport, SourceLine
+from services.ingest.source import (
+    FileCheckResult,
+    FileOffset,
+    FileSource,
+    ReportRowKey,
+    SnapshotReport,
+    SourceLine,
+)
 from shared.accounting import Fate
 from shared.codes import LmsCode
 from shared.common.number_references import PREFIX, hide_number
@@ -31,7 +38,7 @@ MAX_KEY_BYTES: Final = 2_000
 """The longest report row key that a database index can hold. Rows with longer keys are sent every time."""
 
 
-class LmsFileSource:
+class LmsFileSource(FileSource):
     """Reads one trust's LMS exports. ``others`` maps file name patterns to further profiles.
 
     ``neighbours`` are the other trusts on its site. Their rows are ignored.
@@ -50,10 +57,6 @@ class LmsFileSource:
         self._vpd = vpd
         self._others = others or {}
         self._neighbours = neighbours
-
-    def canonical_name(self, name: str) -> str:
-        """Return the name unchanged; any name is valid."""
-        return name
 
     def identify(self, name: str) -> FileCheckResult:
         """Return the kind of file, from the profile that matches its name."""
@@ -74,11 +77,6 @@ class LmsFileSource:
                 f"{profile.name}-history" if is_history else profile.name, current=match[1] == file_names.FULL
             )
         return SnapshotReport(profile.name, profile.is_snapshot) if _is_report(profile) else None
-
-    def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
-        """Yield nothing; completion files contain no person records."""
-        del path, name
-        return iter(())
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""

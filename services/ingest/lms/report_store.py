@@ -8,7 +8,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import MOODLE_COMPLETIONS, MOODLE_READS
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.lms.reader_port import KnownCompletion, ReportProgress, ReportRow
 
 
@@ -44,16 +44,11 @@ async def load_known(connection: AsyncConnection, vpd: str, rows: Sequence[Repor
 async def record_ingested(connection: AsyncConnection, vpd: str, known: Sequence[KnownCompletion], file: str) -> None:
     """Record completions as ingested in a file. Known ones are updated and keep their file."""
     latest = {(item.row.user, item.row.course, item.second): item for item in known}.values()
-    params = {
-        "user_idnumber": [item.row.user for item in latest],
-        "course_idnumber": [item.row.course for item in latest],
-        "second": [item.second for item in latest],
-        "shown": [item.row.shown for item in latest],
-        "criterion": [item.criterion for item in latest],
-        "read_at": [item.read_at for item in latest],
-        "is_replaced": [item.is_replaced for item in latest],
-    }
-    await connection.execute(_UPSERT_COMPLETIONS, params | {"vpd": vpd, "file": file})
+    rows = [
+        (item.row.user, item.row.course, item.second, item.row.shown, item.criterion, item.read_at, item.is_replaced)
+        for item in latest
+    ]
+    await execute_bulk(connection, _UPSERT_COMPLETIONS, _COLUMNS, rows, vpd=vpd, file=file)
 
 
 _KNOWN: Final = text(
@@ -62,9 +57,11 @@ _KNOWN: Final = text(
     "WHERE c.vpd = :vpd"
 )
 
+_COLUMNS: Final = ("user_idnumber", "course_idnumber", "second", "shown", "criterion", "read_at", "is_replaced")
+
 _UPSERT_COMPLETIONS: Final = build_bulk_insert(
     MOODLE_COMPLETIONS,
-    ("user_idnumber", "course_idnumber", "second", "shown", "criterion", "read_at", "is_replaced"),
+    _COLUMNS,
     scalars=("vpd", "file"),
     on_conflict="update",
     keep=("file",),

@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from services.ingest.domain import TRUST_STREAM
-from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
+from services.ingest.source import FileCheckResult, FileOffset, FileSource, SourceLine
 from shared.common.clock import Clock
 from shared.formats.parsing.tables import open_table
 from shared.lms.files import check_lms_file, non_staff_profile, read_completions
@@ -14,17 +14,13 @@ from shared.lms.files.subjects import ABSENT_COLUMNS
 from shared.messaging.topology import LMS
 
 
-class NonStaffFileSource:
+class NonStaffFileSource(FileSource):
     """Reads lists of volunteers, students, bank and honorary staff. Each row adds or removes one person."""
 
     exchange = LMS
 
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock = clock
-
-    def canonical_name(self, name: str) -> str:
-        """Return the name unchanged; any name is valid."""
-        return name
 
     def identify(self, name: str) -> FileCheckResult:
         """Return the file kind, which is the same for all lists."""
@@ -36,11 +32,6 @@ class NonStaffFileSource:
         del vpd
         result = check_lms_file(path, non_staff_profile())
         return replace(self.identify(name), records=result.data_records, faults=result.faults, warnings=result.warnings)
-
-    def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
-        """Yield nothing; these files contain no ESR people."""
-        del path, name
-        return iter(())
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""

@@ -3,7 +3,7 @@
 It reads the archive, so that ingest stores no employee numbers.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -49,7 +49,7 @@ class OmissionCheck:
             with suppress(FileNotFoundError, FileRefusedError):  # it has expired, or had other headings
                 earlier = self._read_posts(previous)
         if not earlier:
-            employees = self._read_employees(feed_files)
+            employees = {number for number, is_employed in self._read_employment(feed_files).items() if is_employed}
             missing = len(employees - {key.employee_number for key in posts})
             text = f"{missing:,} of the {len(employees):,} employees in ESR's feed have no usable row in it"
             return text if self._is_too_many(missing, len(employees)) else ""
@@ -58,7 +58,7 @@ class OmissionCheck:
     def _compare_lists(self, posts: _Posts, earlier: _Posts, feed_files: Sequence[StreamFile]) -> str:
         lost = [key for key, facts in earlier.items() if not facts <= posts.get(key, frozenset())]
         if self._is_too_many(len(lost), len(earlier)):  # many doctors leave on one day
-            leavers = self._read_leavers(feed_files)
+            leavers = {number for number, is_employed in self._read_employment(feed_files).items() if not is_employed}
             lost = [key for key in lost if key.employee_number not in leavers]
         text = (
             f"{len(lost):,} of the {len(earlier):,} posts in the last list are missing from it, cannot be read, or "
@@ -79,15 +79,12 @@ class OmissionCheck:
                 posts[key] = frozenset(fact for fact in _WATCHED_FACTS if fact in line.fields)
         return posts
 
-    def _read_employees(self, files: Sequence[StreamFile]) -> set[str]:
-        return {number for number, is_employed in dict(self._read_employment(files)).items() if is_employed}
-
-    def _read_leavers(self, files: Sequence[StreamFile]) -> Collection[str]:
-        return {number for number, is_employed in dict(self._read_employment(files)).items() if not is_employed}
-
-    def _read_employment(self, files: Sequence[StreamFile]) -> Iterator[tuple[str, bool]]:
+    def _read_employment(self, files: Sequence[StreamFile]) -> dict[str, bool]:
+        """Return whether each employee number is employed, by the last file that has it."""
+        employment = {}
         for file in files:
             with suppress(FileNotFoundError, FileRefusedError):  # it has expired, or had another profile
                 for person in self.feed.read_people(self.archive_path(file.sha256), file.name):
                     if person.employee_number:
-                        yield fold_number(person.employee_number), person.is_employed
+                        employment[fold_number(person.employee_number)] = person.is_employed
+        return employment

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import POSTS_STREAM, STAFF_LIST_KIND
 from services.ingest.posts.store import load_choice, load_register
-from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
+from services.ingest.source import FileCheckResult, FileOffset, FileSource, SourceLine
 from shared import records
 from shared.accounting import Fate
 from shared.errors import FileRefusedError
@@ -42,7 +42,7 @@ class _TranslatedList:
     encoded_lines: list[bytes]
 
 
-class StaffListSource:
+class StaffListSource(FileSource):
     """Reads a trust's staff lists with its choice of columns. With a ``refusal``, it quarantines every file."""
 
     exchange = RECORDS
@@ -62,10 +62,6 @@ class StaffListSource:
         self._choice = await load_choice(connection, self._vpd)
         return self._choice
 
-    def canonical_name(self, name: str) -> str:
-        """Return the name unchanged; any name is valid."""
-        return name
-
     def identify(self, name: str) -> FileCheckResult:
         """Return the file kind. Every list has all staff."""
         del name
@@ -81,11 +77,6 @@ class StaffListSource:
             return replace(self.identify(name), faults=(Fault(error.file_code, line, None, error.sentence),))
         faults = sorted((fault for post in posts for fault in post.faults), key=lambda fault: fault.warning)
         return replace(self.identify(name), records=len(posts), warnings=tuple(faults[:MAX_LISTED_FAULTS]))
-
-    def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
-        """Yield nothing, because a list adds and removes nobody."""
-        del path, name
-        return iter(())
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield a post for each row."""

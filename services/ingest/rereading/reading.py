@@ -67,26 +67,17 @@ def has_full_files(readable: Sequence[ReadableFile], kinds: Mapping[str, FeedKin
     return all(kind in present for kind in kinds.values() if kind.is_full)
 
 
+@dataclass(frozen=True, slots=True)
 class ArchiveReader:
     """Adds what the files say to a workspace. The files must be given oldest first."""
 
-    def __init__(
-        self,
-        vpd: str,
-        source: EsrFileSource,
-        workspace: Workspace,
-        erased: ErasedPeople,
-        preview: Preview,
-        definitions: EarlierDefinitions,
-        edits: LineEdits,
-    ) -> None:
-        self._vpd = vpd
-        self._source = source
-        self._workspace = workspace
-        self._erased = erased
-        self._preview = preview
-        self._definitions = definitions
-        self._edits = edits
+    vpd: str
+    source: EsrFileSource
+    workspace: Workspace
+    erased: ErasedPeople
+    preview: Preview
+    definitions: EarlierDefinitions
+    edits: LineEdits
 
     def open_file(self, readable: ReadableFile, *, has_gaps: bool) -> Callable[[], int]:
         """Return a function that reads the file's next lines, and returns their number.
@@ -94,31 +85,31 @@ class ArchiveReader:
         If the archive ``has_gaps``, a full file's training is noted, to judge the records that cannot be read again.
         """
         lists_training = has_gaps and readable.checked.mode == "full"
-        lines = self._source.read_fitting_records(readable.path, readable.file.name)
+        lines = self.source.read_fitting_records(readable.path, readable.file.name)
         return lambda: self._read_step(readable, list(islice(lines, LINES_PER_STEP)), lists_training)
 
     def _read_step(self, readable: ReadableFile, lines: Sequence[SourceLine], lists_training: bool) -> int:
         records: list[tuple[Side, Fact]] = []
         failed: list[Version] = []
         for read in lines:
-            line = self._edits.apply(readable.file.number, read)
+            line = self.edits.apply(readable.file.number, read)
             version = Version(readable.file.name, readable.file.number, line.line)
             if not readable.is_whole:
                 readable.mark_read(line.line)
             if line.faults:
                 failed.append(version)
-                self._preview.add_failure(version, line.faults[0].code)
+                self.preview.add_failure(version, line.faults[0].code)
             elif not line.ignored:
                 records += self._convert_line(line, version)
-        self._workspace.add(records)
+        self.workspace.add(records)
         for side, fact in records:
             if side is Side.READ and fact.entity == "competence":
-                self._definitions.compare(fact)
-        self._workspace.add_failed_lines(failed)
+                self.definitions.compare(fact)
+        self.workspace.add_failed_lines(failed)
         if readable.file.failed_records:
-            self._workspace.identify_dead_letters(fact for _, fact in records)
+            self.workspace.identify_dead_letters(fact for _, fact in records)
         if lists_training:
-            self._workspace.add_listed_training(fact for side, fact in records if _is_achievement(side, fact))
+            self.workspace.add_listed_training(fact for side, fact in records if _is_achievement(side, fact))
         return len(lines)
 
     def _convert_line(self, line: SourceLine, version: Version) -> Iterator[tuple[Side, Fact]]:
@@ -129,17 +120,17 @@ class ArchiveReader:
             if not key:
                 continue
             if routing == PERSON:
-                self._erased.notice_person(fields)
+                self.erased.notice_person(fields)
             if routing == PERSON_DETAIL:
                 entity = DETAIL_ENTITY
-            screened = self._erased.screen(routing, fields, version.file_no)
+            screened = self.erased.screen(routing, fields, version.file_no)
             if screened is None:
                 # It still replaces earlier lines, which may have given the record to someone else.
-                yield Side.READ_DELETION, Fact(self._vpd, entity, key, "", "", version, {})
+                yield Side.READ_DELETION, Fact(self.vpd, entity, key, "", "", version, {})
             elif action == "delete":
-                yield Side.READ_DELETION, Fact(self._vpd, entity, key, "", "", version, fields)
+                yield Side.READ_DELETION, Fact(self.vpd, entity, key, "", "", version, fields)
             else:
-                yield Side.READ, Fact(self._vpd, entity, key, find_slice(entity, fields), "", version, dict(screened))
+                yield Side.READ, Fact(self.vpd, entity, key, find_slice(entity, fields), "", version, dict(screened))
 
 
 def _is_achievement(side: Side, fact: Fact) -> bool:

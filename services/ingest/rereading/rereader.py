@@ -3,7 +3,7 @@
 import asyncio
 import time
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import Final
@@ -12,8 +12,9 @@ import structlog
 
 from services.ingest.arrival.archive import Archive
 from services.ingest.checking import roster
-from services.ingest.domain import CORRECTION_STREAM, FEED_STREAM, FeedKind
+from services.ingest.domain import CORRECTION_STREAM, FEED_STREAM
 from services.ingest.esr.corrections import CorrectionWriter, WrittenCorrection, read_corrected_people
+from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.rereading import store
 from services.ingest.rereading.comparer import ArchiveComparer
@@ -22,7 +23,7 @@ from services.ingest.rereading.erased import ErasedPeople
 from services.ingest.rereading.model import ArchivedFile
 from services.ingest.rereading.preview import Preview
 from services.ingest.rereading.reading import ReadableFile, check_file, has_full_files
-from services.ingest.rereading.store import Claim, HeldCorrection, RereadingResult
+from services.ingest.rereading.store import Claim, RereadingResult
 from services.ingest.rereading.workspace import open_workspace
 from services.ingest.store import lock_trust
 from services.ingest.to_esr.full_file_requests import FileActionError, FullFileRequester
@@ -41,14 +42,6 @@ log = structlog.get_logger(__name__)
 
 class ClaimLostError(Exception):
     """Another replica has taken over."""
-
-
-@dataclass(frozen=True, slots=True)
-class TrustFeed:
-    """How a trust's files are read now."""
-
-    profile: Profile
-    kinds: Mapping[str, FeedKind]
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,9 +72,9 @@ class ArchiveRereader:
         self._requester = requester
         self._reported_at = 0.0
 
-    async def reread(self, vpd: str, profile: str, feed: TrustFeed) -> bool:
-        """Read a trust's files with the profile that has this digest. Return False if another replica does."""
-        claim = Claim(vpd, profile, uuid.uuid4().hex)
+    async def reread(self, vpd: str, profile: Profile) -> bool:
+        """Read a trust's files with a profile. Return False if another replica does."""
+        claim = Claim(vpd, profile.feed_digest, uuid.uuid4().hex)
         async with self._work.engine.begin() as connection:
             await lock_trust(connection, vpd)
             if not await store.take_claim(connection, claim):
@@ -90,13 +83,13 @@ class ArchiveRereader:
         try:
             self._archive.folder(vpd).mkdir(parents=True, exist_ok=True)
             with closing(CorrectionWriter(self._archive.folder(vpd))) as writer, suppress(ClaimLostError):
-                await self._conclude(claim, await self._read(claim, feed, up_to, writer))
+                await self._conclude(claim, await self._read(claim, profile, up_to, writer))
         finally:
             async with self._work.engine.begin() as connection:
                 await store.release_claim(connection, claim)
         return True
 
-    async def _read(self, claim: Claim, feed: TrustFeed, up_to: int, writer: CorrectionWriter) -> _Reading:
+    async def _read(self, claim: Claim, profile: Profile, up_to: int, writer: CorrectionWriter) -> _Reading:
         async with self._work.reading() as connection:
             applied = await store.list_applied(connection, claim.vpd, FEED_STREAM)
             earlier = await store.list_applied(connection, claim.vpd, CORRECTION_STREAM)
@@ -106,7 +99,7 @@ class ArchiveRereader:
         # Only then can the lines that cannot be read again have been misread.
         is_in_doubt = not before or bool(before.full_file_needed_since) or alters_values(before.profile, claim.profile)
         is_requested = bool(before and before.is_requested)
-        source = EsrFileSource(feed.profile)
+        source = EsrFileSource(profile)
         files = await self._list_readable(claim, source, applied)
         has_gaps = sum(file.is_whole for file in files) < len(applied)
         preview = Preview()
@@ -116,16 +109,14 @@ class ArchiveRereader:
 
         if files:
             with open_workspace(self._archive.folder(claim.vpd), claim.vpd) as workspace:
-                comparer = ArchiveComparer(
-                    claim.vpd, workspace, erased, preview, report_progress, LineEdits(feed.profile)
-                )
+                comparer = ArchiveComparer(claim.vpd, workspace, erased, preview, report_progress, LineEdits(profile))
                 await comparer.load_stored(self._get_client(), max(file.records for file in applied))
                 await comparer.load_dead_letters(self._work, files)
                 await comparer.read_files(source, files, has_gaps=has_gaps and (is_in_doubt or is_requested or is_held))
                 await comparer.write_correction(writer, files, earlier)
         written = await asyncio.to_thread(writer.finish)
         is_in_doubt |= is_requested and written.records > 0
-        is_complete = not (has_gaps and is_in_doubt) or has_full_files(files, feed.kinds)
+        is_complete = not (has_gaps and is_in_doubt) or has_full_files(files, describe_feed_kinds(profile))
         failed_lines = sum(file.failed_records for file in applied)
         return _Reading(up_to, failed_lines, files, is_complete, preview, written)
 
@@ -193,8 +184,7 @@ class ArchiveRereader:
             return
         files = format_count(len(reading.files), "archived file")
         reason = f"the profile now reads {files} differently. If you release this, {reading.preview.summarise()}"
-        correction = HeldCorrection(written, reading.files[0].file.number, reason)
-        name = await store.hold_correction(uow.connection, vpd, correction, result)
+        name = await store.hold_correction(uow.connection, vpd, written, reading.files[0].file.number, reason, result)
         await roster.record_mentions(uow.connection, vpd, written.sha256, read_corrected_people(path))
         cause = events.Cause(CORRECTION_STREAM, name, reading.up_to)
         uow.emit(events.FileHeld(vpd=vpd, cause=cause, status="held", code=FileCode.F024), name, written.sha256)

@@ -152,40 +152,36 @@ async def withdraw_held(connection: AsyncConnection, held: AnyRow, now: datetime
     return not await connection.scalar(select(func.count()).where(same_content, FILES.c.purged_at.is_(None)))
 
 
-@dataclass(frozen=True, slots=True)
-class HeldCorrection:
-    """A new correction, with what an operator is shown."""
-
-    written: WrittenCorrection
-    rests_on: int
-    reason: str
-
-
 async def hold_correction(
-    connection: AsyncConnection, vpd: str, correction: HeldCorrection, result: RereadingResult
+    connection: AsyncConnection,
+    vpd: str,
+    written: WrittenCorrection,
+    rests_on: int,
+    reason: str,
+    result: RereadingResult,
 ) -> str:
-    """Add a correction to the trust's files, on hold. Return its name."""
+    """Add a correction to the trust's files, on hold. Return its name. ``reason`` is shown to operators."""
     earlier = select(func.count()).where(FILES.c.vpd == vpd, FILES.c.stream == CORRECTION_STREAM)
     name = f"{CORRECTION_PREFIX}{(await connection.scalar(earlier) or 0) + 1}"
     await connection.execute(
         insert(FILES).values(
             vpd=vpd,
             name=name,
-            sha256=correction.written.sha256,
+            sha256=written.sha256,
             origin="esr",
-            size=correction.written.size,
+            size=written.size,
             mtime_ns=0,
             received_at=result.finished_at,
             status="held",
             code=FileCode.F024,
-            reason=correction.reason,
+            reason=reason,
             faults=[{"code": FileCode.F024, "line": 0, "column": None, "text": text} for text in result.findings],
             stream=CORRECTION_STREAM,
             kind=CORRECTION_STREAM,
             mode="changes",
             number=result.up_to,
-            seq=correction.rests_on,
-            records=correction.written.records,
+            seq=rests_on,
+            records=written.records,
             answered=True,
         )
     )

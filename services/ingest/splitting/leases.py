@@ -90,26 +90,22 @@ async def claim(
     )
 
 
-@dataclass(frozen=True, slots=True)
-class Checkpoint:
-    """Splitting progress: the broker has confirmed every record before ``offset``.
-
-    ``warned`` counts records sent with warnings since the last checkpoint. ``seconds`` extends the lease; None releases
-    it.
-    """
-
-    offset: FileOffset
-    warned: int
-    done: bool
-    seconds: float | None = None
-
-
-async def save_checkpoint(connection: AsyncConnection, lease: SplitLease, checkpoint: Checkpoint) -> int | None:
+async def save_checkpoint(
+    connection: AsyncConnection,
+    lease: SplitLease,
+    offset: FileOffset,
+    warned: int,
+    seconds: float | None,
+    *,
+    done: bool,
+) -> int | None:
     """Store a checkpoint and return how many of the file's records have an outcome.
+
+    The broker has confirmed every record before ``offset``. ``warned`` counts records sent with warnings since the last
+    checkpoint. ``seconds`` extends the lease; None releases it.
 
     Returns None, storing nothing, if the lease has expired and another replica has taken the file.
     """
-    offset = checkpoint.offset
     row = await connection.execute(
         update(FILES)
         .where(is_arrival(lease.vpd, lease.name, lease.sha256), FILES.c.last_turn == lease.claimed)
@@ -117,10 +113,10 @@ async def save_checkpoint(connection: AsyncConnection, lease: SplitLease, checkp
             offset=offset.offset,
             line=offset.line,
             position=offset.position,
-            warnings=FILES.c.warnings + checkpoint.warned,
-            claimed_until=func.now() + timedelta(seconds=checkpoint.seconds) if checkpoint.seconds else None,
-            status="split" if checkpoint.done else "splitting",
-            records=offset.position if checkpoint.done else FILES.c.records,
+            warnings=FILES.c.warnings + warned,
+            claimed_until=func.now() + timedelta(seconds=seconds) if seconds else None,
+            status="split" if done else "splitting",
+            records=offset.position if done else FILES.c.records,
         )
         .returning(FILES.c.fates)
     )

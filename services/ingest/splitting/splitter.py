@@ -216,8 +216,7 @@ class FileSplitter:
         async with self._work.unit() as uow:
             # Lock the file's row before its outcomes, as everywhere.
             locked = await store.lock_accepted(uow.connection, [(lease.vpd, lease.name)])
-            checkpoint = leases.Checkpoint(sent.after, sent.warned, done=done, seconds=seconds)
-            accounted = await leases.save_checkpoint(uow.connection, lease, checkpoint)
+            accounted = await leases.save_checkpoint(uow.connection, lease, sent.after, sent.warned, seconds, done=done)
             if accounted is None:
                 return None
             if report := self._report_for(lease):

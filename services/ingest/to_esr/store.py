@@ -1,7 +1,7 @@
 """Queries for confirmations: files not yet confirmed, and the confirmations written."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Any, Final
 
@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.schema import ANSWERS, FILES, LINE_CODES, UNANSWERED
 from services.ingest.store import is_arrival
 from shared.db import locks
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.conditions import any_of, has_rows, one_of
 from shared.network.transport.sent_files import SentFileMarker
 
@@ -72,17 +72,7 @@ async def last_confirmation(connection: AsyncConnection, vpd: str) -> AnyRow | N
 
 async def add_confirmation(connection: AsyncConnection, confirmation: FileConfirmation) -> None:
     """Record a confirmation that is to be delivered."""
-    await connection.execute(
-        insert(ANSWERS).values(
-            vpd=confirmation.vpd,
-            number=confirmation.number,
-            name=confirmation.name,
-            file=confirmation.file,
-            sha256=confirmation.sha256,
-            status=confirmation.status,
-            current_run=confirmation.current_run,
-        )
-    )
+    await connection.execute(insert(ANSWERS).values(asdict(confirmation)))
 
 
 async def add_recovered(connection: AsyncConnection, vpd: str, departed: SentFileMarker, now: datetime) -> None:
@@ -166,17 +156,9 @@ async def load_error_code(connection: AsyncConnection, vpd: str, file: str, line
 
 async def save_error_codes(connection: AsyncConnection, line_codes: Sequence[tuple[str, str, int, str]]) -> None:
     """Store the error codes of dead-lettered lines: (trust, file, line, code)."""
-    rows = sorted({(vpd, file, line): code for vpd, file, line, code in line_codes}.items())
-    if rows:
-        await connection.execute(
-            _UPSERT_CODES,
-            {
-                "vpd": [key[0] for key, _ in rows],
-                "file": [key[1] for key, _ in rows],
-                "line": [key[2] for key, _ in rows],
-                "code": [code for _, code in rows],
-            },
-        )
+    latest = {(vpd, file, line): code for vpd, file, line, code in line_codes}
+    rows = [(*key, code) for key, code in sorted(latest.items())]
+    await execute_bulk(connection, _UPSERT_CODES, ("vpd", "file", "line", "code"), rows)
 
 
 _UPSERT_CODES: Final = build_bulk_insert(LINE_CODES, ("vpd", "file", "line", "code"), on_conflict="update")

@@ -223,7 +223,7 @@ async def test_failed_checkpoint_between_turns_loses_no_outcome(
     ingest.source.overrides[3] = line(3, ignored=Fate.IGNORED_LIST_OF_VALUES)
     save_checkpoint = leases.save_checkpoint
 
-    async def fail_once(*args: Any) -> int | None:
+    async def fail_once(*args: Any, **kwargs: Any) -> int | None:
         monkeypatch.setattr(leases, "save_checkpoint", save_checkpoint)
         raise ConnectionError("gone")
 
