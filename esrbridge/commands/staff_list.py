@@ -32,11 +32,6 @@ if TYPE_CHECKING:
 DEFAULT_EXAMPLES: Final = 10
 
 
-class _Overview(NamedTuple):
-    status: contract.StaffListStatus
-    coverage: posts.PostCoverage | None
-
-
 class _ColumnsResult(NamedTuple):
     preview: contract.ColumnPreview
     status: contract.StaffListStatus
@@ -54,11 +49,11 @@ def status(
     """Show the newest list's outcome, the rows and managers that match nobody, and the staff without a row."""
     from esrbridge.reports.staff_list import describe_coverage, describe_status
 
-    async def read(session: "Session") -> _Overview:
+    async def read(session: "Session") -> tuple[contract.StaffListStatus, posts.PostCoverage | None]:
         current = await session.call(contract.GET_STATUS)
         if not current.is_set_up:
-            return _Overview(current, None)
-        return _Overview(current, await session.call(posts.GET_POST_COVERAGE, limit=limit))
+            return current, None
+        return current, await session.call(posts.GET_POST_COVERAGE, limit=limit)
 
     destination = create_target(target, trust)
     current, coverage = run_async(destination.run_reads(read))

@@ -4,7 +4,6 @@ from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
 from services.people.commands import PeopleCommands
-from services.people.projection import PersonProjector
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
@@ -45,9 +44,7 @@ def add_people_routes(router: APIRouter, reader: TrustReader) -> None:
         return person
 
 
-def add_search_routes(
-    router: APIRouter, reader: TrustReader, projector: PersonProjector, indexes: SearchIndexCache
-) -> None:
+def add_search_routes(router: APIRouter, reader: TrustReader, indexes: SearchIndexCache) -> None:
     """Add the routes that search for people."""
 
     @handle(router, contract.FIND_PEOPLE)
@@ -79,7 +76,7 @@ def add_search_routes(
 
 
 def add_duplicate_routes(router: APIRouter, reader: TrustReader, commands: PeopleCommands) -> None:
-    """Add the routes for suspected duplicates."""
+    """Add the routes for suspected duplicates, and for links between trusts."""
     facts = FactStore(SCHEMA)
 
     @handle(router, contract.LIST_DUPLICATES)
@@ -98,15 +95,7 @@ def add_duplicate_routes(router: APIRouter, reader: TrustReader, commands: Peopl
     async def get_duplicate(vpd: Vpd, one: str, other: str, query: contract.PairQuery) -> contract.DuplicatePair:
         """Show a pair of records; the IDs can be in either order. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
-            pair = await views.get_duplicate(
-                connection,
-                facts,
-                vpd,
-                one,
-                other,
-                reveal=query.reveal,
-                other_vpd="" if query.other_trust == vpd else query.other_trust,
-            )
+            pair = await views.get_duplicate(connection, facts, vpd, one, other, query)
         if pair is None:
             raise HTTPException(404, "these 2 records are not suspected duplicates and have no decision")
         return pair
@@ -124,10 +113,6 @@ def add_duplicate_routes(router: APIRouter, reader: TrustReader, commands: Peopl
         return await commands.decide_duplicate(
             vpd, one, other, body.decision, body.who, body.why, is_confirmed=body.confirmed
         )
-
-
-def add_link_routes(router: APIRouter, reader: TrustReader) -> None:
-    """Add the routes for links between trusts."""
 
     @handle(router, contract.LIST_LINKS)
     async def list_links(vpd: Vpd, query: contract.LinkQuery) -> list[contract.TrustLink]:

@@ -35,8 +35,7 @@ from services.people.offer_notes import note_offers
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.posts.joining import join_waiting
 from services.people.restriction_store import DerivationSettings
-from services.people.store import PersonKey, PersonRow, StoredPerson
-from shared import events
+from services.people.store import PersonKey, StoredPerson
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
 from shared.config.trust_profiles import load_profiles
@@ -179,10 +178,12 @@ class PersonDeriver:
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
         changed_pairs = await add_links(uow, locked, derived, self._work.clock.now())
-        rows = [_publish_person(uow, key, stored[key].person, derived[key], locked.identities[key]) for key in stored]
-        await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
+        rows = {
+            key: _publish_person(uow, key, stored[key].person, derived[key], locked.identities[key]) for key in stored
+        }
+        await store.save_people(uow.connection, {key: row for key, row in rows.items() if row != stored[key]})
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
-        people = {row.key: (stored[row.key].person, row.person) for row in rows}
+        people = {key: (stored[key].person, row.person) for key, row in rows.items()}
         await store.record_endings(uow.connection, people, day)
         await store.record_former_numbers(uow.connection, people)
         await audit.record_changes(uow, people, self._work.clock.now())
@@ -279,7 +280,7 @@ class PersonDeriver:
 
 def _publish_person(
     uow: UnitOfWork, key: PersonKey, before: Person, derived: DerivedPerson, identity: Identity
-) -> PersonRow:
+) -> StoredPerson:
     """Emit the event for any change, and return the row to store."""
     event = event_for_change(before, derived.person)
     changed = event is not None or before.state != derived.person.state
@@ -287,7 +288,7 @@ def _publish_person(
     if event is not None:
         uow.emit(event(vpd=key[0], cause=derived.cause, person=person), key[1], person.revision)
     file_no = derived.cause.file_no
-    return PersonRow(key, person, file_no, derived.due, identity.digest, derived.needs_details, derived.scope_change)
+    return StoredPerson(person, identity.digest, file_no, derived.due, derived.needs_details, derived.scope_change)
 
 
 def _latest_cause(org_unit: OrgUnit, cause: Cause) -> Cause:
@@ -305,15 +306,5 @@ def _publish_org_unit(
     published = item if item.name else replace(before.item, active=False)
     if published.published_fields == before.item.published_fields or not (published.active or before.revision):
         return StoredItem(item, before.revision)
-    event = events.HierarchyChanged(
-        vpd=key[0],
-        cause=cause,
-        kind="organisation" if key[1] == "organisation" else "position",
-        key=key[2],
-        revision=before.revision + 1,
-        name=published.name,
-        parent=published.parent,
-        active=published.active,
-    )
-    uow.emit(event, key[1], key[2], event.revision)
-    return StoredItem(item, event.revision)
+    org_units.publish_item(uow, key, published, before.revision + 1, cause)
+    return StoredItem(item, before.revision + 1)

@@ -20,7 +20,6 @@ from shared import events
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.date_slices import MINIMISED
 from shared.events.terms import NO_CAUSE
-from shared.messaging.message import Message
 
 QUEUE: Final = "people.events"
 
@@ -34,9 +33,8 @@ class Minimiser:
         self._work = work
         self._deriver = deriver
 
-    async def on_events(self, messages: Sequence[Message]) -> None:
+    async def on_events(self, received: Sequence[events.Event]) -> None:
         """Minimise whatever the completed files and earlier ones have stored, and delete posts that match nobody."""
-        received = [events.decode(message.type, message.body) for message in messages]
         for event in received:
             if isinstance(event, events.FileCompleted) and event.cause.stream == FEED_STREAM:
                 await self._minimise_trust(event.vpd, event.cause.file_no)

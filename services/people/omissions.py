@@ -14,6 +14,7 @@ from services.people.derivation.slices import POST_ENTITY, list_omissible_facts
 from services.people.posts.numbers import find_owners
 from services.people.schema import SCHEMA
 from shared import events
+from shared.db.bulk import execute_bulk
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.date_slices import DETAIL_ENTITY, OMITTED_ON, is_dropped
@@ -117,15 +118,8 @@ async def _mark(connection: AsyncConnection, event: events.FullFileApplied, reco
     if not records:
         return
     facts = sorted((fact for record in records for fact in record.slices), key=lambda fact: fact.identity)
-    params = {
-        "vpd": event.vpd,
-        "entity": facts[0].entity,
-        "day": event.day.isoformat(),
-        "file_no": event.cause.file_no,
-        "key": [fact.key for fact in facts],
-        "slice": [fact.slice for fact in facts],
-    }
-    await connection.execute(_MARK, params)
+    scalars = {"vpd": event.vpd, "entity": facts[0].entity, "day": str(event.day), "file_no": event.cause.file_no}
+    await execute_bulk(connection, _MARK, ("key", "slice"), [(fact.key, fact.slice) for fact in facts], **scalars)
     await store.enqueue(connection, {(event.vpd, fact.owner): event.cause for fact in facts})
 
 

@@ -10,10 +10,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails, derive_org_unit
 from services.people.derivation.organisation_history import VERSION_ENTITY, find_version, to_version
-from services.people.schema import HIERARCHY, SCHEMA
-from shared.db.bulk import build_bulk_insert
+from services.people.schema import HIERARCHY, ORG_UNIT_COLUMNS, SCHEMA
+from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.facts import FactStore
-from shared.events import Cause
+from shared.db.unit_of_work import UnitOfWork
+from shared.events import Cause, HierarchyChanged
 from shared.facts import Deletion, Fact, Version
 
 OrgUnitKey = tuple[str, str, str]
@@ -106,12 +107,26 @@ async def list_due_items(connection: AsyncConnection, day: date, limit: int, vpd
 
 async def enqueue_members(connection: AsyncConnection, changed: Mapping[OrgUnitKey, Cause]) -> None:
     """Queue everyone whose facts refer to one of these org units."""
-    for kind, statement in _ENQUEUE_MEMBERS.items():
+    for kind, column in ORG_UNIT_COLUMNS.items():
         keys = sorted(key for key in changed if key[1] == kind)
-        if keys:
-            params = {"vpd": [key[0] for key in keys], "key": [key[2] for key in keys]}
-            params["file"] = [changed[key].file for key in keys]
-            await connection.execute(statement, params | {"file_no": [changed[key].file_no for key in keys]})
+        rows = [(key[0], key[2], changed[key].file, changed[key].file_no) for key in keys]
+        statement = text(_ENQUEUE_MEMBERS.format(column=column))
+        await execute_bulk(connection, statement, ("vpd", "key", "file", "file_no"), rows)
+
+
+def publish_item(uow: UnitOfWork, key: OrgUnitKey, item: OrgUnitDetails, revision: int, cause: Cause) -> None:
+    """Emit the event for one revision of an org unit."""
+    event = HierarchyChanged(
+        vpd=key[0],
+        cause=cause,
+        kind="organisation" if key[1] == "organisation" else "position",
+        key=key[2],
+        revision=revision,
+        name=item.name,
+        parent=item.parent,
+        active=item.active,
+    )
+    uow.emit(event, key[1], key[2], revision)
 
 
 def _columns(keys: Sequence[OrgUnitKey]) -> dict[str, list[Any]]:
@@ -153,23 +168,12 @@ _DUE: Final = text(
     "ORDER BY due LIMIT :limit"
 )
 
-_ENQUEUE_MEMBERS: Final = {
-    "position": text("""
+_ENQUEUE_MEMBERS: Final = """
 INSERT INTO people.again AS held (vpd, person_id, file, file_no)
 SELECT DISTINCT ON (f.vpd, f.owner) f.vpd, f.owner, t.file, t.file_no FROM people.facts f
 JOIN unnest(CAST(:vpd AS text[]), CAST(:key AS text[]), CAST(:file AS text[]), CAST(:file_no AS bigint[]))
-    AS t(vpd, key, file, file_no) ON f.vpd = t.vpd AND f.data ->> 'position_id' = t.key
+    AS t(vpd, key, file, file_no) ON f.vpd = t.vpd AND f.data ->> '{column}' = t.key
 WHERE f.owner <> '' ORDER BY f.vpd, f.owner, t.file_no DESC
 ON CONFLICT (vpd, person_id) DO UPDATE SET file = excluded.file, file_no = excluded.file_no
 WHERE held.file_no < excluded.file_no
-"""),
-    "organisation": text("""
-INSERT INTO people.again AS held (vpd, person_id, file, file_no)
-SELECT DISTINCT ON (f.vpd, f.owner) f.vpd, f.owner, t.file, t.file_no FROM people.facts f
-JOIN unnest(CAST(:vpd AS text[]), CAST(:key AS text[]), CAST(:file AS text[]), CAST(:file_no AS bigint[]))
-    AS t(vpd, key, file, file_no) ON f.vpd = t.vpd AND f.data ->> 'organisation_id' = t.key
-WHERE f.owner <> '' ORDER BY f.vpd, f.owner, t.file_no DESC
-ON CONFLICT (vpd, person_id) DO UPDATE SET file = excluded.file, file_no = excluded.file_no
-WHERE held.file_no < excluded.file_no
-"""),
-}
+"""

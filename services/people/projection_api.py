@@ -10,9 +10,7 @@ from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
 
-def add_projection_routes(
-    router: APIRouter, reader: TrustReader, projector: PersonProjector, clock: Clock
-) -> APIRouter:
+def add_projection_routes(router: APIRouter, reader: TrustReader, projector: PersonProjector, clock: Clock) -> None:
     """Add the routes."""
 
     @handle(router, contract.LIST_OTHER_STARTS)
@@ -20,5 +18,3 @@ def add_projection_routes(
         """List the starts in a period that are future-dated or whose employment has ended, as on the first day."""
         async with reader.trust(vpd) as connection:
             return await list_starts(connection, projector, vpd, query, clock.today())
-
-    return router

@@ -1,6 +1,5 @@
 """Converts records into facts and deletions, rejecting now anything that could not be derived later."""
 
-from collections.abc import Callable
 from datetime import datetime
 from typing import Final
 
@@ -56,7 +55,7 @@ def parse_fact(record: Record) -> Fact:
     if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
         # A record without a first name equals one in which it is empty.
         record = replace(record, fields=record.fields | {"first_name": ""})
-    owner = _PARSERS.get(record.entity, _parse_unowned)(record)
+    owner = _read_owner(record)
     is_listed = record.entity == non_staff.ENTITY
     start = non_staff.make_slice(record.fields) if is_listed else find_slice(record.entity, record.fields)
     data = dict(record.fields)
@@ -108,33 +107,20 @@ def _parse_assignment(record: Record) -> str:
     return _require_esr_id(records.read(record, AssignmentSlice).person_id)
 
 
-def _parse_position(record: Record) -> str:
-    records.read(record, PositionSlice)
+def _read_owner(record: Record) -> str:
+    """Check a record, and return its owner if it has one."""
+    match record.entity:
+        case "person":
+            return _parse_person(record)
+        case "assignment":
+            return _parse_assignment(record)
+        case "non_staff":
+            return f"{NON_STAFF_PREFIX}{records.read(record, NonStaff).reference}"
+        case "position":
+            records.read(record, PositionSlice)
+        case "organisation":
+            records.read(record, Organisation)
     return ""
-
-
-def _parse_organisation(record: Record) -> str:
-    records.read(record, Organisation)
-    return ""
-
-
-def _parse_non_staff(record: Record) -> str:
-    return f"{NON_STAFF_PREFIX}{records.read(record, NonStaff).reference}"
-
-
-def _parse_unowned(record: Record) -> str:
-    del record
-    return ""
-
-
-_PARSERS: Final[dict[str, Callable[[Record], str]]] = {
-    "person": _parse_person,
-    "assignment": _parse_assignment,
-    "position": _parse_position,
-    "organisation": _parse_organisation,
-    "non_staff": _parse_non_staff,
-}
-"""By entity, a function that checks a record and returns its owner."""
 
 
 def _require_esr_id(person_id: str) -> str:

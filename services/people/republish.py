@@ -7,6 +7,7 @@ from sqlalchemy import select
 
 from services.people.derivation.hierarchy import OrgUnitDetails
 from services.people.derivation.transitions import NON_STAFF, event_for_state
+from services.people.org_units import publish_item
 from services.people.schema import HIERARCHY, METADATA, PEOPLE
 from shared import events
 from shared.db.unit_of_work import UnitOfWork
@@ -37,17 +38,7 @@ async def publish_org_units(uow: UnitOfWork, vpd: str, after: str, limit: int) -
     rows = (await uow.connection.execute(select(HIERARCHY).where(condition).order_by(sort_key).limit(limit))).all()
     for row in rows:
         item = msgspec.convert(row.item, OrgUnitDetails)
-        event = events.HierarchyChanged(
-            vpd=vpd,
-            cause=Cause("feed", "", 0),
-            kind=row.kind,
-            key=row.key,
-            revision=row.revision,
-            name=item.name,
-            parent=item.parent,
-            active=item.active,
-        )
-        uow.emit(event, row.kind, row.key, row.revision)
+        publish_item(uow, (vpd, row.kind, row.key), item, row.revision, Cause("feed", "", 0))
     return f"{rows[-1].kind}/{rows[-1].key}" if len(rows) == limit else ""
 
 

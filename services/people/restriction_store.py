@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 from sqlalchemy import Row, select, text, update
+from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.partners import NO_PARTNERS, Partners
@@ -36,16 +37,16 @@ async def apply_first(
     partners: Partners = NO_PARTNERS,
 ) -> None:
     """Store a trust's first restriction, NI number setting and partners, unless it already has one."""
-    params = {
-        "vpd": vpd,
-        "content": serialise_settings(settings),
-        "who": who,
-        "why": why,
-        "at": at,
-        "ni": publish_ni_numbers,
-        "partners": msgspec.json.encode(partners).decode(),
-    }
-    await connection.execute(_INSERT_FIRST, params)
+    row = insert(RESTRICTIONS).values(
+        vpd=vpd,
+        content=settings.model_dump(mode="json", exclude_defaults=True),
+        who=who,
+        why=why,
+        at=at,
+        ni_numbers=publish_ni_numbers,
+        partners=msgspec.to_builtins(partners),
+    )
+    await connection.execute(row.on_conflict_do_nothing())
 
 
 async def set_publishes_ni_numbers(connection: AsyncConnection, vpd: str, *, enabled: bool) -> bool:
@@ -87,7 +88,8 @@ async def replace_applied(
     connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime
 ) -> None:
     """Replace the applied restriction. The caller must have locked it."""
-    params = {"vpd": vpd, "content": serialise_settings(settings), "who": who, "why": why, "at": at}
+    content = settings.model_dump_json(exclude_defaults=True)
+    params = {"vpd": vpd, "content": content, "who": who, "why": why, "at": at}
     await connection.execute(_REPLACE, params)
 
 
@@ -108,21 +110,11 @@ def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
     return PeopleSettings.model_validate(content)
 
 
-def serialise_settings(settings: PeopleSettings) -> str:
-    """Return a restriction as JSON, omitting defaults."""
-    return settings.model_dump_json(exclude_defaults=True)
-
-
 _LOCK_SHARED: Final = text(
     "SELECT vpd, content, partners FROM people.restrictions WHERE vpd = ANY(CAST(:vpds AS text[])) "
     "ORDER BY vpd FOR SHARE"
 )
 
-_INSERT_FIRST: Final = text(
-    "INSERT INTO people.restrictions (vpd, content, at, who, why, ni_numbers, partners) "
-    "VALUES (:vpd, CAST(:content AS jsonb), :at, :who, :why, :ni, CAST(:partners AS jsonb)) "
-    "ON CONFLICT (vpd) DO NOTHING"
-)
 
 _SET_NI_NUMBERS: Final = text("UPDATE people.restrictions SET ni_numbers = :ni WHERE vpd = :vpd AND ni_numbers <> :ni")
 

@@ -1,6 +1,6 @@
 """Queries for derived people, and the queue of people to re-derive."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from datetime import date
 from typing import Any, Final
 
@@ -34,23 +34,6 @@ class StoredPerson(msgspec.Struct, frozen=True, gc=False):
     awaits_answer: bool = False
 
 
-class PersonRow(msgspec.Struct, frozen=True, gc=False):
-    """The database row of a derived person."""
-
-    key: PersonKey
-    person: Person
-    file_no: int
-    due: date | None
-    identity: str
-    needs_details: bool = False
-    scope_change: str = ""
-
-    @property
-    def as_stored(self) -> StoredPerson:
-        """The row as it will be loaded once stored."""
-        return StoredPerson(self.person, self.identity, self.file_no, self.due, self.needs_details, self.scope_change)
-
-
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, StoredPerson]:
     """Lock people in key order, creating rows for new ones, and return each as last derived."""
     columns = key_columns(keys)
@@ -62,15 +45,16 @@ async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     }
 
 
-async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) -> None:
+async def save_people(connection: AsyncConnection, people: Mapping[PersonKey, StoredPerson]) -> None:
     """Save derived people. The caller must hold their locks."""
-    if not rows:
+    if not people:
         return
+    rows = people.values()
     await connection.execute(
         _SAVE,
         {
-            "vpd": [row.key[0] for row in rows],
-            "person_id": [row.key[1] for row in rows],
+            "vpd": [vpd for vpd, _ in people],
+            "person_id": [person_id for _, person_id in people],
             "state": [row.person.state for row in rows],
             "revision": [row.person.revision for row in rows],
             "person": [msgspec.json.encode(row.person).decode() for row in rows],

@@ -16,6 +16,7 @@ from shared.contracts.staff.people import (
     DuePerson,
     DuplicateCandidate,
     DuplicatePair,
+    PairQuery,
     PersonDetail,
     PersonSummary,
     SourceFact,
@@ -98,18 +99,12 @@ async def list_duplicates(
 
 
 async def get_duplicate(
-    connection: AsyncConnection,
-    facts: FactStore,
-    vpd: str,
-    person_id: str,
-    other_id: str,
-    *,
-    reveal: bool,
-    other_vpd: str = "",
+    connection: AsyncConnection, facts: FactStore, vpd: str, person_id: str, other_id: str, query: PairQuery
 ) -> DuplicatePair | None:
     """Return one pair, or None if it was never suspected or decided."""
+    other_vpd = "" if query.other_trust == vpd else query.other_trust
     rows = await pairs.get_pair(connection, vpd, person_id, other_id, other_vpd)
-    return next(iter(await _describe_pairs(connection, facts, vpd, rows, reveal=reveal)), None)
+    return next(iter(await _describe_pairs(connection, facts, vpd, rows, reveal=query.reveal)), None)
 
 
 async def _describe_pairs(
@@ -130,16 +125,7 @@ async def _describe_pairs(
 
 
 def _describe_pair(row: Row[Any], people: list[DuplicateCandidate]) -> DuplicatePair:
-    pair = DuplicatePair(
-        person_id=row.person_id,
-        other_person_id=row.other_person_id,
-        state=row.state,
-        agree=row.agree,
-        who=row.who,
-        why=row.why,
-        decided_at=row.decided_at,
-        people=people,
-    )
+    pair = DuplicatePair(**row._asdict(), people=people)
     if row.other_vpd:
         pair.other_trust = row.other_vpd
     return pair

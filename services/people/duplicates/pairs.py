@@ -54,13 +54,12 @@ async def find_candidates(
 
     Names are compared more loosely than in the final check, using only the letters a to z.
     """
-    params: dict[str, list[str]] = {name: [] for name in ("vpd", "person_id", "ni_number", "birth", "name")}
-    for (vpd, person_id), identity in identities.items():
-        for name in sorted(identity.names) or [""]:
-            row = (vpd, person_id, identity.ni_number, identity.birth_date, _ascii_letters(name))
-            for column, value in zip(params.values(), row, strict=True):
-                column.append(value)
-    rows = await connection.execute(_CANDIDATES, params)
+    wanted = [
+        (vpd, person_id, identity.ni_number, identity.birth_date, _ascii_letters(name))
+        for (vpd, person_id), identity in identities.items()
+        for name in sorted(identity.names) or [""]
+    ]
+    rows = await execute_bulk(connection, _CANDIDATES, ("vpd", "person_id", "ni_number", "birth", "name"), wanted)
     return {((row.vpd, row.person_id), (row.vpd, row.other)) for row in rows}
 
 
@@ -100,17 +99,10 @@ async def save_agreements(connection: AsyncConnection, agreements: Mapping[PairK
 
     Operator decisions are preserved. Pairs are written in key order.
     """
-    ordered = sorted(agreements)
-    if not ordered:
-        return []
-    params = {
-        "vpd": [key[0] for key in ordered],
-        "person_id": [key[1] for key in ordered],
-        "other": [key[2] for key in ordered],
-        "agree": [",".join(agreements[key]) for key in ordered],
-    }
-    await connection.execute(_INSERT_NEW, params)
-    rows = await connection.execute(_UPDATE_AGREEMENTS, params)
+    columns = ("vpd", "person_id", "other", "agree")
+    ordered = [(*key, ",".join(agreements[key])) for key in sorted(agreements)]
+    await execute_bulk(connection, _INSERT_NEW, columns, ordered)
+    rows = await execute_bulk(connection, _UPDATE_AGREEMENTS, columns, ordered)
     return [
         Pair((row.vpd, row.person_id, row.other_person_id), tuple(row.agree), row.revision, row.state) for row in rows
     ]

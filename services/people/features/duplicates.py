@@ -31,10 +31,9 @@ def _in_pair(who: DataSubject) -> ColumnElement[bool]:
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
-    from services.people.api import add_duplicate_routes, add_link_routes
+    from services.people.api import add_duplicate_routes
 
     add_duplicate_routes(router, context.reader, context.share(build_commands))
-    add_link_routes(router, context.reader)
 
 
 FEATURE: Final = Feature(

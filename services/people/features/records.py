@@ -95,7 +95,7 @@ def _build_event_handler(context: Context) -> Callable[[Sequence[Message]], Awai
         for event in received:
             if isinstance(event, events.FileCompleted) and event.cause.stream not in _OTHER_STREAMS:
                 await context.share(build_handlers).settle_scope(event.vpd, event.cause.file_no)
-        await minimise(messages)
+        await minimise(received)
         for event in received:
             if isinstance(event, events.MonthStaffRequested):
                 await _publish_month_staff(context, event)

@@ -31,7 +31,7 @@ def _build_parts(context: Context) -> Parts:
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.people.api import add_search_routes
 
-    add_search_routes(router, context.reader, context.share(build_projector), context.share(_build_indexes))
+    add_search_routes(router, context.reader, context.share(_build_indexes))
 
 
 def _build_lookup(context: Context) -> PersonLookup:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+import msgspec
 from sqlalchemy import Row, delete, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -23,16 +24,7 @@ async def load_pairs(
         if partners[row.vpd].allows(row.other_vpd, row.purpose, is_host=row.is_host):
             key = _parse_key(row)
             if key not in pairs or row.decided_by == row.vpd:
-                pairs[key] = CrossPair(
-                    row.state,
-                    tuple(row.agree),
-                    row.employee_number,
-                    row.periods,
-                    row.decided_by,
-                    row.who,
-                    row.why,
-                    row.decided_at,
-                )
+                pairs[key] = msgspec.convert(row._asdict(), CrossPair)
     return pairs
 
 

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.embedded import as_role
 from services.people import store
-from services.people.store import PersonRow
+from services.people.store import StoredPerson
 from shared.db.engine import make_engine
 from shared.db.facts import FactStore
 from shared.events import Person
@@ -76,7 +76,7 @@ async def test_locking_and_saving_people_reads_only_the_batch(connection: AsyncC
     before = await _rows_read(connection, "people")
     keys = [(VPD, _key(number)) for number in range(BATCH)]
     assert len(await store.lock_people(connection, keys)) == BATCH
-    await store.save_people(connection, [PersonRow(key, Person(key[1], "employee"), 2, None, "") for key in keys])
+    await store.save_people(connection, {key: StoredPerson(Person(key[1], "employee"), "", 2, None) for key in keys})
     assert await _rows_read(connection, "people") - before <= MAX_ROWS_READ
 
 
