@@ -56,6 +56,7 @@ class LocatedCompletion(msgspec.Struct, frozen=True):
     is_active: bool = True
     is_barred: bool = False
     is_abandoned: bool = False
+    is_approved: bool = False
     is_unloaded: bool = False
     """Whether its last item was delivered, and ESR has not loaded that."""
     fault_column: str = ""

@@ -103,14 +103,15 @@ def _describe(completion: LocatedCompletion, today: date) -> Answer:  # noqa: C9
     subject = "It" if completion.is_active else "Its withdrawal"
     who = completion.decided_by or "an operator"
     day = format_day(completion.look_on) if completion.look_on and completion.look_on > today else ""
+    when = f"on {day}" if day else "in the next file"
     match state:
         case State.CONFIRMED:
             return build_answer("yes", state, "ESR has confirmed it.", code=code)
         case State.HELD_BY_ESR:
             return build_answer("yes", state, "ESR has this training, or newer, from another source.")
         case State.WAITING:
-            when = f"on {day}" if day else "in the next file"
-            return build_answer("not-yet", state, f"It will be sent to ESR {when}, unless it needs approval.")
+            proviso = "" if completion.is_approved else ", unless it needs approval"
+            return build_answer("not-yet", state, f"It will be sent to ESR {when}{proviso}.")
         case State.PLANNED:
             return answer_planned("It")
         case State.HELD:
@@ -128,7 +129,6 @@ def _describe(completion: LocatedCompletion, today: date) -> Answer:  # noqa: C9
             text = f"{subject} was sent to ESR, and the confirmation is overdue."
             return build_answer("not-yet", state, text, next_step, IssueKind.ANSWERS_OVERDUE)
         case State.RESENDING:
-            when = f"on {day}" if day else "in the next file"
             return build_answer("not-yet", state, f"{subject} will be sent to ESR again {when}.")
         case State.UNANSWERED:
             return _answer_code(completion, f"{subject} is not confirmed", IssueKind.COMPLETIONS)

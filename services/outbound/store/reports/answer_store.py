@@ -159,7 +159,7 @@ _COMPLETIONS: Final = text(f"""
 SELECT person_id, key, code, {COMPLETION_STATE} AS state, {_REFERENCE} AS reference, fault_column, look_on, {_TITLE},
     NOT (withdrawn OR barred) AS is_active, barred AS is_barred, (given_up = revision) IS TRUE AS is_abandoned,
     {select_last_item("i.state IN ('sent', 'rejected')")} IS TRUE AS is_unloaded, {MAY_BE_SENT} AS may_be_sent,
-    {_IS_LOADED} IS TRUE AS is_correction
+    {_IS_LOADED} IS TRUE AS is_correction, approved_revision >= revision AS is_approved
 FROM outbound.completions c WHERE {_OF_PEOPLE}
 """)
 

@@ -85,6 +85,14 @@ async def test_doubtful_completion_waits_until_it_is_corrected(bench):
     assert (await run_night(bench), await count_issues(bench)) == ([STAFF[0]], {})
 
 
+async def test_completion_no_longer_speaks_of_approval_once_it_has_it(bench):
+    await bench.send_completion(achieved_on=TODAY, expires_on="2082-03-05", doubt="too late")
+    assert (await bench.locate()).text == "It will be sent to ESR in the next file, unless it needs approval."
+    await run_night(bench)
+    await decide(bench, "esr-completions", "approve")
+    assert (await bench.locate()).text == "It will be sent to ESR in the next file."
+
+
 async def test_history_that_arrives_long_after_go_live_is_a_surge(database, passwords, tmp_path):
     async with completion_bench(database, passwords, tmp_path, surges={"max_completions_always": 2}) as bench:
         await bench.run_night()
