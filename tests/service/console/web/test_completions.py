@@ -215,6 +215,13 @@ async def test_decisions_by_code_file_or_person_return_to_their_page(site: Conso
     assert site.posted[-1][1].keys() == {"who", "why", "decision", "person_id", "key"}
 
 
+@pytest.mark.parametrize("selector", [{"code": "B201"}, {"file": FILE}])
+async def test_resending_several_says_how_many(site: ConsoleRig, selector: dict[str, str]) -> None:
+    site.responses["POST outbound/completion-decisions"] = {"decision": "resend", "completions": 1200}
+    resent = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="lost", **selector)
+    assert "1,200 completions will be sent again in the next file" in await site.read_done(resent)
+
+
 async def test_refused_decision_shows_the_services_message_on_the_form_page(site: ConsoleRig) -> None:
     site.responses["POST outbound/completion-decisions"] = "nothing is to be sent again: ESR loaded it"
     for selector in (

@@ -17,7 +17,6 @@ from shared.network.service_client import RefusedError
 PAGE_SIZE: Final = 50
 STATES: Final = ("open", "overdue", "confirmed", "rejected")
 NO_PAGE_MESSAGE: Final = "This page of the list does not exist."
-SUCCESS_MESSAGE: Final = "The completions will be sent again in the next file, marked as resends."
 
 Problem = tuple[str, str]
 Result = TypeVar("Result")

@@ -21,6 +21,7 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.completions import lists, texts
 from services.console.web.person_choice import choose_person, find_linked_person
 from shared.audit.scope import declare_view, note_outcome, note_people
+from shared.common.counts import format_count
 from shared.common.person_numbers import refer_to
 from shared.contracts.attention import answers
 from shared.contracts.completions import confirmations, outbound
@@ -41,8 +42,6 @@ ACTION_LABELS: Final = {
     "settle": "Abandon it: nothing more will be sent for it",
     "reopen": "Reopen it",
 }
-
-Problem = tuple[str, str]
 
 SUCCESS_MESSAGES: Final = {
     "resend": "It will be sent again in the next file, marked as a resend.",
@@ -185,25 +184,26 @@ async def decide(context: PageRequest) -> Response:
         return await _render_error(context, target, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
     fields: dict[str, Any] = {"decision": decision, **target}
     try:
-        await call_action(
+        result = await call_action(
             context, outbound.DECIDE_COMPLETION.at(context.vpd), who=context.caller.who, why=why, **fields
         )
     except RefusedError as error:
         return await _render_error(context, target, 409, (f"{form_id}-why", error.sentence))
     if "person_id" in target:
         return await _render_person(context, "person_id", done=SUCCESS_MESSAGES[decision])
-    return _return_to_page(context, target, decision)
+    return _return_to_page(context, target, decision, result.completions)
 
 
-def _return_to_page(context: PageRequest, target: dict[str, str], decision: str) -> Response:
+def _return_to_page(context: PageRequest, target: dict[str, str], decision: str, count: int) -> Response:
     if "reference" in target:
         return context.done(SUCCESS_MESSAGES[decision], "completions", "references", target["reference"])
+    resent = f"{format_count(count, 'completion')} will be sent again in the next file."
     if "file" in target:
-        return context.done(lists.SUCCESS_MESSAGE, "completions", "files", target["file"])
-    return context.done(lists.SUCCESS_MESSAGE, "completions", "items", state="rejected", code=target["code"])
+        return context.done(resent, "completions", "files", target["file"])
+    return context.done(resent, "completions", "items", state="rejected", code=target["code"])
 
 
-async def _render_error(context: PageRequest, target: dict[str, str], status: int, problem: Problem) -> Response:
+async def _render_error(context: PageRequest, target: dict[str, str], status: int, problem: lists.Problem) -> Response:
     """Show the form's page again with the error."""
     if "reference" in target:
         return await _render_history(context, status, problem=problem)
