@@ -30,7 +30,6 @@ FAILING_NIGHT: dict[str, Any] = {
     "confirmations/completions/refused": [
         {"code": "E100", "meaning": "ESR does not know the person", "number": 1, "standing": 1}
     ],
-    "outbound/guards": [{"day": "2026-03-04", "suspensions": 40, "waiting": 40}],
     "outbound/matches": [{"person_id": "1"}],
     "ingest/snapshot-requests": [
         {

@@ -5,6 +5,7 @@ from typing import Final
 
 from fastapi import APIRouter
 
+from services.outbound.api.limits import load_daily_limit
 from services.outbound.api.plans import count_changes, describe_plan, list_masked_items
 from services.outbound.decisions.stages import PLAN_SUBJECT, request_approval
 from services.outbound.holds.trust_holds import TrustHolds
@@ -52,7 +53,8 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
         masked = [mask_change(item, shown.kind, reveal=query.reveal) for item in page]
         changes = [_describe_change(item, labels[item.person_id]) for item in masked]
         cursor = page[-1].key if rest[query.limit :] else ""
-        return contract.HoldDetails(**vars(_describe(shown)), changes=changes, next=cursor)
+        limit = await load_daily_limit(work, get_trust(vpd), shown.kind)
+        return contract.HoldDetails(**vars(_describe(shown)), changes=changes, next=cursor, daily_limit=limit)
 
     @handle(router, contract.APPROVE_HOLD, refusal_code=False)
     async def approve_hold(vpd: Vpd, hold: Identifier, body: contract.HoldDecision) -> contract.DecidedHold:

@@ -28,7 +28,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
     get_trust = partial(require_trust, context.config)
     router.routes += make_holds_router(context.work, get_trust).routes
-    router.routes += make_limits_router(context.work, context.reader, get_trust).routes
+    router.routes += make_limits_router(context.work, get_trust).routes
     router.routes += make_plan_router(context.work, context.reader, get_trust).routes
 
 

@@ -76,10 +76,10 @@ class TrustHolds:
                 await hold.save()
                 await hold.announce()
 
-    async def show(self, hold_id: str, *, includes_new: bool = False) -> Hold:
-        """Return a hold, which may be empty. ``includes_new`` adds the changes that the limit has not sorted yet."""
+    async def show(self, hold_id: str) -> Hold:
+        """Return a hold, which may be empty."""
         async with self._work.unit() as uow:
-            hold = await self._load(uow, hold_id, includes_new=includes_new)
+            hold = await self._load(uow, hold_id)
             await hold_store.save_list(uow.connection, self._trust.vpd, hold)
         return hold
 
@@ -176,7 +176,7 @@ class TrustHolds:
             await hold.save()
             await hold.announce()
 
-    async def _load(self, uow: UnitOfWork, hold_id: str, *, includes_new: bool = False) -> Hold:
+    async def _load(self, uow: UnitOfWork, hold_id: str) -> Hold:
         if hold_id not in SOURCES:
             day = _parse_coming_day(hold_id, self._work.clock.today())
             changes = [change for change in await self._load_day(uow, day) if change.state in WAITING_STATES]
@@ -184,8 +184,6 @@ class TrustHolds:
         kind = HoldKind(hold_id)
         hold = await self._open(uow, kind)
         await hold.save()
-        if includes_new:
-            return Hold(kind, hold.list_changes("new", *WAITING_STATES))
         return Hold(kind, hold.list_changes(*WAITING_STATES))
 
     async def _load_day(self, uow: UnitOfWork, day: date) -> list[HeldChange]:

@@ -324,16 +324,6 @@ EARLIER_VALUES: Final = _define_table(
 )
 """What the LMS held before the bridge first wrote to it, so that a link or a stage can be reverted."""
 
-GUARDS: Final = _define_table(
-    "guards",
-    Column("day", Date, primary_key=True),
-    Column("suspensions", Integer, nullable=False, comment="accounts that wait to be closed"),
-    Column("accounts", Integer, nullable=False, comment="open accounts"),
-    Column("held_at", DateTime(timezone=True), nullable=False),
-    Column("released_at", DateTime(timezone=True)),
-)
-
-
 ERASED_SUSPENSIONS: Final = _define_table("erased_suspensions", *_text_keys("person_id"))
 """Erased people whose accounts the bridge suspended. Otherwise a rehire would take that for an administrator's."""
 

@@ -1,4 +1,4 @@
-"""HTTP contract of ``outbound`` for LMS accounts: matches, held suspensions and LMS connection status."""
+"""HTTP contract of ``outbound`` for LMS accounts: their status, their matches and the connection to the LMS."""
 
 from datetime import date
 from typing import Annotated, Any, Final, Literal
@@ -17,7 +17,6 @@ from shared.contracts.base import (
     RequestModel,
     ResponseModel,
     RevealQuery,
-    SampleLimit,
     StrictReason,
     Timestamp,
 )
@@ -110,12 +109,6 @@ class UnmatchedQuery(RevealQuery):
     limit: Limit = MAX_ROWS
 
 
-class SuspensionQuery(RequestModel):
-    """Query parameters for listing pending suspensions."""
-
-    limit: SampleLimit = 20
-
-
 class DecisionQuery(RequestModel):
     """Query parameters for a page of decisions.
 
@@ -201,36 +194,6 @@ class StoredDecision(Attributed):
     at: Timestamp
     details: dict[str, Any]
     stands: bool
-
-
-class GuardDay(ResponseModel):
-    """A day on which suspensions were held."""
-
-    day: date
-    suspensions: int
-    accounts: int
-    held_at: Timestamp
-    released_at: Timestamp | None
-    waiting: int
-
-
-class PendingSuspension(ResponseModel):
-    """A person whose account is due to be suspended."""
-
-    person_id: str
-    state: str
-    closes_on: date
-
-
-class PendingSuspensions(ResponseModel):
-    """Pending suspensions, with the number of active accounts and the daily limit."""
-
-    suspensions: int
-    closed_today: int
-    accounts: int
-    allowed: int
-    held: bool
-    people: Annotated[list[PendingSuspension], PERSONAL] = Field(default_factory=list)
 
 
 class Account(ResponseModel):
@@ -320,10 +283,6 @@ LIST_UNMATCHED_ACCOUNTS: Final = Operation(
 )
 LIST_DECISIONS: Final = Operation(
     "outbound", "GET", f"{TRUST}/decisions", DecisionQuery, list[StoredDecision], right=Right.PERSON
-)
-LIST_GUARD_DAYS: Final = Operation("outbound", "GET", f"{TRUST}/guards", NoParameters, list[GuardDay], right=Right.SEE)
-GET_SUSPENSIONS: Final = Operation(
-    "outbound", "GET", f"{TRUST}/guards/suspensions", SuspensionQuery, PendingSuspensions, right=Right.SEE
 )
 LIST_ACCOUNTS: Final = Operation(
     "outbound", "GET", f"{TRUST}/accounts", AccountQuery, list[Account], right=Right.PERSON

@@ -107,11 +107,20 @@ class HeldChange(StaffLabel):
     since: Timestamp | None = None
 
 
+class DailyLimit(ResponseModel):
+    """Of so many active accounts or training ``records``, ``allowed`` may change in a day without approval."""
+
+    records: int
+    allowed: int
+    used_today: int
+
+
 class HoldDetails(Hold):
     """A hold with a page of its changes. ``next`` is the cursor of the next page, or empty."""
 
     changes: Annotated[list[HeldChange], PERSONAL] = Field(default_factory=list)
     next: Annotated[str, PERSONAL] = ""
+    daily_limit: DailyLimit | None = Field(default=None, description="Only for due suspensions and for withdrawals.")
 
 
 class DecidedHold(ResponseModel):

@@ -141,7 +141,6 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
         path = f"/v1/trusts/{VPD}"
         assert (await service.client.get(f"{path}/matches")).json() == []
         assert (await service.client.get(f"{path}/accounts")).json() == []
-        assert (await service.client.get(f"{path}/guards")).json() == []
         assert (await service.client.get(f"{path}/accounts/1")).status_code == 503  # people is not running
         assert (await service.client.get(f"{path}/accounts/id:1")).status_code == 404
         site = (await service.client.get(f"{path}/site")).json()
@@ -154,8 +153,8 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
             decision = attribution | {"checksum": "0123456789abcdef"}
             refusal = await service.relayed.post(f"{path}/approvals/suspensions/{verdict}", json=decision)
             assert (refusal.status_code, "no such checksum" in refusal.json()["detail"]) == (409, True)
-        waiting = (await service.client.get(f"{path}/guards/suspensions")).json()
-        assert (waiting["suspensions"], waiting["held"], waiting["people"]) == (0, False, [])
-        assert (await service.client.get("/v1/trusts/998/guards/suspensions")).status_code == 404
+        waiting = (await service.client.get(f"{path}/approvals/suspensions")).json()
+        assert (waiting["count"], waiting["changes"], waiting["daily_limit"]["used_today"]) == (0, [], 0)
+        assert (await service.client.get("/v1/trusts/998/approvals/suspensions")).status_code == 404
         invalid = await service.relayed.post(f"{path}/matches/1/decision", json={**attribution, "decision": "merge"})
         assert invalid.status_code == 422

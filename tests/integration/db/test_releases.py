@@ -60,7 +60,7 @@ DROPPED = {
     "outbound.suspected_echoes", "outbound.suspension_approvals", "outbound.hold_lists.created_at",
     "outbound.hold_lists.is_decided", "outbound.policies.fingerprint", "outbound.policies.link_rules",
     "outbound.reconciliations.repaired_on", "outbound.reconciliations.unapproved",
-    *AUDIT_TABLES, "console.staff_keys",
+    *AUDIT_TABLES, "console.staff_keys", "outbound.guards",
 }  # fmt: skip
 """Tables and columns whose content a migration moves or resets. Their services' tests of migrations follow it."""
 RENAMED = {"outbound.accounts": ("borrowed_emails", "former_emails")}
@@ -70,7 +70,7 @@ UNCHANGED_PARTS = {
     "competency.mapping_versions.content": "content - 'on_removal'",
 }
 KEPT_ROWS = {
-    "outbound.counters": "name <> 'assigned before 0.4'",
+    "outbound.counters": "name !~ '^(assigned before|suspensions|repairs|erasures|(account|job)_updates|(esr|lms)_)'",
     "outbound.hold_lists": "shown_at IS NOT NULL",
 }
 

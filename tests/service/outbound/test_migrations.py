@@ -13,8 +13,9 @@ from alembic.script import ScriptDirectory
 from sqlalchemy import text
 
 from services.outbound.model.drift import Drift
+from services.outbound.model.holds import HoldKind
 from services.outbound.store import retention_store
-from services.outbound.store.holds import withdrawal_store
+from services.outbound.store.holds import hold_store, withdrawal_store
 from services.outbound.store.reconciliation import difference_store
 from services.outbound.store.reports import entry_store
 from shared.contracts.lms.reconciliation import DifferenceQuery
@@ -53,7 +54,7 @@ class OldDatabase:
 
         def run(connection):
             with Operations.context(MigrationContext.configure(connection)):
-                for script in reversed(list(scripts.iterate_revisions("outbound_0060", LAST_OF_0_6))):
+                for script in reversed(list(scripts.iterate_revisions("head", LAST_OF_0_6))):
                     script.module.upgrade()
 
         await self.connection.run_sync(run)
@@ -221,3 +222,16 @@ async def test_accounts_and_unsendable_completions_are_judged_again_and_stages_s
     assert completions == [("date_from", 1), ("source_course", -1)]
     assert await old.select("SELECT state FROM outbound.stages") == [("approved",)]
     assert await old.select("TABLE outbound.counters") == []
+
+
+async def test_changes_admitted_on_the_day_of_the_upgrade_still_count(old):
+    day = date(2026, 3, 2)
+    counters = {"job_updates": 3, "job_updates end changed": 2, "job_updates_day": day.toordinal(), "reference": 7}
+    for name, value in counters.items():
+        await old.insert("counters", name=name, value=value)
+
+    await old.migrate()
+
+    admitted = await hold_store.count_by_day(old.connection, VPD, HoldKind.JOB_UPDATES, day)
+    assert admitted == {day: {"": 3, "end changed": 2}}
+    assert await old.select("SELECT name FROM outbound.counters WHERE name NOT LIKE 'week %'") == [("reference",)]

@@ -43,7 +43,7 @@ IMPERSONAL_TABLES: Final = {
     },
     "outbound": {
         "outcome_checks",
-        "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
+        "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "policies", "sites",
         "reconciliations", "observed_pages", "stages", "plans", "plan_totals", "erased_suspensions", "hold_lists",
     },
     "confirmations": {"sent_files", "cmc_files", "files_read"},

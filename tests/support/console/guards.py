@@ -25,7 +25,7 @@ SUSPENSION = {
     "state": "held",
 }
 TRAINING = SUSPENSION | {"person_id": "9000002", "subject": "Fire <Safety>", "before": "2026-03-01"}
-WITHDRAWAL_LIMIT = {"records": 4000, "allowed": 80}
+DAILY_LIMIT = {"records": 4000, "allowed": 80, "used_today": 3}
 
 
 def stub_hold(hold_id: str, count: int, change: dict[str, str] = TRAINING, **values: object) -> dict[str, Any]:
@@ -34,6 +34,7 @@ def stub_hold(hold_id: str, count: int, change: dict[str, str] = TRAINING, **val
     hold |= {
         "kind": hold_id,
         "title": hold_id.capitalize(),
+        "daily_limit": DAILY_LIMIT if hold_id.endswith(("suspensions", "withdrawals")) else None,
         "on_approval": "They are made.",
         "on_rejection": "They stay on hold.",
     }
@@ -68,14 +69,8 @@ RESPONSES: dict[str, Any] = {
         "page": f"files/{FILE}",
     },
     "POST outbound/guards/upcoming-suspensions/revoke": {"day": "2026-08-05", "revoked": 100},
-    "outbound/guards/withdrawals": {"esr": WITHDRAWAL_LIMIT, "lms": WITHDRAWAL_LIMIT},
     "ingest/files": [HELD_FILE],
     f"ingest/files/{FILE}": [HELD_FILE | {"offers": ["release", "discard"], "confirmations": []}],
-    "outbound/guards": [
-        {"day": "2026-03-04", "suspensions": 212, "accounts": 4000, "held_at": "2026-03-04T06:00:00+00:00",
-         "released_at": None},
-    ],
-    "outbound/guards/suspensions": {"suspensions": 215, "closed_today": 3, "accounts": 4000, "allowed": 80},
     "outbound/decisions?subject=suspensions": [
         {"subject": "suspensions", "decision": "refuse", "who": "sam", "why": "half a file",
          "at": "2026-03-04T07:00:00+00:00", "details": {"suspensions": 200}},

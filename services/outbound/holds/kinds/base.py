@@ -45,18 +45,16 @@ class HoldSource:
 
     async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:
         """Return the new changes, each approved or held. ``limit`` takes the place of the kind's own limits."""
-        used = await hold_store.count_admitted(self.connection, self.vpd, self.kind, self.today)
+        admitted = await hold_store.count_by_day(self.connection, self.vpd, self.kind, self.today)
+        used = admitted[self.today]
         todays = list_todays(undecided, self.today)
         allowances = await self.compute_allowances(used + count_by_group(todays), limit)
-        admitted = await hold_store.count_by_day(self.connection, self.vpd, self.kind, self.today)
         limits = compute_limits_after(allowances, admitted, count_recently_held(undecided, self.today), self.today)
         return apply_limits(todays, limits, used)
 
     async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
         """Count the changes that have gone ahead without approval."""
-        counts = count_by_group(changes)
-        await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, counts)
-        await hold_store.add_to_weeks(self.connection, self.vpd, self.kind, self.today, counts)
+        await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, count_by_group(changes))
 
     async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
         """Return each group's allowance. By default, it follows from the daily limit."""

@@ -2,18 +2,23 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from typing import Final
 
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.holds import SUSPENDED, HeldChange, HoldState, Verdict
 from services.outbound.rules.holds.admission import ALL_PERCENT, compute_suspension_limit
 from services.outbound.rules.holds.announced_leavers import ANNOUNCED, UNANNOUNCED, compute_leaver_allowances
 from services.outbound.rules.holds.batches import Allowance
+from services.outbound.store import counter_store
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.decision_store import AuditedDecision, record_decision
-from services.outbound.store.holds import hold_store, suspension_store
+from services.outbound.store.holds import suspension_store
 from shared import events
 from shared.events.terms import NO_CAUSE
+
+_ANNOUNCED_ON: Final = "held suspensions announced on"
+"""The counter that limits ``SuspensionsHeld`` to one a day."""
 
 
 class Suspensions(HoldSource):
@@ -72,15 +77,15 @@ class Suspensions(HoldSource):
         await self._requeue_jobs(changes)
 
     async def announce(self, waiting: int) -> None:
-        accounts = await suspension_store.count_active(self.connection, self.vpd)
-        if await hold_store.record_guard_day(self.connection, self.vpd, self.now, waiting, accounts):
+        day = self.today.toordinal()
+        if await counter_store.get_counter(self.connection, self.vpd, _ANNOUNCED_ON) != day:
+            await counter_store.set_counter(self.connection, self.vpd, _ANNOUNCED_ON, day)
+            accounts = await suspension_store.count_active(self.connection, self.vpd)
             event = events.SuspensionsHeld(vpd=self.vpd, cause=NO_CAUSE, suspensions=waiting, accounts=accounts)
             self.uow.emit(event, self.kind.value, self.today.isoformat())
 
     async def follow_decision(self, verdict: Verdict, changes: Sequence[HeldChange]) -> None:
         await self._requeue_jobs(changes)
-        if any(change.state == "approved" for change in changes):
-            await hold_store.close_guard_days(self.connection, self.vpd, self.now)
 
     async def _requeue_jobs(self, changes: Sequence[HeldChange]) -> None:
         if self.trust.syncs_jobs:

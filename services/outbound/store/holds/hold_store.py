@@ -1,8 +1,8 @@
-"""Stores held changes, the lists that were shown, and the day's count towards each limit."""
+"""Stores held changes, the lists that were shown, and each day's count towards each limit."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
-from datetime import date, datetime
+from datetime import date
 from operator import attrgetter
 from typing import Final
 
@@ -13,13 +13,12 @@ from services.outbound.model.holds import HeldChange, Hold, HoldKind
 from services.outbound.rules.holds.batches import FOUR_WEEKS
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_UNDECIDED
-from services.outbound.store.schema import GUARDS, HELD_CHANGES
+from services.outbound.store.schema import HELD_CHANGES
 from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.conditions import one_of
 from shared.db.locks import lock_for_transaction, make_outbound_key
 
 _COLUMNS: Final = ("key", "person_id", "fingerprint", "subject", "before", "after", "state", "since")
-_DAY_SUFFIX: Final = "_day"
 _WEEK_PREFIX: Final = "week {} "
 
 
@@ -56,34 +55,18 @@ async def list_waiting_keys(connection: AsyncConnection, vpd: str, kind: HoldKin
     return set(await connection.scalars(query))
 
 
-async def count_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
-    """Return how many changes of each group have gone ahead without approval on a day."""
-    counters = await counter_store.load_family(connection, vpd, _name_counters(kind))
-    if counters.pop(_DAY_SUFFIX, 0) != day.toordinal():
-        return Counter()
-    return Counter({suffix.removeprefix(" "): count for suffix, count in counters.items()})
-
-
-async def add_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
-    """Add to a day's counts. The caller must hold the kind's lock."""
-    if not more:
-        return
-    counts = more + await count_admitted(connection, vpd, kind, day)
-    counters = {f" {group}".rstrip(): count for group, count in counts.items()}
-    counters[_DAY_SUFFIX] = day.toordinal()
-    await counter_store.replace_family(connection, vpd, _name_counters(kind), counters)
-
-
-async def count_by_day(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> dict[date, Counter[str]]:
+async def count_by_day(
+    connection: AsyncConnection, vpd: str, kind: HoldKind, day: date
+) -> defaultdict[date, Counter[str]]:
     """Return how many changes of each group have gone ahead without approval, on each day of the last four weeks."""
-    counts: dict[date, Counter[str]] = defaultdict(Counter)
+    counts: defaultdict[date, Counter[str]] = defaultdict(Counter)
     for name, count in (await _load_weeks(connection, vpd, kind, day)).items():
         admitted_on, _, group = name.partition(" ")
         counts[date.fromisoformat(admitted_on)][group] += count
     return counts
 
 
-async def add_to_weeks(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
+async def add_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
     """Add to the counts of four weeks, and forget older days. The caller must hold the kind's lock."""
     if not more:
         return
@@ -111,25 +94,9 @@ async def load_list(connection: AsyncConnection, vpd: str, hold_id: str, checksu
     return set(await connection.scalar(_LOAD_LIST, params) or ())
 
 
-async def record_guard_day(connection: AsyncConnection, vpd: str, now: datetime, waiting: int, accounts: int) -> bool:
-    """Record that suspensions are on hold today, and return whether that is the first time."""
-    params = {"vpd": vpd, "day": now.date(), "now": now, "waiting": waiting, "accounts": accounts}
-    return bool(await connection.scalar(_RECORD_DAY, params))
-
-
-async def close_guard_days(connection: AsyncConnection, vpd: str, now: datetime) -> None:
-    """Record that held suspensions were approved."""
-    query = GUARDS.update().where(GUARDS.c.vpd == vpd, GUARDS.c.released_at.is_(None))
-    await connection.execute(query.values(released_at=now))
-
-
 def _is_of_kind(vpd: str, kind: HoldKind) -> ColumnElement[bool]:
     columns = HELD_CHANGES.c
     return (columns.vpd == vpd) & (columns.kind == kind.value)
-
-
-def _name_counters(kind: HoldKind) -> str:
-    return kind.replace("-", "_")
 
 
 _UPSERT: Final = build_bulk_insert(HELD_CHANGES, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
@@ -144,11 +111,3 @@ ON CONFLICT (vpd, hold, checksum) DO UPDATE SET shown_at = excluded.shown_at
 _LOAD_LIST: Final = text(
     "SELECT digests FROM outbound.hold_lists WHERE (vpd, hold, checksum) = (:vpd, :hold, :checksum)"
 )
-_RECORD_DAY: Final = text("""
-INSERT INTO outbound.guards AS g (vpd, day, suspensions, accounts, held_at)
-VALUES (:vpd, :day, :waiting, :accounts, :now)
-ON CONFLICT (vpd, day) DO UPDATE
-SET suspensions = GREATEST(g.suspensions, :waiting), accounts = :accounts, released_at = NULL
-RETURNING xmax = 0
-""")
-"""Deciding part of a hold does not make it smaller in hindsight."""

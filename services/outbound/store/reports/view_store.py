@@ -1,35 +1,13 @@
-"""What the API shows of single accounts and decisions.
+"""What the API shows of single accounts.
 
-These are apart from ``report_store`` because their models are slow to import, and a folder's status needs none.
+This is apart from ``report_store`` because its model is slow to import, and a folder's status does not need it.
 """
 
-from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store.reports import report_store
-from services.outbound.store.reports.report_store import count_pending_decisions
-from services.outbound.store.schema import GUARDS
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.lms.accounts import Account, GuardDay
-
-
-async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[GuardDay]:
-    """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
-    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(MAX_ROWS)
-    rows = (await connection.execute(query)).all()
-    held = (await count_pending_decisions(connection, vpd))["suspensions"]
-    newest = next((row.day for row in rows if row.released_at is None), None)
-    return [
-        GuardDay(
-            day=row.day,
-            suspensions=row.suspensions,
-            accounts=row.accounts,
-            held_at=row.held_at,
-            released_at=row.released_at,
-            waiting=held if row.day == newest else 0,
-        )
-        for row in rows
-    ]
+from shared.contracts.lms.accounts import Account
 
 
 async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> Account | None:

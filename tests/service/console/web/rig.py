@@ -79,7 +79,6 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "competency/exemptions": [],
     "competency/compliance/imports": {},
     "confirmations/completions/refused": [],
-    "outbound/guards": [],
     "outbound/approvals": {"holds": []},
     "people/approvals/restriction": {},
     "competency/mappings": {},

@@ -23,7 +23,7 @@ from tests.support.waiting import eventually
 OPERATIONS = {
     "ingest": [ingest.LIST_FILES, ingest.LIST_ALARMS],
     "confirmations": [confirmations.LIST_NIGHTS, confirmations.LIST_REFUSALS],
-    "outbound": [accounts.LIST_GUARD_DAYS, accounts.LIST_MATCHES, accounts.GET_LMS_STATUS],
+    "outbound": [accounts.LIST_ACCOUNTS, accounts.LIST_MATCHES, accounts.GET_LMS_STATUS],
 }
 ECHO = Operation("ingest", "GET", "/v1/trusts/991/{name}", NoParameters, dict)
 """An operation that the echo app responds to."""

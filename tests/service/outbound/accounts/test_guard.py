@@ -5,10 +5,10 @@ from unittest.mock import patch
 
 from sqlalchemy import text
 
-from services.outbound.api.limits import describe_suspensions
+from services.outbound.api.limits import load_daily_limit
 from services.outbound.model.holds import HoldKind
 from services.outbound.store import desired_store
-from services.outbound.store.reports import report_store, view_store
+from services.outbound.store.reports import report_store
 from shared import events
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, make_person
@@ -46,21 +46,18 @@ async def test_trust_with_held_suspensions_is_idle_until_another_change(bench: B
 async def test_terminations_reversed_in_esr_are_no_longer_held(bench: BenchFactory) -> None:
     async with bench() as outbound:
 
-        async def pending_counts() -> tuple[int, list[tuple[int, int]]]:
+        async def count_held() -> int:
             async with outbound.work.engine.connect() as connection:
-                counts = await report_store.count_pending_decisions(connection, VPD)
-                return counts["suspensions"], [
-                    (guard_day.suspensions, guard_day.waiting)
-                    for guard_day in await view_store.list_guard_days(connection, VPD)
-                ]
+                return (await report_store.count_pending_decisions(connection, VPD))["suspensions"]
 
         await outbound.sync_people(*make_people(400))
         await outbound.sync_people(*make_people(20, "leaver", 2, termination_date="2026-03-02"))
-        assert await pending_counts() == (20, [(20, 20)])
+        assert await count_held() == 20
         await outbound.sync_people(*make_people(8, revision=3))
-        assert await pending_counts() == (12, [(20, 12)])
+        assert await count_held() == 12
         await outbound.sync_people(*make_people(20, revision=4))
-        assert await pending_counts() == (0, [(20, 0)])
+        assert await count_held() == 0
+        assert [event.suspensions for event in outbound.events_of(events.SuspensionsHeld)] == [20]
         assert count_suspended(outbound) == 0
 
 
@@ -95,9 +92,9 @@ async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
         for _ in range(2):
             await outbound.holds.apply_limits(HoldKind.SUSPENSIONS)
             outbound.advance_clock(days=1)
-        async with outbound.work.engine.connect() as connection:
-            [guard_day] = await view_store.list_guard_days(connection, VPD)
-        assert guard_day.released_at
+        assert not (await outbound.holds.show("suspensions")).changes
+        await outbound.reconcile()
+        assert count_suspended(outbound) == 12
 
 
 async def test_release_does_not_cover_later_suspensions(bench: BenchFactory) -> None:
@@ -127,26 +124,23 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
         await outbound.sync_people(*make_people(400))
         await outbound.sync_people(*make_people(9, "leaver", 2, termination_date="2026-03-02"))
 
-        async def describe(limit: int = 2) -> dict[str, Any]:
-            return (await describe_suspensions(outbound.work, outbound.trust, limit)).to_json()
+        async def describe() -> tuple[list[tuple[str, str]], dict[str, Any]]:
+            hold = await outbound.holds.show("suspensions")
+            limit = await load_daily_limit(outbound.work, outbound.trust, hold.kind)
+            return [(change.person_id, change.subject) for change in hold.changes], limit.to_json()
 
-        summary = await describe()
-        people = summary.pop("people")
-        assert summary == {"suspensions": 9, "closed_today": 0, "accounts": 400, "allowed": 8, "held": True}
-        assert [(person["person_id"], person["state"]) for person in people] == [
-            ("9000000", "leaver"),
-            ("9000001", "leaver"),
-        ]
+        leavers = [(person.person_id, "leaver") for person in make_people(9)]
+        assert await describe() == (leavers, {"records": 400, "allowed": 8, "used_today": 0})
         assert await outbound.decide_hold("suspensions", "reject", "half a file") == 9
         await outbound.reconcile()
         assert count_suspended(outbound) == 0
-        assert (await describe())["held"]
+        assert (await describe())[0] == leavers
         async with outbound.work.engine.connect() as connection:
             decisions = (await connection.execute(text(f"SELECT subject, decision, who, why FROM {DECISIONS}"))).all()
         assert [tuple(row) for row in decisions] == [("suspensions", "refuse", "a.nother", "half a file")]
         await outbound.decide_hold("suspensions", "approve", only=[person.person_id for person in make_people(9)])
         await outbound.reconcile()
-        after = {"suspensions": 0, "closed_today": 0, "accounts": 391, "allowed": 8, "held": False, "people": []}
+        after = ([], {"records": 391, "allowed": 8, "used_today": 0})
         assert (count_suspended(outbound), await describe()) == (9, after)
 
 

@@ -12,14 +12,13 @@ from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
-    fetch_optional,
     fetch_visible,
     form_field,
     form_reason,
     may_reveal,
 )
 from shared.common.person_numbers import refer_to
-from shared.contracts.lms import accounts, approvals, withdrawals
+from shared.contracts.lms import approvals
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
@@ -67,7 +66,6 @@ async def show_hold(
         chosen=Counter(elsewhere.values()),
         after=after,
         has_changed=has_changed,
-        limits=await _fetch_limits(context, hold.id),
         problem=problem,
     )
 
@@ -140,20 +138,6 @@ async def _fetch_page(context: PageRequest, after: str) -> approvals.HoldDetails
     if hold is None:
         raise PageError(404, "This hold was not found, or its service did not respond.")
     return hold
-
-
-async def _fetch_limits(
-    context: PageRequest, hold_id: str
-) -> accounts.PendingSuspensions | withdrawals.WithdrawalLimit | None:
-    """Return the daily limit that a hold is over, for those that have a simple one."""
-    if hold_id == "suspensions":
-        return await fetch_optional(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=0)
-    if not hold_id.endswith("-withdrawals"):
-        return None
-    limits = await fetch_optional(context, withdrawals.GET_WITHDRAWAL_LIMITS.at(context.vpd))
-    if limits is None:
-        return None
-    return limits.esr if hold_id.startswith("esr") else limits.lms
 
 
 def _name_field(change: approvals.HeldChange) -> str:
