@@ -185,11 +185,11 @@ class MatchResult:
     findings: set[tuple[Version, str]] = field(default_factory=set)
 
 
-def parse_outcome(fields: RecordFields) -> ItemOutcome:
+def parse_outcome(status: str, level: str, code: str, esr_record_id: str) -> ItemOutcome:
     """Return a record's outcome. Only a success has an ID."""
-    if fields.load_status == "SUCCESS":
-        return ItemOutcome("confirmed", fields.message_code, fields.message_type == "WARNING", fields.esr_record_id)
-    return ItemOutcome("rejected", fields.message_code)
+    if status == "SUCCESS":
+        return ItemOutcome("confirmed", code, level == "WARNING", esr_record_id)
+    return ItemOutcome("rejected", code)
 
 
 def match_confirmations(

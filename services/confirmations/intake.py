@@ -3,12 +3,13 @@
 They are committed separately so that any later matching sees them, whichever of the two arrives first.
 """
 
+# ruff: noqa: S608 - statements are made of constants
+
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from operator import itemgetter
 from typing import Any, Final
 
-from sqlalchemy import Row as AnyRow
 from sqlalchemy import Table, func, select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -27,6 +28,7 @@ from services.confirmations.schema import (
 from shared import events, records
 from shared.codes import MessageCode
 from shared.common.clock import LONDON
+from shared.db.bulk import build_unnest, execute_bulk
 from shared.errors import RecordError
 from shared.esr.abilities import Abilities
 from shared.esr.faults import RecordCode
@@ -155,27 +157,10 @@ async def save_items(connection: AsyncConnection, sent: Iterable[tuple[events.Co
     if not rows:
         return
     await locks.lock_sent_files(connection, {key[:2] for key in rows})
-    counts: dict[tuple[str, str], Row] = {}
-    for row in await _insert_items(connection, [rows[key] for key in sorted(rows)]):
-        totals = counts.setdefault((row.vpd, row.sent_file), {"sent": 0, "at": row.sent_at, "on": row.sent_on})
-        totals["sent"] += 1
-        totals["number"] = max(totals.get("number", 0), row.file_number)
-        totals["at"], totals["on"] = min(totals["at"], row.sent_at), min(totals["on"], row.sent_on)
-    if counts:
-        await connection.execute(
-            _ADD_SENT_COUNTS,
-            {
-                "vpd": [vpd for vpd, _ in counts],
-                "file": [file for _, file in counts],
-                **{name: [entry[name] for entry in counts.values()] for name in ("sent", "at", "on", "number")},
-            },
-        )
-
-
-async def _insert_items(connection: AsyncConnection, rows: Sequence[Row]) -> list[AnyRow[Any]]:
-    """Insert items and return the new ones."""
-    columns = ITEMS.c["vpd", "sent_file", "sent_at", "sent_on", "file_number"]
-    return list(await connection.execute(insert(ITEMS).on_conflict_do_nothing().returning(*columns), rows))
+    names = (*locks.FILE_KEY, "sent_at", "sent_on", "file_number")
+    statement = insert(ITEMS).on_conflict_do_nothing().returning(*ITEMS.c[names])
+    added = await connection.execute(statement, [rows[key] for key in sorted(rows)])
+    await execute_bulk(connection, _ADD_SENT_COUNTS, names, added.all())
 
 
 async def insert_new(connection: AsyncConnection, table: Table, rows: Sequence[Row]) -> None:
@@ -206,10 +191,11 @@ def _parse_int(value: str, default: int = 0) -> int:
     return int(value) if value.isascii() and value.isdigit() and len(value) <= 9 else default
 
 
-_ADD_SENT_COUNTS: Final = text(
-    "UPDATE confirmations.sent_files f SET sent = f.sent + t.sent, sent_at = least(f.sent_at, t.at), "
-    "file_number = greatest(f.file_number, t.number), "
-    'sent_on = least(f.sent_on, t."on") FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), '
-    "CAST(:sent AS int[]), CAST(:at AS timestamptz[]), CAST(:on AS date[]), CAST(:number AS int[])) "
-    'AS t(vpd, file, sent, at, "on", number) WHERE (f.vpd, f.sent_file) = (t.vpd, t.file)'
-)
+_ADD_SENT_COUNTS: Final = text(f"""
+UPDATE confirmations.sent_files f SET sent = f.sent + added.items, sent_at = least(f.sent_at, added.sent_at),
+    sent_on = least(f.sent_on, added.sent_on), file_number = greatest(f.file_number, added.file_number)
+FROM (SELECT vpd, sent_file, count(*) AS items, min(sent_at) AS sent_at, min(sent_on) AS sent_on,
+        max(file_number) AS file_number
+    FROM {build_unnest(*locks.FILE_KEY, sent_at="timestamptz", sent_on="date", file_number="int")} GROUP BY 1, 2) added
+WHERE (f.vpd, f.sent_file) = (added.vpd, added.sent_file)
+""")

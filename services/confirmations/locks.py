@@ -12,10 +12,12 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.db.bulk import build_unnest, execute_bulk
 from shared.db.locks import lock_for_transaction, make_matching_key
 
 FileKey = tuple[str, str]
 """(trust, file name)."""
+FILE_KEY: Final = ("vpd", "sent_file")
 
 
 async def lock_trusts(connection: AsyncConnection, vpds: Iterable[str]) -> None:
@@ -27,14 +29,11 @@ async def lock_trusts(connection: AsyncConnection, vpds: Iterable[str]) -> None:
 async def lock_sent_files(connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, int]:
     """Lock completion files, creating rows for new ones. Return each file's known item count."""
     ordered = sorted(set(files))
-    if not ordered:
-        return {}
-    columns = {"vpd": [vpd for vpd, _ in ordered], "file": [file for _, file in ordered]}
-    await connection.execute(_CREATE, columns)
-    return {(row.vpd, row.sent_file): row.sent for row in await connection.execute(_LOCK, columns)}
+    await execute_bulk(connection, _CREATE, FILE_KEY, ordered)
+    return {(row.vpd, row.sent_file): row.sent for row in await execute_bulk(connection, _LOCK, FILE_KEY, ordered)}
 
 
-_FILES: Final = "unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file)"
+_FILES: Final = build_unnest(*FILE_KEY)
 
 _CREATE: Final = text(
     f"INSERT INTO confirmations.sent_files (vpd, sent_file) SELECT t.vpd, t.sent_file FROM {_FILES} ORDER BY 1, 2 "

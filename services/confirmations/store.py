@@ -19,28 +19,11 @@ from shared.db.conditions import one_of
 
 def describe_item(row: Row[Any], *, reveal: bool) -> contract.Item:
     """Describe an item: what was sent, its state, and the confirmation line that determined it."""
+    columns = row._asdict()
     return contract.Item(
-        sent=contract.SentRecord(
-            reference=row.reference,
-            person_id=row.person_id,
-            key=row.key,
-            competence_id=row.competence_id,
-            achieved_on=row.achieved_on,
-            expires_on=row.expires_on,
-            change=row.change,
-            replaces=row.replaces,
-            sent_file=row.sent_file,
-            position=row.position,
-            sent_at=row.sent_at,
-        ),
-        state=row.state,
+        **columns,
+        sent=contract.SentRecord(**columns),
         overdue=row.state == "open" and row.overdue_at is not None,
-        overdue_at=row.overdue_at,
-        code=row.code,
-        warning=row.warning,
-        esr_record_id=row.esr_record_id,
-        revision=row.revision,
-        settled_at=row.settled_at,
         answer=contract.FileLine(file=row.answer_file, line=row.answer_line) if row.answer_file else None,
         text=show_text(row.texts, reveal=reveal),
     )
@@ -171,20 +154,7 @@ async def daily_totals(
 ) -> list[contract.NightTotals]:
     """Return each day's totals, newest first, with open references. Sent = confirmed + refused + open."""
     columns = {"vpd": vpd, "since": since, "until": until, "most": MAX_ROWS}
-    rows = list(await connection.execute(_DAILY_TOTALS, columns))
-    return [
-        contract.NightTotals(
-            day=row.sent_on,
-            files=row.files,
-            sent=row.sent,
-            confirmed=row.confirmed,
-            refused=row.refused,
-            open=row.sent - row.confirmed - row.refused,
-            overdue=row.overdue,
-            named=list(row.named or ()),
-        )
-        for row in rows
-    ]
+    return [contract.NightTotals(**row._asdict()) for row in await connection.execute(_DAILY_TOTALS, columns)]
 
 
 async def list_sent_files(
@@ -206,24 +176,10 @@ async def list_sent_files(
         "most": limit,
     }
     rows = list(await connection.execute(_FILES, columns))
-    entries = [
-        contract.SentFile(
-            file=row.sent_file,
-            sent_at=row.sent_at,
-            day=row.sent_on,
-            sent=row.sent,
-            confirmed=row.confirmed,
-            refused=row.refused,
-            open=row.sent - row.confirmed - row.refused,
-            overdue=row.overdue,
-            named=list(row.named or ()),
-            answers=[
-                contract.WholeFileConfirmation(**answer | {"text": show_text([answer["text"]], reveal=reveal)})
-                for answer in row.answers or ()
-            ],
-        )
-        for row in rows
-    ]
+    entries = [contract.SentFile(**row._asdict()) for row in rows]
+    for entry in entries:
+        for answer in entry.answers:
+            answer.text = show_text([answer.text], reveal=reveal)
     cursor = f"{rows[-1].sent_on.isoformat()}~{rows[-1].sent_file}" if len(rows) == limit else ""
     return contract.SentFilePage(files=entries, next=cursor)
 
@@ -231,19 +187,17 @@ async def list_sent_files(
 MAX_LISTED_REFERENCES: Final = 100
 """Open references listed for a file or a day. `list --state open` shows them all."""
 
-_OPEN_OF: Final = (
-    "(SELECT i.reference FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "
-    f"ORDER BY i.sent_file, i.position LIMIT {MAX_LISTED_REFERENCES})"
-)
-_OVERDUE_OF: Final = (
-    "(SELECT CAST(count(*) AS int) FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "
-    "AND i.overdue_at IS NOT NULL)"
-)
-_SAME_FILE: Final = "i.sent_file = f.sent_file"
-_SAME_DAY: Final = "i.sent_on = f.sent_on"
+
+def _select_totals(column: str) -> str:
+    """Return the SQL of a ``SentTotals`` for the row ``f``, whose items have the same value in a column."""
+    open_items = f"confirmations.items i WHERE (i.vpd, i.{column}) = (f.vpd, f.{column}) AND i.state = 'open'"
+    return f"""f.*, f.sent_on AS day, f.sent - f.confirmed - f.refused AS open,
+    ARRAY(SELECT i.reference FROM {open_items} ORDER BY i.sent_file, i.position LIMIT {MAX_LISTED_REFERENCES}) AS named,
+    (SELECT count(*) FROM {open_items} AND i.overdue_at IS NOT NULL) AS overdue"""
+
 
 _DAILY_TOTALS: Final = text(
-    f"SELECT f.*, ARRAY{_OPEN_OF.format(same=_SAME_DAY)} AS named, {_OVERDUE_OF.format(same=_SAME_DAY)} AS overdue "
+    f"SELECT {_select_totals('sent_on')} "
     "FROM (SELECT vpd, sent_on, CAST(count(*) AS int) AS files, CAST(sum(sent) AS int) AS sent, "
     "CAST(sum(confirmed) AS int) AS confirmed, CAST(sum(refused) AS int) AS refused FROM confirmations.sent_files "
     "WHERE vpd = :vpd AND sent_on >= coalesce(CAST(:since AS date), '-infinity') "
@@ -252,10 +206,10 @@ _DAILY_TOTALS: Final = text(
 )
 
 _FILES: Final = text(
-    f"SELECT f.*, ARRAY{_OPEN_OF.format(same=_SAME_FILE)} AS named, {_OVERDUE_OF.format(same=_SAME_FILE)} AS overdue, "
-    "(SELECT jsonb_agg(jsonb_build_object('file', h.file, 'line', h.line, 'status', h.status, 'code', h.code, "
-    "'text', h.message_text) ORDER BY h.file_no, h.line) FROM confirmations.file_answers h "
-    "WHERE (h.vpd, h.sent_file) = (f.vpd, f.sent_file)) AS answers "
+    f"SELECT {_select_totals('sent_file')}, f.sent_file AS file, "
+    "ARRAY(SELECT jsonb_build_object('file', h.file, 'line', h.line, 'status', h.status, 'code', h.code, "
+    "'text', h.message_text) FROM confirmations.file_answers h "
+    "WHERE (h.vpd, h.sent_file) = (f.vpd, f.sent_file) ORDER BY h.file_no, h.line) AS answers "
     "FROM confirmations.sent_files f WHERE f.vpd = :vpd AND f.sent > 0 AND (:only = '' OR f.sent_file = :only) "
     "AND (f.sent_on, f.file_number, f.sent_file) < (:day, coalesce((SELECT p.file_number "
     "FROM confirmations.sent_files p WHERE (p.vpd, p.sent_file) = (:vpd, :file)), 0), :file) "

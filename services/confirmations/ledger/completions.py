@@ -1,8 +1,9 @@
 """The completion ledger: each completion from the LMS's report to its status, with items and confirmations."""
 
+# ruff: noqa: S608 - statements are made of constants
+
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from datetime import datetime
 from typing import Any, Final
 
 from sqlalchemy import Row, literal, select, text, tuple_
@@ -13,11 +14,12 @@ from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
 from services.confirmations.stats import FILE_ORDER
 from services.confirmations.store import describe_item
 from services.confirmations.texts import ITEM_TEXTS, show_text
-from shared.config import CompletionPolicy, FileCalendar, TrustConfig
+from shared.config import TrustConfig
 from shared.contracts.attention.answers import CompletionStatus
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES
 from shared.contracts.completions import confirmations as contract
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
+from shared.db.bulk import build_unnest, execute_bulk
 
 CompletionKey = tuple[str, str]
 """Identifies a completion within a trust by (person ID, key)."""
@@ -44,7 +46,7 @@ async def load_ledger(
     """
     keys, cursor = await _page_keys(connection, vpd, filters, after, limit)
     completions = await _load_completions(connection, vpd, keys)
-    items = await _load_items(connection, vpd, keys, trust, reveal=reveal)
+    items = await _load_items(connection, vpd, keys, trust or TrustConfig(vpd=vpd), reveal=reveal)
     differences = await _load_differences(connection, vpd, keys)
     return contract.LedgerPage(
         completions=[_ledger_entry(key, completions.get(key), items[key], differences[key]) for key in keys],
@@ -88,7 +90,7 @@ async def _load_completions(
 
 
 async def _load_items(
-    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig | None, *, reveal: bool
+    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig, *, reveal: bool
 ) -> dict[CompletionKey, list[contract.LedgerItem]]:
     query = select(ITEMS, ITEM_TEXTS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(keys))
     rows = list(await connection.execute(query.order_by(*ITEMS.c[FILE_ORDER], ITEMS.c.position)))
@@ -97,7 +99,7 @@ async def _load_items(
     for row in rows:
         item = contract.LedgerItem(
             **dict(describe_item(row, reveal=reveal)),
-            due_at=_deadline(trust, row),
+            due_at=due_at(trust.calendar, trust.completions.answer_days, row.sent_on),
             answers=answers[row.sent_file, row.reference],
         )
         if row.code:
@@ -110,23 +112,10 @@ async def _load_confirmations(
     connection: AsyncConnection, vpd: str, rows: Sequence[Row[Any]], *, reveal: bool
 ) -> dict[tuple[str, str], list[contract.RecordConfirmation]]:
     pairs = sorted({(row.sent_file, row.reference) for row in rows})
-    columns = {"vpd": vpd, "file": [file for file, _ in pairs], "reference": [reference for _, reference in pairs]}
     grouped: dict[tuple[str, str], list[contract.RecordConfirmation]] = defaultdict(list)
-    for row in await connection.execute(_ANSWERS, columns):
-        grouped[row.sent_file, row.reference].append(
-            contract.RecordConfirmation(
-                file=row.file,
-                line=row.line,
-                position=row.position,
-                type=row.record_type,
-                status=row.status,
-                level=row.kind,
-                code=row.code,
-                esr_record_id=row.esr_record_id,
-                text=show_text([row.message_text], reveal=reveal),
-                odd=list(row.odd or ()),
-            )
-        )
+    for row in await execute_bulk(connection, _ANSWERS, ("sent_file", "reference"), pairs, vpd=vpd):
+        shown = show_text([row.message_text], reveal=reveal)
+        grouped[row.sent_file, row.reference].append(contract.RecordConfirmation(**row._asdict(), text=shown))
     return grouped
 
 
@@ -138,11 +127,7 @@ async def _load_differences(
     )
     grouped: dict[CompletionKey, list[contract.FullFileDifference]] = defaultdict(list)
     for row in await connection.execute(query.order_by(DIFFERENCES.c.file_no, DIFFERENCES.c.reference)):
-        grouped[row.person_id, row.key].append(
-            contract.FullFileDifference(
-                file=row.file, reference=row.reference, difference=row.difference, held=row.held
-            )
-        )
+        grouped[row.person_id, row.key].append(contract.FullFileDifference(**row._asdict()))
     return grouped
 
 
@@ -152,13 +137,10 @@ def _ledger_entry(
     items: list[contract.LedgerItem],
     differences: list[contract.FullFileDifference],
 ) -> contract.CompletionHistory:
-    completed = None
-    if row and row.revision:
-        completed = contract.LmsCompletion(**{name: getattr(row, name) for name in contract.LmsCompletion.model_fields})
     return contract.CompletionHistory(
         person_id=key[0],
         key=key[1],
-        completed=completed,
+        completed=contract.LmsCompletion(**row._asdict()) if row and row.revision else None,
         withdrawn=contract.Withdrawal(reason=row.withdrawn_reason) if row and row.withdrawn > row.revision else None,
         withheld=contract.Withholding(code=row.withheld_code) if row and row.withheld else None,
         items=items,
@@ -167,15 +149,10 @@ def _ledger_entry(
     )
 
 
-def _deadline(trust: TrustConfig | None, row: Row[Any]) -> datetime | None:
-    calendar = trust.calendar if trust else FileCalendar()
-    policy = trust.completions if trust else CompletionPolicy()
-    return due_at(calendar, policy.answer_days, row.sent_on)
-
-
 _ANSWERS: Final = text(
-    "SELECT a.*, ARRAY(SELECT f.reason FROM confirmations.findings f WHERE (f.vpd, f.file, f.line) = "
-    "(a.vpd, a.file, a.line) AND f.stands ORDER BY 1) AS odd FROM confirmations.answers a "
-    "JOIN unnest(CAST(:file AS text[]), CAST(:reference AS text[])) AS t(sent_file, reference) "
+    "SELECT a.sent_file, a.reference, a.file, a.line, a.position, a.record_type AS type, a.status, a.kind AS level, "
+    "a.code, a.esr_record_id, a.message_text, ARRAY(SELECT f.reason FROM confirmations.findings f "
+    "WHERE (f.vpd, f.file, f.line) = (a.vpd, a.file, a.line) AND f.stands ORDER BY 1) AS odd "
+    f"FROM confirmations.answers a JOIN {build_unnest('sent_file', 'reference')} "
     "USING (sent_file, reference) WHERE a.vpd = :vpd ORDER BY a.file_no, a.line"
 )

@@ -2,7 +2,7 @@
 
 # ruff: noqa: S608 - statements are made of constants
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from sqlalchemy import Row, text, update
@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.domain import MatchResult
 from services.confirmations.schema import FINDINGS
 from shared.codes import ConfirmationCode as C
+from shared.db.bulk import build_unnest, execute_bulk
 
 ReferenceKey = tuple[str, str, str]
 """A (trust, completion file, reference) tuple."""
@@ -65,9 +66,8 @@ async def save_header_anomalies(
     }
     await _sync_anomalies(connection, list(findings), detected, _HEADER_CODES)
     newly_known = [line for line, (row, _) in findings.items() if not row.known]
-    if newly_known:
-        await connection.execute(_MARK_KNOWN, _line_columns(newly_known))
-        await resolve_anomalies(connection, newly_known, UNMATCHED_CODES)
+    await execute_bulk(connection, _MARK_KNOWN, _LINE_KEY, sorted(newly_known))
+    await resolve_anomalies(connection, newly_known, UNMATCHED_CODES)
 
 
 async def _sync_anomalies(
@@ -76,38 +76,25 @@ async def _sync_anomalies(
     detected: Mapping[tuple[str, str, int, str], dict[str, Any]],
     kinds: Sequence[str],
 ) -> None:
-    if checked:
-        stored = {
-            tuple(row) for row in await connection.execute(_UNRESOLVED, _line_columns(checked) | {"kinds": list(kinds)})
-        }
-        resolved = sorted(stored - set(detected))
-        for vpd, file, line, reason in resolved:
-            await connection.execute(_resolve_statement((vpd, file, line), [reason]))
-        for key in sorted(set(detected) - stored):
-            names = dict(zip(("vpd", "file", "line", "reason"), key, strict=True))
-            statement = insert(FINDINGS).values(names | detected[key] | {"stands": True})
-            primary = ["vpd", "file", "line", "reason"]
-            await connection.execute(statement.on_conflict_do_update(index_elements=primary, set_={"stands": True}))
+    rows = await execute_bulk(connection, _UNRESOLVED, _LINE_KEY, sorted(set(checked)), kinds=list(kinds))
+    stored = {tuple(row) for row in rows}
+    for vpd, file, line, reason in sorted(stored - set(detected)):
+        await resolve_anomalies(connection, [(vpd, file, line)], [reason])
+    primary = (*_LINE_KEY, "reason")
+    for key in sorted(set(detected) - stored):
+        statement = insert(FINDINGS).values(dict(zip(primary, key, strict=True)) | detected[key] | {"stands": True})
+        await connection.execute(statement.on_conflict_do_update(index_elements=primary, set_={"stands": True}))
 
 
 async def resolve_anomalies(connection: AsyncConnection, lines: Sequence[LineKey], reasons: Sequence[str]) -> None:
-    """Mark the anomalies with these codes on these lines as resolved."""
-    for line in lines:
-        await connection.execute(_resolve_statement(line, reasons))
+    """Resolve the anomalies with these codes on these lines. One resolved before it is published is never reported."""
+    for vpd, file, line in lines:
+        statement = update(FINDINGS).filter_by(vpd=vpd, file=file, line=line).where(FINDINGS.c.reason.in_(reasons))
+        await connection.execute(statement.values(stands=False))
 
 
-def _resolve_statement(line: LineKey, reasons: Sequence[str]) -> Any:  # noqa: ANN401 - a statement
-    """Build the statement that resolves anomalies. One resolved before it is published is never reported."""
-    conditions = (FINDINGS.c.vpd == line[0], FINDINGS.c.file == line[1], FINDINGS.c.line == line[2])
-    return update(FINDINGS).where(*conditions, FINDINGS.c.reason.in_(reasons)).values(stands=False)
-
-
-def _line_columns(lines: Iterable[LineKey]) -> dict[str, Any]:
-    ordered = sorted(set(lines))
-    return {name: [line[index] for line in ordered] for index, name in enumerate(("vpd", "file", "line"))}
-
-
-_OF_LINES: Final = "unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:line AS int[])) AS t(vpd, file, line)"
+_LINE_KEY: Final = ("vpd", "file", "line")
+_OF_LINES: Final = build_unnest("vpd", "file", line="int")
 
 _MARK_KNOWN: Final = text(
     f"UPDATE confirmations.file_answers h SET known = true FROM {_OF_LINES} "

@@ -15,14 +15,14 @@ from services.confirmations.domain import (
     RecordConfirmation,
     RecordContent,
     RecordCounts,
-    RecordFields,
     SentItem,
     parse_outcome,
 )
-from services.confirmations.locks import FileKey
+from services.confirmations.locks import FILE_KEY, FileKey
 from services.confirmations.matching import anomalies
 from services.confirmations.matching.anomalies import ReferenceKey
 from services.confirmations.schema import ITEMS, UNKNOWN_COUNT
+from shared.db.bulk import build_unnest, execute_bulk, execute_in_key_order
 from shared.facts import Version
 
 IS_ERASED: Final = """(a.person_id = '' AND (
@@ -68,26 +68,21 @@ def row_to_header(row: Row[Any]) -> FileConfirmation:
 
 def row_to_confirmation(row: Row[Any]) -> RecordConfirmation:
     """Convert a row to a line."""
-    fields = RecordFields(
-        echoed_reference=row.reference, load_status=row.status, message_type=row.kind, message_code=row.code,
-        esr_record_id=row.esr_record_id,
-    )  # fmt: skip
     version = Version(row.file, row.file_no, row.line)
-    return RecordConfirmation(
-        version, parse_outcome(fields), row.position, row.record_type, _row_to_content(row), row.void
-    )
+    outcome = parse_outcome(row.status, row.kind, row.code, row.esr_record_id)
+    return RecordConfirmation(version, outcome, row.position, row.record_type, _row_to_content(row), row.void)
 
 
 async def load_references(
     connection: AsyncConnection, pairs: Collection[ReferenceKey]
 ) -> tuple[dict[ReferenceKey, list[Row[Any]]], dict[ReferenceKey, list[RecordConfirmation]]]:
     """Return the items (locked) and the confirmations for each reference in a file."""
-    columns = _reference_columns(pairs)
+    ordered = sorted(pairs)
     items: dict[ReferenceKey, list[Row[Any]]] = defaultdict(list)
     answers: dict[ReferenceKey, list[RecordConfirmation]] = defaultdict(list)
-    for row in await connection.execute(_ITEMS, columns):
+    for row in await execute_bulk(connection, _ITEMS, _REFERENCE_KEY, ordered):
         items[row.vpd, row.sent_file, row.reference].append(row)
-    for row in await connection.execute(_ANSWERS, columns):
+    for row in await execute_bulk(connection, _ANSWERS, _REFERENCE_KEY, ordered):
         answers[row.vpd, row.sent_file, row.reference].append(row_to_confirmation(row))
     return items, answers
 
@@ -96,12 +91,12 @@ async def load_headers(
     connection: AsyncConnection, files: Iterable[FileKey], checked_vpds: Collection[str] = ()
 ) -> list[Row[Any]]:
     """Return every summary of these completion files. Unmatched lines are looked for only in ``checked_vpds``."""
-    return list(await connection.execute(_HEADERS, _file_columns(files) | {"checked": list(checked_vpds)}))
+    return list(await execute_bulk(connection, _HEADERS, FILE_KEY, sorted(set(files)), checked=list(checked_vpds)))
 
 
 async def files_with_confirmed_records(connection: AsyncConnection, files: Iterable[FileKey]) -> set[FileKey]:
     """Return the completion files with at least one individually confirmed record."""
-    return {(row.vpd, row.sent_file) for row in await connection.execute(_CONFIRMED, _file_columns(files))}
+    return {(row.vpd, row.sent_file) for row in await execute_bulk(connection, _CONFIRMED, FILE_KEY, sorted(files))}
 
 
 async def list_unconfirmed_items(
@@ -137,41 +132,21 @@ async def save_items(connection: AsyncConnection, rows: Sequence[dict[str, Any]]
 
 async def add_counts(connection: AsyncConnection, counts: Mapping[FileKey, Counter[str]]) -> None:
     """Increment the confirmed and refused counts of completion files."""
-    if counts:
-        files = sorted(counts)
-        columns = {
-            "confirmed": [counts[file]["confirmed"] for file in files],
-            "refused": [counts[file]["rejected"] for file in files],
-        }
-        await connection.execute(_COUNT, _file_columns(files) | columns)
+    rows = {file: (states["confirmed"], states["rejected"]) for file, states in counts.items()}
+    await execute_in_key_order(connection, _COUNT, (*FILE_KEY, "confirmed", "refused"), rows)
 
 
 async def mark_matched(connection: AsyncConnection, pairs: Collection[ReferenceKey]) -> None:
     """Mark the confirmations of these references as matched."""
-    if pairs:
-        rows = list(await connection.execute(_MARK_MATCHED, _reference_columns(pairs)))
-        await anomalies.resolve_anomalies(
-            connection, [(row.vpd, row.file, row.line) for row in rows if row.told], anomalies.UNMATCHED_CODES
-        )
+    rows = await execute_bulk(connection, _MARK_MATCHED, _REFERENCE_KEY, sorted(pairs))
+    reported = [(row.vpd, row.file, row.line) for row in rows if row.told]
+    await anomalies.resolve_anomalies(connection, reported, anomalies.UNMATCHED_CODES)
 
 
-def _reference_columns(pairs: Collection[ReferenceKey]) -> dict[str, list[str]]:
-    ordered = sorted(pairs)
-    return {name: [pair[index] for pair in ordered] for index, name in enumerate(("vpd", "file", "reference"))}
+_REFERENCE_KEY: Final = (*FILE_KEY, "reference")
+_OF_PAIRS: Final = f"JOIN {build_unnest(*_REFERENCE_KEY)} USING (vpd, sent_file, reference)"
+_OF_FILES: Final = f"JOIN {build_unnest(*FILE_KEY)} USING (vpd, sent_file)"
 
-
-def _file_columns(files: Iterable[FileKey]) -> dict[str, Any]:
-    ordered = sorted(set(files))
-    return {"vpd": [vpd for vpd, _ in ordered], "file": [file for _, file in ordered]}
-
-
-_OF_PAIRS: Final = (
-    "JOIN unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:reference AS text[])) "
-    "AS t(vpd, sent_file, reference) USING (vpd, sent_file, reference)"
-)
-_OF_FILES: Final = (
-    "JOIN unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file) USING (vpd, sent_file)"
-)
 _ITEMS: Final = text(
     f"SELECT i.* FROM confirmations.items i {_OF_PAIRS} ORDER BY i.vpd, i.sent_file, i.position FOR UPDATE OF i"
 )
@@ -191,20 +166,19 @@ JOIN confirmations.cmc_files c ON (c.vpd, c.file) = (h.vpd, h.file) ORDER BY h.v
 """)
 
 _CONFIRMED: Final = text(
-    "SELECT t.vpd, t.sent_file FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file) "
+    f"SELECT t.vpd, t.sent_file FROM {build_unnest(*FILE_KEY)} "
     "WHERE EXISTS (SELECT FROM confirmations.items i WHERE (i.vpd, i.sent_file) = (t.vpd, t.sent_file) "
     "AND i.own AND i.state = 'confirmed')"
 )
 
 _COUNT: Final = text(
     "UPDATE confirmations.sent_files f SET confirmed = f.confirmed + t.confirmed, refused = f.refused + t.refused "
-    "FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:confirmed AS int[]), CAST(:refused AS int[])) "
-    "AS t(vpd, sent_file, confirmed, refused) WHERE (f.vpd, f.sent_file) = (t.vpd, t.sent_file)"
+    f"FROM {build_unnest(*FILE_KEY, confirmed='int', refused='int')} "
+    "WHERE (f.vpd, f.sent_file) = (t.vpd, t.sent_file)"
 )
 
 _MARK_MATCHED: Final = text(
-    "UPDATE confirmations.answers a SET fits = true FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), "
-    "CAST(:reference AS text[])) AS t(vpd, sent_file, reference) WHERE (a.vpd, a.sent_file, a.reference) = "
-    "(t.vpd, t.sent_file, t.reference) AND NOT a.fits "
+    f"UPDATE confirmations.answers a SET fits = true FROM {build_unnest(*_REFERENCE_KEY)} "
+    "WHERE (a.vpd, a.sent_file, a.reference) = (t.vpd, t.sent_file, t.reference) AND NOT a.fits "
     "RETURNING a.vpd, a.file, a.line, a.told AND a.search = '' AS told"
 )

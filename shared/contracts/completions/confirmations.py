@@ -3,9 +3,9 @@
 Only ``text``, which is ESR's own wording, may hold a name. It is masked unless the request sets ``reveal``.
 """
 
-from dataclasses import replace
+from collections.abc import Callable
 from datetime import date
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, TypeVar
 
 from pydantic import Field
 
@@ -25,7 +25,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.command import Command, Each, Option, Table
-from shared.contracts.operation import Audit, Operation
+from shared.contracts.operation import Audit, Fields, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import PersonOrNone
@@ -300,64 +300,30 @@ class AnomalyPage(ResponseModel):
 
 
 _PATH: Final = f"{TRUST}/completions"
-_REVEAL: Final = Audit("completions: reveal", "texts from ESR", only_if="reveal")
-_REVEAL_ITEMS: Final = replace(_REVEAL, subject="{reference}")
+
+Result = TypeVar("Result")
+
+
+def _declare_read(
+    path: str,
+    query: Callable[Fields, RevealQuery],
+    response: type[Result],
+    right: Right,
+    subject: str = "texts from ESR",
+) -> Operation[Fields, Result]:
+    """Return a route whose response has ESR's texts. Revealing them needs a further right, and is audited."""
+    audit = Audit("completions: reveal", subject, only_if="reveal")
+    return Operation("confirmations", "GET", path, query, response, audit, right=right, reveal_right=Right.REVEAL)
+
 
 COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts, right=Right.SEE)
-LIST_ITEMS: Final = Operation(
-    "confirmations", "GET", _PATH, ItemQuery, list[Item], _REVEAL_ITEMS, right=Right.PERSON, reveal_right=Right.REVEAL
-)
-GET_LEDGER: Final = Operation(
-    "confirmations",
-    "GET",
-    f"{_PATH}/ledger",
-    LedgerQuery,
-    LedgerPage,
-    _REVEAL_ITEMS,
-    right=Right.PERSON,
-    reveal_right=Right.REVEAL,
-)
-LIST_SENT_FILES: Final = Operation(
-    "confirmations",
-    "GET",
-    f"{_PATH}/files",
-    SentFileQuery,
-    SentFilePage,
-    _REVEAL,
-    right=Right.SEE,
-    reveal_right=Right.REVEAL,
-)
+LIST_ITEMS: Final = _declare_read(_PATH, ItemQuery, list[Item], Right.PERSON, "{reference}")
+GET_LEDGER: Final = _declare_read(f"{_PATH}/ledger", LedgerQuery, LedgerPage, Right.PERSON, "{reference}")
+LIST_SENT_FILES: Final = _declare_read(f"{_PATH}/files", SentFileQuery, SentFilePage, Right.SEE)
 LIST_NIGHTS: Final = Operation("confirmations", "GET", f"{_PATH}/nights", DayRange, list[NightTotals], right=Right.SEE)
-LIST_REFUSALS: Final = Operation(
-    "confirmations",
-    "GET",
-    f"{_PATH}/refused",
-    RevealQuery,
-    list[RefusalGroup],
-    _REVEAL,
-    right=Right.SEE,
-    reveal_right=Right.REVEAL,
-)
-LIST_ANOMALIES: Final = Operation(
-    "confirmations",
-    "GET",
-    f"{_PATH}/unmatched",
-    PageQuery,
-    AnomalyPage,
-    _REVEAL,
-    right=Right.SEE,
-    reveal_right=Right.REVEAL,
-)
-GET_TEXT: Final = Operation(
-    "confirmations",
-    "GET",
-    f"{_PATH}/text",
-    TextQuery,
-    AnswerText,
-    replace(_REVEAL, subject="{file}:{line}"),
-    right=Right.SEE,
-    reveal_right=Right.REVEAL,
-)
+LIST_REFUSALS: Final = _declare_read(f"{_PATH}/refused", RevealQuery, list[RefusalGroup], Right.SEE)
+LIST_ANOMALIES: Final = _declare_read(f"{_PATH}/unmatched", PageQuery, AnomalyPage, Right.SEE)
+GET_TEXT: Final = _declare_read(f"{_PATH}/text", TextQuery, AnswerText, Right.SEE, "{file}:{line}")
 
 _SHOW_TEXTS: Final = Option("reveal", "Show ESR's texts, which may name people. This is audited.")
 _FILE: Final = Option("file", "Filter by completion file.")

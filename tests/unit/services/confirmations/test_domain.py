@@ -14,7 +14,6 @@ from services.confirmations.domain import (
     MatchResult,
     RecordConfirmation,
     RecordCounts,
-    RecordFields,
     SentItem,
     match_confirmations,
     parse_outcome,
@@ -52,11 +51,7 @@ def only_item(result: MatchResult) -> SentItem:
     ],
 )
 def test_only_a_success_has_an_esr_id(said: tuple[str, str, str, str], expected: ItemOutcome) -> None:
-    status, kind, code, element = said
-    fields = RecordFields(
-        echoed_reference="R", load_status=status, message_type=kind, message_code=code, esr_record_id=element
-    )
-    assert parse_outcome(fields) == expected
+    assert parse_outcome(*said) == expected
 
 
 def test_unconfirmed_item_is_open_and_unmatched_confirmation_is_parked() -> None:
