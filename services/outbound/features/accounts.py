@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.reports import cause_store, report_store
 from services.outbound.store.to_lms.site_store import is_import_state
@@ -14,7 +15,6 @@ from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
     PersonalDataTable,
-    by_person,
 )
 
 if TYPE_CHECKING:
@@ -39,33 +39,24 @@ FEATURE: Final = Feature(
     status=(StatusPart(_count_warnings, report_store.HAS_ACCOUNT_WARNINGS, {"account_warnings": {}}),),
     add_routes=_add_routes,
     personal_data=(
-        PersonalDataTable(
-            schema.ACCOUNTS,
-            "the person's LMS account, as it should be and as it currently is",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.ACCOUNTS),
+        declare_by_person(
+            schema.ACCOUNTS, "the person's LMS account, as it should be and as it currently is", KEPT_WHILE_CURRENT
         ),
-        PersonalDataTable(
-            schema.EARLIER_VALUES,
-            "LMS values that the bridge overwrote",
-            KEPT_INDEFINITELY,
-            by_person(schema.EARLIER_VALUES),
-            ("value",),
+        declare_by_person(
+            schema.EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, excluded=("value",)
         ),
         # The candidates are other LMS accounts, which may belong to other people.
-        PersonalDataTable(
+        declare_by_person(
             schema.MATCHES,
             "how the person's account was matched",
             KEPT_INDEFINITELY,
-            by_person(schema.MATCHES),
-            ("candidates", "evidence", "excluded"),
+            excluded=("candidates", "evidence", "excluded"),
         ),
-        PersonalDataTable(
+        declare_by_person(
             schema.UNMATCHED_ACCOUNTS,
             "LMS accounts that may have been the person's",
             KEPT_WHILE_CURRENT,
-            by_person(schema.UNMATCHED_ACCOUNTS),
-            ("account",),
+            excluded=("account",),
         ),
         PersonalDataTable(
             schema.SITE_MEMORY,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.reports import backlogs, cause_store
 from shared.config import TrustConfig
@@ -13,7 +14,7 @@ from shared.platform.progress.model import Direction
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import ScheduledTask
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
-from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -77,23 +78,11 @@ FEATURE: Final = Feature(
     backlogs=(backlogs.UNSENT_FILES,),
     add_routes=_add_routes,
     personal_data=(
-        PersonalDataTable(
-            schema.COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(schema.COMPLETIONS)
-        ),
-        PersonalDataTable(
-            schema.ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY, by_person(schema.ITEMS)
-        ),
-        PersonalDataTable(
-            schema.MIRRORS,
-            "completions that ESR already has from another source",
-            KEPT_INDEFINITELY,
-            by_person(schema.MIRRORS),
-        ),
-        PersonalDataTable(
-            schema.ESR_RECORDS,
-            "ESR's records of the competences that were sent to it",
-            KEPT_INDEFINITELY,
-            by_person(schema.ESR_RECORDS),
+        declare_by_person(schema.COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT),
+        declare_by_person(schema.ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY),
+        declare_by_person(schema.MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY),
+        declare_by_person(
+            schema.ESR_RECORDS, "ESR's records of the competences that were sent to it", KEPT_INDEFINITELY
         ),
     ),
 )

@@ -5,12 +5,13 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.reports import cause_store, issue_store, rejection_store, report_store
 from shared.common.json_types import Json
 from shared.platform.features.declaration import Feature, IssueCheck, StatusPart, StatusRequest
 from shared.platform.service.component import Context
-from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.subject_access import KEPT_WHILE_CURRENT
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -37,21 +38,10 @@ FEATURE: Final = Feature(
     status=(StatusPart(_count_questions, report_store.HAS_QUESTIONS, {"operator": {"matches": 0, "suspensions": 0}}),),
     add_routes=_add_routes,
     personal_data=(
-        PersonalDataTable(
-            schema.PLAN_ITEMS,
-            "changes that the latest go-live plan lists",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.PLAN_ITEMS),
-            ("before",),
+        declare_by_person(
+            schema.PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, excluded=("before",)
         ),
-        PersonalDataTable(
-            schema.HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT, by_person(schema.HELD_CHANGES)
-        ),
-        PersonalDataTable(
-            schema.COPY_STATUSES,
-            "training that was held, rejected or never sent",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.COPY_STATUSES),
-        ),
+        declare_by_person(schema.HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT),
+        declare_by_person(schema.COPY_STATUSES, "training that was held, rejected or never sent", KEPT_WHILE_CURRENT),
     ),
 )

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.outcomes import reports
 from shared.common.json_types import Json
@@ -16,7 +17,7 @@ from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import Context, Parts
-from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.subject_access import KEPT_WHILE_CURRENT
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -74,11 +75,10 @@ FEATURE: Final = Feature(
     status=(StatusPart(_describe_outcomes),),
     add_routes=_add_routes,
     personal_data=(
-        PersonalDataTable(
+        declare_by_person(
             schema.OUTCOME_MISSES,
             "what the nightly check found wrong with the person's account or training",
             KEPT_WHILE_CURRENT,
-            by_person(schema.OUTCOME_MISSES),
         ),
     ),
 )

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.features.lms_sync import build_syncs
+from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.reports import cause_store, issue_store
 from shared.common.json_types import Json
@@ -15,7 +16,7 @@ from shared.platform.features.declaration import Feature, IssueQuery, NightlySte
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import ScheduledTask
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
-from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.subject_access import KEPT_WHILE_CURRENT
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -68,29 +69,9 @@ FEATURE: Final = Feature(
     status=(StatusPart(_describe_latest),),
     add_routes=_add_routes,
     personal_data=(
-        PersonalDataTable(
-            schema.OBSERVED_ACCOUNTS,
-            "the account as last read from the LMS",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.OBSERVED_ACCOUNTS),
-        ),
-        PersonalDataTable(
-            schema.OBSERVED_TRAINING,
-            "training as last read from the LMS",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.OBSERVED_TRAINING),
-        ),
-        PersonalDataTable(
-            schema.DIFFERENCES,
-            "how the LMS differs from what it should hold",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.DIFFERENCES),
-        ),
-        PersonalDataTable(
-            schema.ACCEPTED_DIFFERENCES,
-            "differences that an operator has accepted",
-            KEPT_WHILE_CURRENT,
-            by_person(schema.ACCEPTED_DIFFERENCES),
-        ),
+        declare_by_person(schema.OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT),
+        declare_by_person(schema.OBSERVED_TRAINING, "training as last read from the LMS", KEPT_WHILE_CURRENT),
+        declare_by_person(schema.DIFFERENCES, "how the LMS differs from what it should hold", KEPT_WHILE_CURRENT),
+        declare_by_person(schema.ACCEPTED_DIFFERENCES, "differences that an operator has accepted", KEPT_WHILE_CURRENT),
     ),
 )

@@ -3,11 +3,12 @@
 from functools import partial
 from typing import Final
 
+from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.reports import cause_store
 from shared.platform.features.declaration import Feature
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
-from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.subject_access import KEPT_WHILE_CURRENT
 
 
 def _build_parts(context: Context) -> Parts:
@@ -30,14 +31,11 @@ FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(cause_store.TRAINING,),
     personal_data=(
-        PersonalDataTable(
-            schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(schema.DELIVERIES)
-        ),
-        PersonalDataTable(
+        declare_by_person(schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT),
+        declare_by_person(
             schema.TRAINING_HISTORY,
             "training completed in the LMS, and work there that may have been a renewal",
             KEPT_WHILE_CURRENT,
-            by_person(schema.TRAINING_HISTORY),
         ),
     ),
 )
