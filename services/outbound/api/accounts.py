@@ -35,7 +35,7 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
     async def get_staff_labels(vpd: Vpd, query: LabelRequest) -> dict[str, StaffLabel]:
         """Say who some people are, for the console's list of tasks. The console audits ``reveal``."""
         async with reader.trust(vpd) as connection:
-            labels = await report_store.load_staff_labels(connection, vpd, query.person_ids)
+            labels = await report_store.load_labels(connection, vpd, query.person_ids, reveal=query.reveal)
         if query.reveal:
             return {person_id: StaffLabel(**label) for person_id, label in labels.items()}
         return {person_id: StaffLabel(ward=label["ward"]) for person_id, label in labels.items()}

@@ -186,7 +186,7 @@ def _describe(hold: Hold) -> contract.Hold:
 
 async def _load_labels(work: UnitOfWorkFactory, vpd: str, person_ids: set[str], *, reveal: bool) -> dict[str, Json]:
     async with work.reading() as connection:
-        return await report_store.load_hold_labels(connection, vpd, person_ids, reveal=reveal)
+        return await report_store.load_labels(connection, vpd, person_ids, reveal=reveal)
 
 
 def _describe_change(change: HeldChange, label: Json) -> contract.HeldChange:

@@ -26,7 +26,7 @@ from services.outbound.store.accounts import handover_store, match_store, people
 from services.outbound.store.reports import entry_store, report_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.base import PersonLabel, RevealQuery, StrictReason
+from shared.contracts.base import RevealQuery, StrictReason
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.lms import accounts as contract
 from shared.contracts.lms import mergers
@@ -156,12 +156,11 @@ async def describe_unmatched(
 
 
 def _describe_question(
-    match: StoredMatch, person: Json, label: PersonLabel, since: datetime, *, reveal: bool
+    match: StoredMatch, person: Json, label: Json, since: datetime, *, reveal: bool
 ) -> contract.OpenMatch:
     names = (*_PERSON_FIELDS, *(name for name in ("middle_names",) if person.get(name)))
     return contract.OpenMatch(
-        name=label.name,
-        ward=label.ward,
+        **label,
         person_id=match.person_id,
         reason=match.reason,
         person=_mask({name: person.get(name, "") for name in names}, reveal=reveal),

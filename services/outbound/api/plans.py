@@ -221,8 +221,7 @@ async def list_masked_items(
         link = links.get(person_id) if kind == "link" else None
         is_masked = not query.reveal and stage == "accounts" and kind not in _IMPERSONAL_ACCOUNT_KINDS
         item = contract.PlanItem(
-            name=labels[person_id].name,
-            ward=labels[person_id].ward,
+            **labels[person_id],
             position=position,
             stage=stage,
             kind=kind,

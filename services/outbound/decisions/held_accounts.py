@@ -10,7 +10,6 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import MatchSubject, StoredMatch
 from services.outbound.store import decision_store
 from services.outbound.store.accounts import match_store, people_store
-from services.outbound.store.decision_store import AuditedDecision
 from shared.contracts.lms.accounts import MatchResult
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
@@ -40,10 +39,7 @@ async def merge_with_holder(
     person_id, now = match.person_id, datetime.fromtimestamp(uow.timestamp, UTC)
     answered = replace(match, state="new", reason="no-candidate", candidates=(), evidence={})
     await match_store.save_matches(uow.connection, vpd, [answered], now)
-    people = [person_id, holder.person_id]
-    entry = AuditedDecision(
-        person_id, "choose", who, why, {"lms_id": lms_id}, action="matches: link", person_ids=people
-    )
+    entry = decision_store.describe_choice([person_id, holder.person_id], lms_id, who, why)
     await decision_store.record_decision(uow.connection, vpd, entry, now)
     event = MergeRequested(vpd=vpd, cause=NO_CAUSE, person_id=person_id, other_person_id=holder.person_id, who=who)
     uow.emit(event, person_id, match.revision, holder.person_id)

@@ -201,15 +201,7 @@ async def _apply_to_groups(
         if holder is not None:
             remaining.append(replace(decision, person_id=holder))
             continue
-        entry = AuditedDecision(
-            decision.person_id,
-            "choose",
-            who,
-            why,
-            {"lms_id": decision.lms_id},
-            action="matches: link",
-            person_ids=[decision.person_id],
-        )
+        entry = decision_store.describe_choice([decision.person_id], decision.lms_id, who, why)
         await decision_store.record_decision(uow.connection, vpd, entry, now)
         results.append(MatchResult(person_id=decision.person_id, decision="link", state="linked", note=""))
     return remaining, results, problems

@@ -70,6 +70,11 @@ async def record_decisions(
         await mark_outdated(connection, vpd)
 
 
+def describe_choice(people: Sequence[str], lms_id: str, who: str, why: str) -> AuditedDecision:
+    """Return the decision that the first of these records uses an account that another of the person's has."""
+    return AuditedDecision(people[0], "choose", who, why, {"lms_id": lms_id}, action="matches: link", person_ids=people)
+
+
 async def list_decisions(
     connection: AsyncConnection,
     vpd: str,

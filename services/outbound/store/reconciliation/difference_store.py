@@ -7,7 +7,7 @@ from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import Row, select, text
+from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import PURGE_CODES, Difference, DifferenceCode, Drift
@@ -15,7 +15,7 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_ECHO, IS_REJECTED_REPAIR
 from services.outbound.store.holds import hold_store
-from services.outbound.store.schema import ACCEPTED_DIFFERENCES, COUNTERS, DIFFERENCES
+from services.outbound.store.schema import ACCEPTED_DIFFERENCES, DIFFERENCES
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 
 
@@ -131,8 +131,7 @@ async def accept(connection: AsyncConnection, vpd: str, entries: Sequence[tuple[
 
 async def list_checks(connection: AsyncConnection, vpd: str) -> set[str]:
     """Return the comparisons that have run for a trust before, as ``Drift.check`` names them."""
-    query = select(COUNTERS.c.name).where(COUNTERS.c.vpd == vpd, COUNTERS.c.name.startswith(_CHECKED))
-    return {name.removeprefix(_CHECKED) for name in await connection.scalars(query)}
+    return set(await counter_store.load_family(connection, vpd, _CHECKED))
 
 
 async def add_checks(connection: AsyncConnection, vpd: str, checks: Iterable[str]) -> None:

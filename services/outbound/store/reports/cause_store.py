@@ -12,7 +12,7 @@ from services.outbound.store.outcomes.reports import HAS_OUTCOME_ISSUES, select_
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
 from services.outbound.store.reports.report_store import REFUSED_LINKS
 from services.outbound.store.schema import CANNOT_SIGN_IN, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING, WITHDRAWAL_HELD
-from services.outbound.store.states import IS_CASE, REJECTED_FOR_LEAVERS
+from services.outbound.store.states import IS_CASE, REJECTED_FOR_LEAVERS, select_last_item
 from shared.codes import AccountCode
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import IssueKind
@@ -121,9 +121,7 @@ COMPLETIONS: Final = TaskQuery(
 SELECT vpd, {ALL_PEOPLE}, {_COMPLETION_ITEMS}, code, CASE WHEN code LIKE 'F%' OR code IN ('O201', 'O204') THEN ''
     WHEN code IN ('B204', 'B205', 'B210', 'B212') THEN COALESCE(content->>'competence_id', '')
     ELSE person_id END AS subject, min(stopped_at) AS since
-FROM outbound.completions c LEFT JOIN LATERAL (SELECT i.reference FROM outbound.items i
-    WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
-    ORDER BY i.file_number DESC, i.position DESC LIMIT 1) sent ON true
+FROM outbound.completions c, LATERAL (SELECT {select_last_item("i.reference")} AS reference OFFSET 0) sent
 WHERE {IS_CASE} GROUP BY vpd, code, subject""",
     _explain_completion,
 )

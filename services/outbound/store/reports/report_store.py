@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection
 from datetime import date
 from typing import TYPE_CHECKING, Final
@@ -20,7 +21,6 @@ from shared.db.conditions import any_of, has_rows
 from shared.platform.erasure.findings import Findings
 
 if TYPE_CHECKING:  # a quiet night does not load this contract
-    from shared.contracts.base import PersonLabel
     from shared.platform.subject_access import DataSubject
 
 
@@ -42,33 +42,18 @@ async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict
     return dict((await connection.execute(_DECISIONS, {"vpd": vpd})).mappings().one())
 
 
-async def load_staff_labels(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, Json]:
-    """Return the name, employee number and ward of those of these people who are known."""
-    rows = await connection.execute(_LABELS, {"vpd": vpd, "people": list(person_ids)})
-    return {row.person_id: {"name": row.name, "employee_number": row.employee_number, "ward": row.ward} for row in rows}
-
-
-async def load_hold_labels(
-    connection: AsyncConnection, vpd: str, person_ids: Collection[str], *, reveal: bool
-) -> dict[str, Json]:
-    """Return what HR needs to check a held change, for every person ID. Who they are needs ``reveal``."""
-    fields = ("ward", "last_day", "name", "employee_number")
-    shown = fields if reveal else fields[:2]
-    labels: dict[str, Json] = {person_id: dict.fromkeys(fields, "") for person_id in person_ids}
-    for row in (await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)})).mappings():
-        labels[row["person_id"]] |= {name: row[name] for name in shown}
-    return labels
-
-
 async def load_labels(
     connection: AsyncConnection, vpd: str, person_ids: Collection[str], *, reveal: bool
-) -> dict[str, PersonLabel]:
-    """Return a label for every person ID. It has a name only with ``reveal``, and is empty for an unknown person."""
-    from shared.contracts.base import PersonLabel  # noqa: PLC0415
+) -> defaultdict[str, Json]:
+    """Return people's ward and last day and, with ``reveal``, their name and employee number.
 
-    labels = dict.fromkeys(person_ids, PersonLabel(name="", ward=""))
-    for row in await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)}):
-        labels[row.person_id] = PersonLabel(name=row.name if reveal else "", ward=row.ward)
+    Only those who are known have an entry. The label of anyone else is empty.
+    """
+    empty = dict.fromkeys(("ward", "last_day", "name", "employee_number"), "")
+    shown = list(empty) if reveal else ["ward", "last_day"]
+    labels: defaultdict[str, Json] = defaultdict(empty.copy)
+    for row in (await connection.execute(_LABELS, {"vpd": vpd, "people": list(person_ids)})).mappings():
+        labels[row["person_id"]] |= {name: row[name] for name in shown}
     return labels
 
 
@@ -132,8 +117,6 @@ SELECT (SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION}
         AS suspensions
 """)
 
-# `same_as` without an operator's decision in `own_person` is a likely duplicate, which gets no account yet.
-
 OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 
 MAX_COUNTED: Final = 10_000
@@ -176,6 +159,7 @@ FROM outbound.accounts a LEFT JOIN outbound.hierarchy h
 WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[]))
 """)
 
+# `same_as` without an operator's decision in `own_person` is a likely duplicate, which gets no account yet.
 _POSSIBLE_DUPLICATE: Final = (
     "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
     "THEN NULLIF(person->>'same_as', COALESCE(own_person->>'same_as', '')) END"
