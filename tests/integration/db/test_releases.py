@@ -98,6 +98,19 @@ async def read_rows(url: str, queries: Mapping[str, str]) -> dict[str, Counter[s
         await connection.close()
 
 
+async def test_the_days_with_held_suspensions_move_to_the_audit_trail(empty_database, passwords):
+    await load(empty_database, "0.6.0")
+    held_day = "VALUES ('555', '2026-03-02', 40, 900, '2026-03-02 03:00Z', '2026-03-02 09:00Z')"
+    columns = "vpd, day, suspensions, accounts, held_at, released_at"
+    await rows_of(empty_database, f"INSERT INTO outbound.guards ({columns}) {held_day}")
+    engine = make_engine(empty_database, name="test")
+    await migrate(engine, passwords)
+    await engine.dispose()
+    times = "extract(hour FROM CAST(after ->> 'released_at' AS timestamptz) - at)"
+    entries = await rows_of(empty_database, f"SELECT action, subject, {times} FROM settings.audit WHERE vpd = '555'")
+    assert list(map(tuple, entries)) == [("suspensions held", "40 of 900 accounts, on 2026-03-02", 6)]
+
+
 @each_release
 async def test_released_database_migrates_and_keeps_its_rows(
     release: str, empty_database: str, database: str, passwords: Mapping[str, str]

@@ -1,4 +1,4 @@
-"""Keep a day's admitted changes only among those of four weeks, and drop the days on which suspensions were held."""
+"""Keep a day's admitted changes only among those of four weeks."""
 
 from alembic import op
 
@@ -22,4 +22,3 @@ FROM moved WHERE name <> kind || '_day' ON CONFLICT DO NOTHING
 
 def upgrade() -> None:
     op.execute(MOVE_COUNTS)
-    op.drop_table("guards", schema="outbound")
