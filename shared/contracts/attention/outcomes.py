@@ -267,7 +267,7 @@ COMMANDS: Final = (
                 "Person": "{person_id}",
                 "Name": "[{name}]",
                 "Problem": "{text}[ ({subject})][, before starting{is_upcoming!x}]",
-                "Due": "{due}",
+                "Day": "{due}",
                 "Since": "{since}",
                 "Cause": "{cause}",
             },
