@@ -60,6 +60,14 @@ class PageError(Exception):
         self.sentence = sentence
 
 
+class FormError(PageError):
+    """Raised to show a form again, with a problem at the field that has this ID."""
+
+    def __init__(self, field_id: str, sentence: str, status: int = 422) -> None:
+        super().__init__(status, sentence)
+        self.field_id = field_id
+
+
 @dataclass(frozen=True, slots=True)
 class CountedTasks:
     """A trust's tasks, as they were last counted."""
@@ -149,6 +157,8 @@ class PageRequest:
     link_rights: LinkRights = ()
     name: str = ""
     """The page's name in the audit trail."""
+    error: FormError | None = None
+    """What is wrong with the form. It gives the page its ``problem`` and its status."""
 
     @property
     def caller(self) -> Caller:
@@ -295,12 +305,16 @@ class PageRequest:
 
     def page(self, template: str, status: int = 200, **variables: Any) -> Response:  # noqa: ANN401 - for a template
         """Render a page."""
+        if self.error and status == HTTPStatus.OK:
+            status = self.error.status
         done = self._read_done()
         frame = {
             "context": self,
             "signed_in": self.session.caller if self.session else None,
             "csrf": self.csrf,
+            "trust": self.site.config.trust(self.vpd),
             "trusts": self._trusts(),
+            "problem": (self.error.field_id, self.error.sentence) if self.error else None,
             "here": self.request.url.path,
             "demo": self.site.is_fictional,
             "done": done if status == HTTPStatus.OK else "",
@@ -332,6 +346,8 @@ class Page:
     right: Right | OpenAccess
     is_search: bool = False
     """Whether the form only finds something. Its results then get an address, so that Back returns to them."""
+    form_page: PageHandler | None = None
+    """Shows the form again if the handler raises FormError."""
 
 
 def endpoint(
@@ -365,10 +381,20 @@ async def _render(context: PageRequest, page: Page) -> Response:
         if page.is_search and (redirect := _carry_search(context)):
             return redirect
         with use_counts_only(context.is_counts_only):
-            return await page.handler(context)
+            return await _run_handler(context, page)
     except PageError as error:
         get_scope().responses.clear()
         return error_page(context, error.status, error.sentence)
+
+
+async def _run_handler(context: PageRequest, page: Page) -> Response:
+    try:
+        return await page.handler(context)
+    except FormError as error:
+        if page.form_page is None:
+            raise
+        context.error = error
+        return await page.form_page(context)
 
 
 def _carry_search(context: PageRequest) -> Response | None:
@@ -451,10 +477,10 @@ def _check_csrf(context: PageRequest) -> None:
 
 
 def error_page(context: PageRequest, status: int, sentence: str) -> Response:
-    """Render an error page."""
+    """Render an error page. It names no trust, because the user may have no role at the one in the URL."""
     title = {403: "Access denied", 404: "Page not found", 429: "Too many attempts", 503: "Service unavailable"}
     return context.page(
-        "frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence
+        "frame/error.html", status, trust=None, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence
     )
 
 

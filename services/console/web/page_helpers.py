@@ -1,17 +1,19 @@
 """Helpers for pages that call other services: rights, error pages and form fields."""
 
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Final, ParamSpec, TypeVar
 
 from starlette.responses import Response
 
 from services.console.tasks.labels import fetch_staff_labels
-from services.console.web.context import PageError, PageRequest
+from services.console.web.context import FormError, PageError, PageRequest
 from shared.audit.hashes import get_or_create_staff_key, hash_person_id
 from shared.audit.scope import get_scope
 from shared.contracts.attention.tasks import LIST_TASKS, TaskItem
 from shared.contracts.operation import AnyOperation, Operation
+from shared.errors import DecisionError
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError, ServiceUnavailableError
 
 Fields = ParamSpec("Fields")
@@ -71,21 +73,34 @@ async def fetch_people(context: PageRequest, person_ids: Collection[str]) -> dic
     return {person_id: TaskItem(person_id=person_id, **dict(labels.get(person_id, ()))) for person_id in person_ids}
 
 
-async def submit_action(
-    context: PageRequest, operation: AnyOperation, field: str, render: Render, done: Response, /, **fields: object
-) -> Response:
-    """Send a form's action with its reason, and return ``done``. Otherwise show the page with the problem at ``field``.
+@contextmanager
+def show_refusal_at(field: str, status: int = 409) -> Iterator[None]:
+    """Turn a refusal, by a service or by the console's own rules, into a FormError at this field."""
+    try:
+        yield
+    except (RefusedError, DecisionError) as error:
+        raise FormError(field, error.sentence, status) from None
+
+
+async def send_form(context: PageRequest, operation: AnyOperation, field: str, /, **fields: object) -> None:
+    """Send a form's action with its reason, which is in ``field``. Raises FormError.
 
     The trust's VPD is put before any path values of ``operation``.
     """
-    why = form_reason(context)
-    if not why:
-        return await render(context, 422, (field, REASON_REQUIRED_MESSAGE))
+    why = require_reason(context, field)
     operation = replace(operation, path_values=(context.vpd, *operation.path_values))
-    try:
+    with show_refusal_at(field):
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
-    except RefusedError as error:
-        return await render(context, 409, (field, error.sentence))
+
+
+async def submit_action(
+    context: PageRequest, operation: AnyOperation, field: str, render: Render, done: Response, /, **fields: object
+) -> Response:
+    """Like ``send_form``, but return ``done``, or else the page with the problem."""
+    try:
+        await send_form(context, operation, field, **fields)
+    except FormError as error:
+        return await render(context, error.status, (field, error.sentence))
     return done
 
 
@@ -132,6 +147,14 @@ def read_confirmation(context: PageRequest, subject: str) -> dict[str, Any]:
 def form_reason(context: PageRequest) -> str:
     """Return the reason entered in the form, which may be empty."""
     return context.form.get("why", "").strip()[:MAX_REASON_LENGTH]
+
+
+def require_reason(context: PageRequest, field: str = "why", message: str = REASON_REQUIRED_MESSAGE) -> str:
+    """Return the reason entered in the form. Raises FormError if there is none."""
+    why = form_reason(context)
+    if not why:
+        raise FormError(field, message)
+    return why
 
 
 def form_field(context: PageRequest, name: str, max_length: int = 255) -> str:

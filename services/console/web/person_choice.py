@@ -7,7 +7,7 @@ from typing import Final, assert_never
 from starlette.responses import Response
 
 from services.console.person_lookup import create_lookup
-from services.console.web.context import PageError, PageRequest
+from services.console.web.context import FormError, PageError, PageRequest
 from services.console.web.formatting import capitalise_first
 from shared.audit.hashes import get_staff_key
 from shared.audit.scope import note_outcome, note_people
@@ -20,16 +20,24 @@ from shared.platform.service.person_lookup import describe_candidate
 PERSON_REQUIRED_MESSAGE: Final = "Enter a name or a number"
 NOBODY_MESSAGE: Final = "No one at this trust has this name or number"
 
+Refuse = Callable[[str], Awaitable[Response]]
+
 _HASH: Final = re.compile(r"[0-9a-f]{32}")
 
 
 async def choose_person(
-    context: PageRequest, field: str, refuse: Callable[[str], Awaitable[Response]], *, service: str = "console"
+    context: PageRequest, field: str, refuse: Refuse | None = None, *, service: str = "console"
 ) -> OnePerson | Response:
     """Return the person in a form's field, or else the page to show: a choice, or ``refuse`` with the problem.
 
-    Choosing sends the same form again, with the chosen person ID in the field.
+    Without ``refuse``, the problem is a FormError. Choosing sends the same form again, with the chosen person ID in
+    the field.
     """
+
+    async def raise_at_field(message: str) -> Response:
+        raise FormError(field, message)
+
+    refuse = refuse or raise_at_field
     text = context.form.get(field, "").strip()
     if not text:
         return await refuse(PERSON_REQUIRED_MESSAGE)

@@ -6,10 +6,7 @@ from typing import Final
 from starlette.responses import Response
 
 from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import (
-    fetch_optional,
-    submit_action,
-)
+from services.console.web.page_helpers import fetch_optional, send_form
 from shared.config import TrustConfig
 from shared.contracts.administration import common
 from shared.contracts.attention.issues import IssueKind
@@ -22,22 +19,22 @@ SUCCESS_MESSAGE: Final = "The LMS connection is being retried. This page shows t
 
 async def retry(context: PageRequest) -> Response:
     """Retry the LMS now, for example after its administrators have fixed a problem."""
-    return await submit_action(context, accounts.RETRY_LMS, "why", show, context.done(SUCCESS_MESSAGE, "lms"))
+    await send_form(context, accounts.RETRY_LMS, "why")
+    return context.done(SUCCESS_MESSAGE, "lms")
 
 
-async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the LMS connection status."""
     lms_status, counts = await asyncio.gather(
         fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
         fetch_optional(context, outbound.GET_SUMMARY.at(context.vpd)),
     )
-    variables: dict[str, object] = {"problem": problem}
-    variables["secrets"] = secret_file_paths(context.trust) if context.may(Right.SETTINGS) else []
+    secrets = secret_file_paths(context.trust) if context.may(Right.SETTINGS) else []
     totals = (counts.accounts, counts.certification, counts.evidence) if counts else ()
     refused = sum(by_state.get("refused", 0) for by_state in totals)
     issues = await fetch_optional(context, common.LIST_ISSUES.on("outbound").at(context.vpd)) or ()
-    variables["refused"] = refused + sum(issue.number for issue in issues if issue.what == IssueKind.JOBS_REFUSED)
-    return context.page("accounts/lms.html", status, trust=context.trust, site=lms_status, counts=counts, **variables)
+    refused += sum(issue.number for issue in issues if issue.what == IssueKind.JOBS_REFUSED)
+    return context.page("accounts/lms.html", site=lms_status, counts=counts, secrets=secrets, refused=refused)
 
 
 def secret_file_paths(trust: TrustConfig) -> list[str]:
@@ -48,4 +45,7 @@ def secret_file_paths(trust: TrustConfig) -> list[str]:
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/lms"
-PAGES: Final = {("GET", _BASE_PATH): Page(show, Right.SEE), ("POST", _BASE_PATH): Page(retry, accounts.RETRY_LMS.right)}
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(show, Right.SEE),
+    ("POST", _BASE_PATH): Page(retry, accounts.RETRY_LMS.right, form_page=show),
+}

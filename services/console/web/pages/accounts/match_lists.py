@@ -1,20 +1,20 @@
 """Pages for deciding account matches by spreadsheet, and for the accounts that match nobody."""
 
 import asyncio
-from typing import Any, Final
+from typing import Final
 
 from starlette.responses import Response
 
 from services.console.web import uploads
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.downloads import table_response
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     form_field,
-    form_reason,
     read_confirmation,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.accounts.questions import (
     PREVIOUS_ACCOUNT_CHOICES,
@@ -26,8 +26,6 @@ from shared.audit.scope import declare_view
 from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
-from shared.errors import DecisionError
-from shared.network.service_client import RefusedError
 from shared.sheets import match_sheet
 
 PAGE_SIZE: Final = 200
@@ -35,7 +33,7 @@ PAGE_SIZE: Final = 200
 
 async def show_spreadsheet(context: PageRequest) -> Response:
     """Show the download and upload page."""
-    return _render_spreadsheet(context)
+    return context.page("accounts/match_spreadsheet.html")
 
 
 async def download_masked(context: PageRequest) -> Response:
@@ -45,9 +43,7 @@ async def download_masked(context: PageRequest) -> Response:
 
 async def download_revealed(context: PageRequest) -> Response:
     """Download the open matches with names, after auditing who did so and why."""
-    why = form_reason(context)
-    if not why:
-        return _render_spreadsheet(context, 422, ("reveal-why", "Enter why you need to see the values"))
+    why = require_reason(context, "reveal-why", "Enter why you need to see the values")
     declare_view("revealed", "matches", why=why)
     return await _download(context, reveal=True)
 
@@ -55,52 +51,50 @@ async def download_revealed(context: PageRequest) -> Response:
 async def upload(context: PageRequest) -> Response:
     """Store all the decisions in an uploaded spreadsheet, or none."""
     content = context.files.get("file", uploads.Upload()).content
-    why = form_reason(context)
     if not content.strip():
-        return _render_spreadsheet(context, 422, ("file", "Select a spreadsheet"))
-    if not why:
-        return _render_spreadsheet(context, 422, ("why", REASON_REQUIRED_MESSAGE))
-    try:
+        raise FormError("file", "Select a spreadsheet")
+    why = require_reason(context)
+    with show_refusal_at("file", 422):
         decisions = await asyncio.to_thread(match_sheet.read_decisions, content)
+    with show_refusal_at("file"):
         operation = accounts.DECIDE_MATCHES.at(context.vpd)
         await call_action(context, operation, who=context.caller.who, why=why, decisions=decisions)
-    except DecisionError as error:
-        return _render_spreadsheet(context, 422, ("file", error.sentence))
-    except RefusedError as error:
-        return _render_spreadsheet(context, 409, ("file", error.sentence))
     return context.done(SUCCESS_MESSAGES["several"], "matches")
 
 
 async def list_unmatched(context: PageRequest) -> Response:
     """List a page of the accounts that match nobody."""
-    return await _render_unmatched(context)
+    after = context.query_param("after")
+    if after and not after.isalnum():
+        raise PageError(404, "This page of the list does not exist.")
+    found = await fetch(context, accounts.LIST_UNMATCHED_ACCOUNTS.at(context.vpd), after=after, limit=PAGE_SIZE + 1)
+    return context.page(
+        "accounts/unmatched_accounts.html",
+        previous_choices=PREVIOUS_ACCOUNT_CHOICES,
+        accounts=found[:PAGE_SIZE],
+        after=found[PAGE_SIZE - 1].lms_id if len(found) > PAGE_SIZE else "",
+        paged=bool(after),
+    )
 
 
 async def link_any(context: PageRequest) -> Response:
     """Link any person to any account."""
     entered = form_field(context, "person")
     lms_id = form_field(context, "account")
-    why = form_reason(context)
-    for value, problem in (
-        (entered, ("person", PERSON_REQUIRED_MESSAGE)),
-        (lms_id, ("account", "Enter the account's LMS ID")),
-        (why, ("why", REASON_REQUIRED_MESSAGE)),
-    ):
-        if not value:
-            return await _render_unmatched(context, 422, problem)
-    person = await choose_person(
-        context, "person", lambda message: _render_unmatched(context, 422, ("person", message)), service="outbound"
-    )
+    if not entered:
+        raise FormError("person", PERSON_REQUIRED_MESSAGE)
+    if not lms_id:
+        raise FormError("account", "Enter the account's LMS ID")
+    why = require_reason(context)
+    person = await choose_person(context, "person", service="outbound")
     if isinstance(person, Response):
         return person
-    try:
+    with show_refusal_at("person"):
         operation = accounts.DECIDE_MATCH.at(context.vpd, refer_to(person.person_id))
         answers = read_confirmation(context, f"{entered}:{lms_id}") | read_previous_account(context)
         await call_action(
             context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id, **answers
         )
-    except RefusedError as error:
-        return await _render_unmatched(context, 409, ("person", error.sentence))
     return context.done(SUCCESS_MESSAGES["link"], "matches")
 
 
@@ -109,32 +103,12 @@ async def _download(context: PageRequest, *, reveal: bool) -> Response:
     return table_response(f"matches-{context.vpd}", "xlsx", match_sheet.build_sheet(matches))
 
 
-def _render_spreadsheet(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    return context.page("accounts/match_spreadsheet.html", status, trust=context.trust, problem=problem)
-
-
-async def _render_unmatched(
-    context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None
-) -> Response:
-    after = context.query_param("after")
-    if after and not after.isalnum():
-        raise PageError(404, "This page of the list does not exist.")
-    found = await fetch(context, accounts.LIST_UNMATCHED_ACCOUNTS.at(context.vpd), after=after, limit=PAGE_SIZE + 1)
-    variables: dict[str, Any] = {
-        "previous_choices": PREVIOUS_ACCOUNT_CHOICES,
-        "accounts": found[:PAGE_SIZE],
-        "after": found[PAGE_SIZE - 1].lms_id if len(found) > PAGE_SIZE else "",
-        "paged": bool(after),
-    }
-    return context.page("accounts/unmatched_accounts.html", status, trust=context.trust, problem=problem, **variables)
-
-
 _BASE_PATH: Final = "/trusts/{vpd}/matches"
 PAGES: Final = {
     ("GET", f"{_BASE_PATH}/spreadsheet"): Page(show_spreadsheet, Right.MATCH),
-    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(upload, Right.MATCH),
+    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(upload, Right.MATCH, form_page=show_spreadsheet),
     ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(download_masked, Right.MATCH),
-    ("POST", f"{_BASE_PATH}/spreadsheet/download"): Page(download_revealed, Right.REVEAL),
+    ("POST", f"{_BASE_PATH}/spreadsheet/download"): Page(download_revealed, Right.REVEAL, form_page=show_spreadsheet),
     ("GET", f"{_BASE_PATH}/unmatched"): Page(list_unmatched, Right.PERSON),
-    ("POST", f"{_BASE_PATH}/unmatched"): Page(link_any, Right.MATCH),
+    ("POST", f"{_BASE_PATH}/unmatched"): Page(link_any, Right.MATCH, form_page=list_unmatched),
 }

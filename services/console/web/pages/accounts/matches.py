@@ -6,26 +6,25 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    call_action,
     fetch,
     fetch_optional,
     form_field,
-    form_reason,
     load_person_hasher,
     parse_number,
     read_confirmation,
+    require_reason,
+    send_form,
 )
 from services.console.web.pages.accounts import match_lists
 from services.console.web.pages.accounts.questions import (
     PREVIOUS_ACCOUNT_CHOICES,
     SUCCESS_MESSAGES,
     Question,
+    decide_several,
     fetch_questions,
     read_previous_account,
-    submit_answers,
 )
 from services.console.web.person_choice import choose_person
 from shared.audit.scope import declare_view, note_outcome, note_people
@@ -33,7 +32,6 @@ from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import OpenMatch, StoredDecision
 from shared.contracts.rights import Right
-from shared.network.service_client import RefusedError
 
 MASK: Final = "***"
 PAGE_SIZE: Final = 50
@@ -54,15 +52,6 @@ class DecisionView:
         return self.stored.stands and self.stored.decision == "link"
 
 
-@dataclass(frozen=True, slots=True)
-class MatchLink:
-    """A link between a person and an account, identified by the number of its decision."""
-
-    person_id: str
-    handle: str
-    number: int
-
-
 async def list_matches(context: PageRequest) -> Response:
     """List the open matches and one page of past decisions."""
     after = context.query_param("after")
@@ -76,12 +65,7 @@ async def list_matches(context: PageRequest) -> Response:
 
 async def find(context: PageRequest) -> Response:
     """Show the decisions about one person. Their name or number is posted, so that it appears in no URL."""
-
-    async def refuse(message: str) -> Response:
-        decided = await _fetch_decisions(context, limit=PAGE_SIZE)
-        return await _render_list(context, 422, decided=decided, problem=("staff", message))
-
-    person = await choose_person(context, "staff", refuse, service="outbound")
+    person = await choose_person(context, "staff", service="outbound")
     if isinstance(person, Response):
         return person
     ids = person.person_ids
@@ -95,26 +79,14 @@ async def find(context: PageRequest) -> Response:
     return await _render_list(context, decided=decided, staff=person.person_id)
 
 
-async def decide_several(context: PageRequest) -> Response:
-    """Store all the decisions that were selected in the list, or none."""
-
-    async def show_again(context: PageRequest, status: int, problem: tuple[str, str]) -> Response:
-        decided = await _fetch_decisions(context, limit=PAGE_SIZE)
-        return await _render_list(context, status, decided=decided, problem=problem)
-
-    return await submit_answers(context, show_again, context.done(SUCCESS_MESSAGES["several"], "matches"))
-
-
-async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables = {"older": "", "paged": False, "staff": "", "problem": None} | extra
+async def _render_list(context: PageRequest, **extra: object) -> Response:
+    variables = {"older": "", "paged": False, "staff": ""} | extra
     questions = await fetch_questions(context)
     if questions is None:
         raise PageError(503, "The outbound service did not respond. Try again in a moment.")
     first = min(parse_number(context.query_param("from")), max(len(questions) - 1, 0))
     return context.page(
         "accounts/matches.html",
-        status,
-        trust=context.trust,
         total=len(questions),
         first=first,
         questions=questions[first : first + PAGE_SIZE],
@@ -124,78 +96,51 @@ async def _render_list(context: PageRequest, status: int = 200, **extra: Any) ->
 
 async def show(context: PageRequest) -> Response:
     """Show a person and the candidate accounts side by side, with values masked."""
-    return await _render_match(context, await _fetch_open_match(context))
+    return _render_match(context, await _fetch_open_match(context))
 
 
 async def reveal(context: PageRequest) -> Response:
     """Reveal one field of the person and each account, after auditing who viewed it and why."""
     match = await _fetch_open_match(context)
     field = form_field(context, "field", 100)
-    why = form_reason(context)
     if field not in _field_names(match):
-        return await _render_match(context, match, 422, problem=("reveal-field", "Select the field you need to see"))
-    if not why:
-        problem = ("reveal-why", "Enter why you need to see the values")
-        return await _render_match(context, match, 422, problem=problem, field=field)
+        raise FormError("reveal-field", "Select the field you need to see")
+    why = require_reason(context, "reveal-why", "Enter why you need to see the values")
     note_people([match.person_id])
     declare_view("revealed", why=why, columns=[field])
     revealed = await fetch(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
     shown = next((item for item in revealed if item.person_id == match.person_id), None)
     if shown is None:
         raise PageError(404, "This match has just been decided.")
-    return await _render_match(context, _with_field_revealed(match, shown, field), field=field)
+    return _render_match(context, _with_field_revealed(match, shown, field), field=field)
 
 
 async def decide(context: PageRequest) -> Response:
     """Link the person to an account, or decide that they need a new one."""
-    match, why = await _fetch_open_match(context), form_reason(context)
+    match = await _fetch_open_match(context)
     verdict, _, lms_id = form_field(context, "decision").partition(":")
     if verdict not in ("link", "new"):
-        return await _render_match(
-            context, match, 422, problem=("decision", "Select which account belongs to this person")
-        )
-    if not why:
-        return await _render_match(context, match, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
-    return await _submit_decision(context, match.person_id, verdict, why, lms_id, match)
+        raise FormError("decision", "Select which account belongs to this person")
+    fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id} | read_confirmation(context, f"link:{lms_id}")
+    if verdict == "link":
+        fields |= read_previous_account(context)
+    await send_form(context, accounts.DECIDE_MATCH.at(refer_to(match.person_id)), "decide-why", **fields)
+    is_undone = verdict == "new" and match.reason == "doubtful-link"
+    return context.done(SUCCESS_MESSAGES["undo" if is_undone else verdict], "matches")
 
 
 async def undo(context: PageRequest) -> Response:
     """Undo a link."""
-    link, why = await _fetch_link(context), form_reason(context)
-    if not why:
-        return context.page(
-            "accounts/match_undo.html",
-            422,
-            trust=context.trust,
-            link=link,
-            problem=("undo-why", REASON_REQUIRED_MESSAGE),
-        )
-    return await _submit_decision(context, link.person_id, "undo", why, "", None)
+    link = await _fetch_link(context)
+    await send_form(
+        context, accounts.DECIDE_MATCH.at(refer_to(link.stored.subject)), "undo-why", decision="undo", lms_id=""
+    )
+    return context.done(SUCCESS_MESSAGES["undo"], "matches")
 
 
 async def confirm_undo(context: PageRequest) -> Response:
     """Show the confirmation page for undoing a link."""
-    return context.page("accounts/match_undo.html", trust=context.trust, link=await _fetch_link(context), problem=None)
-
-
-async def _submit_decision(
-    context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: OpenMatch | None
-) -> Response:
-    fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id} | read_confirmation(context, f"link:{lms_id}")
-    if verdict == "link":
-        fields |= read_previous_account(context)
-    try:
-        operation = accounts.DECIDE_MATCH.at(context.vpd, refer_to(person_id))
-        await call_action(context, operation, who=context.caller.who, why=why, **fields)
-    except RefusedError as error:
-        if match is None:
-            number = parse_number(form_field(context, "n"), MAX_DECISION_NUMBER)
-            linked = MatchLink(person_id, _person_hash(context), number)
-            problem = ("undo-why", error.sentence)
-            return context.page("accounts/match_undo.html", 409, trust=context.trust, link=linked, problem=problem)
-        return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
-    is_undone = verdict == "new" and match is not None and match.reason == "doubtful-link"
-    return context.done(SUCCESS_MESSAGES["undo" if is_undone else verdict], "matches")
+    return context.page("accounts/match_undo.html", link=await _fetch_link(context))
 
 
 async def _fetch_open_match(context: PageRequest) -> OpenMatch:
@@ -208,13 +153,13 @@ async def _fetch_open_match(context: PageRequest) -> OpenMatch:
     raise PageError(404, "This match was not found. It may already have been decided.")
 
 
-async def _fetch_link(context: PageRequest) -> MatchLink:
+async def _fetch_link(context: PageRequest) -> DecisionView:
     """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
     number = parse_number(form_field(context, "n") or context.query_param("n"), MAX_DECISION_NUMBER)
     views = await _fetch_decisions(context, after=number + 1, limit=1) if number else None
     for view in views or ():
         if (view.stored.number, view.handle) == (number, _person_hash(context)) and view.can_undo:
-            return MatchLink(view.stored.subject, view.handle, number)
+            return view
     raise PageError(404, "This person has no link that can be undone.")
 
 
@@ -232,14 +177,11 @@ async def _fetch_decisions(
     return [DecisionView(decision, hash_person(decision.subject)) for decision in decisions]
 
 
-async def _render_match(context: PageRequest, match: OpenMatch, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables = {"problem": None, "field": ""} | extra
+def _render_match(context: PageRequest, match: OpenMatch, field: str = "") -> Response:
     question = Question(match, _person_hash(context))
     choices = [(f"link:{candidate.lms_id}", f"Link to account {candidate.lms_id}") for candidate in match.candidates]
     return context.page(
         "accounts/match.html",
-        status,
-        trust=context.trust,
         match=match,
         handle=question.handle,
         why_asked=question.why,
@@ -247,7 +189,7 @@ async def _render_match(context: PageRequest, match: OpenMatch, status: int = 20
         mask=MASK,
         choices=[*choices, ("new", f"None of these: {question.alternative.lower()}")],
         previous_choices=PREVIOUS_ACCOUNT_CHOICES if question.replaces_account else (),
-        **variables,
+        field=field,
     )
 
 
@@ -284,12 +226,12 @@ _BASE_PATH: Final = "/trusts/{vpd}/matches"
 _MATCH_PATH: Final = f"{_BASE_PATH}/{{person}}"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(list_matches, Right.PERSON),
-    ("POST", _BASE_PATH): Page(find, Right.PERSON, is_search=True),
-    ("POST", f"{_BASE_PATH}/decide"): Page(decide_several, Right.MATCH),
+    ("POST", _BASE_PATH): Page(find, Right.PERSON, is_search=True, form_page=list_matches),
+    ("POST", f"{_BASE_PATH}/decide"): Page(decide_several, Right.MATCH, form_page=list_matches),
     **match_lists.PAGES,  # before the paths that take any word for a person
     ("GET", _MATCH_PATH): Page(show, Right.PERSON),
-    ("POST", f"{_MATCH_PATH}/reveal"): Page(reveal, Right.REVEAL),
-    ("POST", f"{_MATCH_PATH}/decide"): Page(decide, Right.MATCH),
+    ("POST", f"{_MATCH_PATH}/reveal"): Page(reveal, Right.REVEAL, form_page=show),
+    ("POST", f"{_MATCH_PATH}/decide"): Page(decide, Right.MATCH, form_page=show),
     ("GET", f"{_MATCH_PATH}/undo"): Page(confirm_undo, Right.MATCH),
-    ("POST", f"{_MATCH_PATH}/undo"): Page(undo, Right.MATCH),
+    ("POST", f"{_MATCH_PATH}/undo"): Page(undo, Right.MATCH, form_page=confirm_undo),
 }

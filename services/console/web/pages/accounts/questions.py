@@ -5,8 +5,8 @@ from typing import Any, Final, Literal
 
 from starlette.responses import Response
 
-from services.console.web.context import PageRequest
-from services.console.web.page_helpers import Render, fetch_optional, fetch_visible, load_person_hasher, submit_action
+from services.console.web.context import FormError, PageRequest
+from services.console.web.page_helpers import fetch_optional, fetch_visible, load_person_hasher, send_form
 from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts
 from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MATCH_REASONS, OpenMatch, PersonDecision
@@ -73,16 +73,17 @@ async def fetch_questions(context: PageRequest) -> list[Question] | None:
     return [Question(match, hash_person(match.person_id)) for match in matches]
 
 
-async def submit_answers(context: PageRequest, render: Render, done: Response) -> Response:
+async def decide_several(context: PageRequest) -> Response:
     """Store all the decisions that were selected in the list, or none."""
     decisions = _read_decisions(context)
     if not decisions:
-        return await render(context, 422, ("decisions", "Select a decision for at least one person"))
-
-    async def show_problem(context: PageRequest, status: int, problem: tuple[str, str]) -> Response:
-        return await render(context, status, (problem[0], problem[1].replace(HOW_TO_CONFIRM_IN_BULK, _HOW_TO_CONFIRM)))
-
-    return await submit_action(context, accounts.DECIDE_MATCHES, "decide-why", show_problem, done, decisions=decisions)
+        raise FormError("decisions", "Select a decision for at least one person")
+    try:
+        await send_form(context, accounts.DECIDE_MATCHES, "decide-why", decisions=decisions)
+    except FormError as error:
+        error.sentence = error.sentence.replace(HOW_TO_CONFIRM_IN_BULK, _HOW_TO_CONFIRM)
+        raise
+    return context.done(SUCCESS_MESSAGES["several"], "matches")
 
 
 def _read_decisions(context: PageRequest) -> list[PersonDecision]:

@@ -5,14 +5,8 @@ from typing import Final
 from starlette.responses import Response
 
 from services.console.tasks.labels import fetch_training_names
-from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import (
-    fetch_optional,
-    fetch_people,
-    form_field,
-    parse_number,
-    submit_action,
-)
+from services.console.web.context import FormError, Page, PageRequest
+from services.console.web.page_helpers import fetch_optional, fetch_people, form_field, parse_number, send_form
 from services.console.web.pages.tasks.rows import find_task
 from shared.contracts.lms import reconciliation as contract
 from shared.contracts.rights import Right
@@ -35,8 +29,8 @@ VIEWS: Final[dict[contract.DifferenceView, str]] = {
 async def start_run(context: PageRequest) -> Response:
     """Request a reconciliation, or a dry run."""
     is_dry_run = form_field(context, "mode") != "repair"
-    done = context.done(SUCCESS_MESSAGES["run"], "reconciliation")
-    return await submit_action(context, contract.START_RUN, "run-why", show, done, dry_run=is_dry_run)
+    await send_form(context, contract.START_RUN, "run-why", dry_run=is_dry_run)
+    return context.done(SUCCESS_MESSAGES["run"], "reconciliation")
 
 
 async def decide_differences(context: PageRequest) -> Response:
@@ -45,16 +39,16 @@ async def decide_differences(context: PageRequest) -> Response:
     number, is_group, selected = form_field(context, "selection").replace("\0", "").rpartition(":")
     expected = parse_number(number, MAX_EXPECTED) if is_group else 1
     if not selected or not expected:
-        return await show(context, 422, ("selection-1", "Select a difference"))
+        raise FormError("selection-1", "Select a difference")
     if decision not in ("accept", "repair"):
-        return await show(context, 422, ("differences-decision", "Select what to do"))
+        raise FormError("differences-decision", "Select what to do")
     selector = "code" if is_group else "id"
     fields = {"decision": decision, "expected": expected, selector: selected}
-    done = context.done(SUCCESS_MESSAGES[decision], "reconciliation")
-    return await submit_action(context, contract.DECIDE_DIFFERENCES, "differences-why", show, done, **fields)
+    await send_form(context, contract.DECIDE_DIFFERENCES, "differences-why", **fields)
+    return context.done(SUCCESS_MESSAGES[decision], "reconciliation")
 
 
-async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the page. Later pages of a list are requested by form, because their cursor contains a person ID."""
     requested = form_field(context, "view") or context.query_param("view")
     view = next((name for name in VIEWS if name == requested), next(iter(VIEWS)))
@@ -72,8 +66,6 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     names = await fetch_training_names(context.site.client, context.vpd) if entries else {}
     return context.page(
         "accounts/reconciliation.html",
-        status,
-        trust=context.trust,
         current=current,
         entries=entries and entries[:PAGE_SIZE],
         next_cursor=entries[PAGE_SIZE - 1].cursor if entries and len(entries) > PAGE_SIZE else "",
@@ -83,7 +75,6 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         after="" if task else after,
         view=view,
         views=VIEWS,
-        problem=problem,
     )
 
 
@@ -91,6 +82,6 @@ _BASE_PATH: Final = "/trusts/{vpd}/reconciliation"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.SEE),
     ("POST", _BASE_PATH): Page(show, contract.LIST_DIFFERENCES.right),
-    ("POST", f"{_BASE_PATH}/run"): Page(start_run, contract.START_RUN.right),
-    ("POST", f"{_BASE_PATH}/differences"): Page(decide_differences, contract.DECIDE_DIFFERENCES.right),
+    ("POST", f"{_BASE_PATH}/run"): Page(start_run, contract.START_RUN.right, form_page=show),
+    ("POST", f"{_BASE_PATH}/differences"): Page(decide_differences, contract.DECIDE_DIFFERENCES.right, form_page=show),
 }

@@ -6,17 +6,16 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.downloads import table_response
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     fetch_optional,
     fetch_visible,
     form_field,
-    form_reason,
     may_reveal,
+    require_reason,
 )
 from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts, approvals, withdrawals
@@ -26,9 +25,6 @@ from shared.network.service_client import RefusedError
 from shared.sheets.hold_sheet import build_sheet, read_whole_hold
 
 PAGE_SIZE: Final = 100
-
-Problem = tuple[int, tuple[str, str]]
-"""An HTTP status, with the ID of the field at fault and the message."""
 
 _ROW_FIELD: Final = "change:"
 # Rejections go first: approving part of a coming day settles the rest of it.
@@ -42,9 +38,7 @@ def find_hold_url(context: PageRequest, hold: approvals.Hold) -> str:
     return context.path(*hold.page.split("/")) if hold.page else context.path("approvals", "holds", hold.id)
 
 
-async def show_hold(
-    context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None, cursor_field: str = "after"
-) -> Response:
+async def show_hold(context: PageRequest, cursor_field: str = "after") -> Response:
     """Show a page of a hold, with the choices made so far on all its pages."""
     after = form_field(context, cursor_field, 600)
     hold = await _fetch_page(context, after)
@@ -59,8 +53,6 @@ async def show_hold(
         elsewhere = {}  # these rows have left the hold
     return context.page(
         "approvals/hold.html",
-        status,
-        trust=context.trust,
         hold=hold,
         rows=rows,
         elsewhere=elsewhere,
@@ -68,7 +60,6 @@ async def show_hold(
         after=after,
         has_changed=has_changed,
         limits=await _fetch_limits(context, hold.id),
-        problem=problem,
     )
 
 
@@ -89,21 +80,14 @@ async def download(context: PageRequest) -> Response:
 
 
 async def decide(context: PageRequest) -> Response:
-    """Approve or reject changes that the user was shown."""
-    if problem := await _send_decisions(context, _find_routes(context)):
-        return await show_hold(context, *problem)
-    saved = "Your decision has been saved. Changes that were added or changed since you saw them stay on hold."
-    return context.done(saved, "approvals")
-
-
-async def _send_decisions(context: PageRequest, routes: approvals.HoldRoutes) -> Problem | None:
-    """Decide all the changes that the user was shown, or the rows that they chose. Return the problem, if any."""
-    checksum, why = form_field(context, "checksum", 64), form_reason(context)
+    """Approve or reject all the changes that the user was shown, or the rows that they chose."""
+    routes = _find_routes(context)
+    checksum = form_field(context, "checksum", 64)
     for_all = form_field(context, "decision")
     choices = _read_choices(context)
     if for_all in _VERDICTS and set(choices.values()) - {for_all}:
         message = f"Some rows, on this page or another, have another choice. Decide the rows first, then {for_all} all"
-        return 422, ("hold-decision", message)
+        raise FormError("hold-decision", message)
     decisions: dict[approvals.Verdict, dict[str, Any]] = {}
     for verdict in _VERDICTS:
         keys = [name.removeprefix(_ROW_FIELD) for name, value in choices.items() if value == verdict]
@@ -112,19 +96,19 @@ async def _send_decisions(context: PageRequest, routes: approvals.HoldRoutes) ->
         elif keys:
             decisions[verdict] = {"only": keys}
     if not decisions:
-        return 422, ("hold-decision", "Select what to do with at least one row, or with all of them")
+        raise FormError("hold-decision", "Select what to do with at least one row, or with all of them")
     if not checksum:
-        return 422, ("hold-decision", "Check the changes again before you decide")
-    if not why:
-        return 422, ("hold-why", REASON_REQUIRED_MESSAGE)
+        raise FormError("hold-decision", "Check the changes again before you decide")
+    why = require_reason(context, "hold-why")
     for position, (verdict, fields) in enumerate(decisions.items()):
         operation = routes.decide(verdict)
         try:
             await call_action(context, operation, who=context.caller.who, why=why, checksum=checksum, **fields)
         except RefusedError as error:
             saved = "The rejections were saved, but not the approvals. " if position else ""
-            return 409, ("hold-why", saved + error.sentence)
-    return None
+            raise FormError("hold-why", saved + error.sentence, 409) from None
+    saved = "Your decision has been saved. Changes that were added or changed since you saw them stay on hold."
+    return context.done(saved, "approvals")
 
 
 def _find_routes(context: PageRequest) -> approvals.HoldRoutes:
@@ -169,5 +153,5 @@ PAGES: Final = {
     ("GET", _PATH): Page(show_hold, Right.SEE),
     ("GET", f"{_PATH}/download"): Page(download, Right.PERSON),
     ("POST", f"{_PATH}/more"): Page(turn_page, Right.PERSON),
-    ("POST", _PATH): Page(decide, approvals.APPROVE_HOLD.right),
+    ("POST", _PATH): Page(decide, approvals.APPROVE_HOLD.right, form_page=show_hold),
 }

@@ -30,7 +30,6 @@ async def show_approvals(context: PageRequest) -> Response:
     get_scope().responses.clear()  # the tasks have people, but this page shows none
     return context.page(
         "approvals/listing.html",
-        trust=context.trust,
         waiting=[hold for hold in listed.holds if not hold.is_settled],
         settled=[hold for hold in listed.holds if hold.is_settled],
         urls={hold.id: find_hold_url(context, hold) for hold in listed.holds},

@@ -5,14 +5,8 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import (
-    fetch,
-    fetch_optional,
-    fetch_people,
-    form_field,
-    submit_action,
-)
+from services.console.web.context import FormError, Page, PageError, PageRequest
+from services.console.web.page_helpers import fetch, fetch_optional, fetch_people, form_field, send_form
 from shared.contracts.lms import approvals, suspensions
 from shared.contracts.rights import Right
 
@@ -26,16 +20,17 @@ SUCCESS_MESSAGES: Final = {
 async def decide_day(context: PageRequest) -> Response:
     """Approve the suspensions that the user was shown, or take the day's approval back."""
     day, decision = _read_day(context), form_field(context, "decision")
-    done = context.done(SUCCESS_MESSAGES.get(decision, ""), "approvals", "upcoming", day.isoformat())
     if decision == "revoke":
-        return await submit_action(context, suspensions.REVOKE_UPCOMING, "upcoming-why", show_day, done, day=day)
-    if decision != "approve":
-        return await show_day(context, 422, ("upcoming-decision", "Select what to do"))
-    approval, checksum = approvals.APPROVE_HOLD.at(f"suspensions-{day}"), form_field(context, "checksum", 64)
-    return await submit_action(context, approval, "upcoming-why", show_day, done, checksum=checksum)
+        await send_form(context, suspensions.REVOKE_UPCOMING, "upcoming-why", day=day)
+    elif decision == "approve":
+        approval = approvals.APPROVE_HOLD.at(f"suspensions-{day}")
+        await send_form(context, approval, "upcoming-why", checksum=form_field(context, "checksum", 64))
+    else:
+        raise FormError("upcoming-decision", "Select what to do")
+    return context.done(SUCCESS_MESSAGES[decision], "approvals", "upcoming", day.isoformat())
 
 
-async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_day(context: PageRequest) -> Response:
     """Show a day's suspensions and the people affected."""
     day, after = _read_day(context), context.query_param("after")
     # Read before the people, so that the checksum cannot cover anyone who joined after they were listed.
@@ -45,8 +40,6 @@ async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, 
     people = days[0].people if days else []
     return context.page(
         "approvals/upcoming_day.html",
-        status,
-        trust=context.trust,
         day=day,
         hold=hold,
         upcoming=days[0] if days else None,
@@ -54,7 +47,6 @@ async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, 
         labels=await fetch_people(context, [person.person_id for person in people]),
         after=after,
         has_more=len(people) > PEOPLE_PER_PAGE,
-        problem=problem,
     )
 
 
@@ -68,5 +60,5 @@ def _read_day(context: PageRequest) -> date:
 _PATH: Final = "/trusts/{vpd}/approvals/upcoming/{day}"
 PAGES: Final = {
     ("GET", _PATH): Page(show_day, Right.SEE),
-    ("POST", _PATH): Page(decide_day, approvals.APPROVE_HOLD.right),
+    ("POST", _PATH): Page(decide_day, approvals.APPROVE_HOLD.right, form_page=show_day),
 }

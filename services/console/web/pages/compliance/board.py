@@ -8,9 +8,7 @@ from typing import Any, Final
 from starlette.responses import Response
 
 from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import (
-    fetch_optional,
-)
+from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.compliance import differences, matrices, months, pack, people
 from services.console.web.pages.compliance.exports import report_response
 from services.console.web.pages.compliance.plot import build_plot
@@ -70,7 +68,6 @@ async def show(context: PageRequest) -> Response:
     return context.page(
         "compliance/board.html",
         422 if problem else 200,
-        trust=context.trust,
         bars=bars,
         shown=len(bars) if context.query_param("show") == "all" else VISIBLE_BARS,
         report=statistics,
@@ -130,10 +127,10 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/pack/download"): Page(pack.download, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/months"): Page(months.show_months, Right.SETTINGS),
     ("GET", f"{_BASE_PATH}/month"): Page(months.show_month, Right.SETTINGS),
-    ("POST", f"{_BASE_PATH}/month"): Page(months.decide, Right.APPLY),
+    ("POST", f"{_BASE_PATH}/month"): Page(months.decide, Right.APPLY, form_page=months.show_month),
     ("GET", f"{_BASE_PATH}/imports"): Page(pack.show_imports, Right.SETTINGS),
     ("GET", f"{_BASE_PATH}/imports/download"): Page(pack.download_import, Right.SETTINGS),
-    ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT, form_page=pack.show_imports),
     ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/differences"): Page(differences.show, Right.REPORTS),

@@ -37,7 +37,6 @@ async def show(context: PageRequest) -> Response:
         name_view(context, f"differences: {cause}", query, report.total)
     return context.page(
         "compliance/differences.html",
-        trust=context.trust,
         report=report,
         asked=query,
         narrowed=describe_filters(query, report),

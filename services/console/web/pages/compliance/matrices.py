@@ -38,7 +38,6 @@ async def show_groups(context: PageRequest) -> Response:
     return context.page(
         "compliance/matrix.html",
         422 if problem else 200,
-        trust=context.trust,
         report=report,
         paging=Paging(query.page, len(report.rows), GROUP_PAGE_SIZE),
         target=get_target(context, report, query.subject),
@@ -85,7 +84,6 @@ async def show_people(context: PageRequest) -> Response:
     return context.page(
         "compliance/people_matrix.html",
         422 if problem else 200,
-        trust=context.trust,
         report=report,
         paging=Paging(query.page, report.total),
         hash_person=await load_person_hasher(context),

@@ -7,8 +7,8 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import PageError, PageRequest
-from services.console.web.page_helpers import fetch, form_field, submit_action
+from services.console.web.context import FormError, PageError, PageRequest
+from services.console.web.page_helpers import fetch, form_field, send_form
 from shared.contracts.reporting import months as contract
 from shared.contracts.reporting.board import EARLIEST_MONTH
 
@@ -21,31 +21,28 @@ _NOT_FOUND: Final = "This month was not found."
 async def show_months(context: PageRequest) -> Response:
     """List the months that have ended."""
     months = await fetch(context, contract.LIST_MONTHS.at(context.vpd))
-    return context.page("compliance/months.html", trust=context.trust, months=months, states=STATES)
+    return context.page("compliance/months.html", months=months, states=STATES)
 
 
-async def show_month(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_month(context: PageRequest) -> Response:
     """Show a month's ledger, with the form for a decision."""
     month = await _fetch_month(context)
-    return context.page(
-        "compliance/month.html", status, trust=context.trust, month=month, states=STATES, problem=problem
-    )
+    return context.page("compliance/month.html", month=month, states=STATES)
 
 
 async def decide(context: PageRequest) -> Response:
     """Restate a month, leave it out, or use one of its figures."""
     day = _parse_day(context)
     choice = form_field(context, "decision")
-    done = context.done("Your decision has been saved.", "compliance", "month", day=day.isoformat())
     if choice in ("restate", "restate-current"):
-        fields = {"month": day, "current_rules": choice == "restate-current"}
-        return await submit_action(context, contract.RESTATE_MONTH, "why", show_month, done, **fields)
-    if choice == "leave-out":
-        return await submit_action(context, contract.LEAVE_OUT_MONTH, "why", show_month, done, month=day)
-    if entry := _ENTRY_CHOICE.fullmatch(choice):
-        fields = {"month": day, "entry": int(entry[1])}
-        return await submit_action(context, contract.KEEP_MONTH, "why", show_month, done, **fields)
-    return await show_month(context, 422, ("decision", "Select what to do with this month"))
+        await send_form(context, contract.RESTATE_MONTH, "why", month=day, current_rules=choice == "restate-current")
+    elif choice == "leave-out":
+        await send_form(context, contract.LEAVE_OUT_MONTH, "why", month=day)
+    elif entry := _ENTRY_CHOICE.fullmatch(choice):
+        await send_form(context, contract.KEEP_MONTH, "why", month=day, entry=int(entry[1]))
+    else:
+        raise FormError("decision", "Select what to do with this month")
+    return context.done("Your decision has been saved.", "compliance", "month", day=day.isoformat())
 
 
 async def _fetch_month(context: PageRequest) -> contract.MonthStatus:

@@ -7,15 +7,14 @@ from typing import Any
 from starlette.responses import Response
 
 from services.console.web import uploads
-from services.console.web.context import PageError, PageRequest
+from services.console.web.context import FormError, PageError, PageRequest
 from services.console.web.downloads import attachment_headers, table_response
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE
-from services.console.web.page_helpers import fetch, fetch_optional, form_field, submit_action
+from services.console.web.page_helpers import fetch, fetch_optional, form_field, send_form, show_refusal_at
 from services.console.web.pages.compliance import pack_layout
 from services.console.web.pages.compliance.query import ComplianceQuery, fetch_compliance, parse_query
 from shared.common.clock import format_day
 from shared.contracts.reporting import board
-from shared.errors import DecisionError
 from shared.sheets import figure_reader, figures_sheet, pack_sheets
 
 
@@ -30,7 +29,6 @@ async def show(context: PageRequest) -> Response:
     return context.page(
         "compliance/pack.html",
         422 if problem else 200,
-        trust=context.trust,
         asked=query,
         days=sorted(days.items(), reverse=True),
         problem=problem,
@@ -51,10 +49,10 @@ async def download(context: PageRequest) -> Response:
     return await asyncio.to_thread(lambda: table_response(name, "xlsx", *pack_sheets.build_sheets(pack)))
 
 
-async def show_imports(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_imports(context: PageRequest) -> Response:
     """Show the imports so far, and the upload form."""
     imports = (await fetch(context, board.LIST_IMPORTS.at(context.vpd))).imports
-    return context.page("compliance/imports.html", status, trust=context.trust, imports=imports, problem=problem)
+    return context.page("compliance/imports.html", imports=imports)
 
 
 async def download_import(context: PageRequest) -> Response:
@@ -71,11 +69,9 @@ async def upload(context: PageRequest) -> Response:
     """Import a spreadsheet of earlier months."""
     content = context.files.get("file", uploads.Upload()).content
     if not content.strip():
-        return await show_imports(context, 422, ("file", "Select a spreadsheet"))
-    try:
+        raise FormError("file", "Select a spreadsheet")
+    with show_refusal_at("file", 422):
         rows = await asyncio.to_thread(figure_reader.read_rows, content)
-    except DecisionError as error:
-        return await show_imports(context, 422, ("file", error.sentence))
     fields: dict[str, Any] = {"rows": rows, "replace": form_field(context, "replace") == "yes"}
     source = form_field(context, "source", 200)
     if source:
@@ -83,8 +79,8 @@ async def upload(context: PageRequest) -> Response:
     if form_field(context, "keep_zeros") == "yes":
         fields["keep_zeros"] = True
     field = "file" if form_field(context, "why") else "why"
-    done = context.done("The months are imported.", "compliance", "imports")
-    return await submit_action(context, board.IMPORT_FIGURES, field, show_imports, done, **fields)
+    await send_form(context, board.IMPORT_FIGURES, field, **fields)
+    return context.done("The months are imported.", "compliance", "imports")
 
 
 def _parse_query(context: PageRequest) -> tuple[ComplianceQuery, tuple[str, str] | None]:

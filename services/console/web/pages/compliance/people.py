@@ -85,7 +85,6 @@ async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[s
     return context.page(
         "compliance/people.html",
         422 if problem else 200,
-        trust=context.trust,
         report=report,
         paging=Paging(query.page, report.total),
         asked=query,

@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from functools import partial
 from typing import Any, Final
 
 from starlette.responses import Response
@@ -16,14 +15,15 @@ from services.console.dead_letters.explanation import Explanation, explain_recor
 from services.console.dead_letters.search import Search, Selection
 from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import DeadLetterError
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     begin_own_action,
     form_reason,
     load_person_hasher,
     parse_digits,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.person_choice import choose_person
 from shared.audit.scope import declare_view, get_scope, note_hashes, note_outcome
@@ -84,9 +84,9 @@ async def list_dead_letters(context: PageRequest) -> Response:
     if state not in STATES:
         raise PageError(404, "This status does not exist.")
     line = context.query_param("line")
-    problem = ""
     if line and parse_digits(line, _MAX_LINE_DIGITS) is None:
-        problem, line = "Enter a line number, for example 17", ""
+        context.error = FormError("line", "Enter a line number, for example 17")
+        line = ""
     criteria = Search(
         state=state,
         code=context.query_param("code"),
@@ -95,16 +95,16 @@ async def list_dead_letters(context: PageRequest) -> Response:
         line=int(line or 0),
         assignee=context.query_param("assignee"),
     )
-    return await _render_list(context, criteria, context.query_param("after"), problem)
+    return await _render_list(context, criteria, context.query_param("after"))
 
 
 async def find_staff(context: PageRequest) -> Response:
     """List a person's dead letters. Their name or number is posted, so that it appears in no URL or log."""
-    person = await choose_person(context, "staff", partial(_render_list, context, Search(), "", ""))
+    person = await choose_person(context, "staff")
     if isinstance(person, Response):
         return person
     staff_hash = await search.hash_for_search(context.site.reader, context.vpd, person)
-    return await _render_list(context, Search(state=None, staff_hash=staff_hash), "", "")
+    return await _render_list(context, Search(state=None, staff_hash=staff_hash))
 
 
 def search_from_form(form: Mapping[str, str]) -> Search:
@@ -121,14 +121,12 @@ def search_from_form(form: Mapping[str, str]) -> Search:
     )
 
 
-async def show_selection_error(context: PageRequest, problem: str) -> Response:
-    """Show the list again with a validation error about the selection."""
-    return await _render_list(context, search_from_form(context.form), "", "", pick_problem=problem)
+async def show_selection(context: PageRequest) -> Response:
+    """Show the list from which records were selected for a plan."""
+    return await _render_list(context, search_from_form(context.form))
 
 
-async def _render_list(
-    context: PageRequest, criteria: Search, after: str, problem: str, staff_problem: str = "", pick_problem: str = ""
-) -> Response:
+async def _render_list(context: PageRequest, criteria: Search, after: str = "") -> Response:
     async with context.site.reader.trust(context.vpd) as connection:
         try:
             rows = await search.list_page(
@@ -140,8 +138,6 @@ async def _render_list(
     filters = {"code": criteria.code, "cause": criteria.cause, "file": criteria.file, "assignee": criteria.assignee}
     return context.page(
         "dead_letters/letters.html",
-        422 if problem or staff_problem or pick_problem else 200,
-        trust=context.trust,
         letters=[views.to_summary(row) for row in rows[:PAGE_SIZE]],
         after=rows[PAGE_SIZE - 1].id if len(rows) > PAGE_SIZE else "",
         paged=bool(after),
@@ -153,15 +149,12 @@ async def _render_list(
         by_staff=bool(criteria.staff_hash),
         staff_hash=criteria.staff_hash,
         groups=groups,
-        problem=problem,
-        staff_problem=staff_problem,
-        pick_problem=pick_problem,
     )
 
 
 async def show(context: PageRequest) -> Response:
     """Show whose a dead letter is, what it was for and what is wrong. Its other values are masked."""
-    return await _render_detail(context)
+    return await _render_detail(context, shown={})
 
 
 async def reveal(context: PageRequest) -> Response:
@@ -172,14 +165,10 @@ async def reveal(context: PageRequest) -> Response:
     note_hashes(row.staff)
     fields = views.decode_fields(store.decode_current(row))
     if column not in fields:
-        return await _render_detail(context, 422, problem=("reveal-column", "Select the column you need to see"))
-    if not why:
-        return await _render_detail(
-            context, 422, problem=("reveal-why", "Enter why you need to see the value"), column=column
-        )
-
+        raise FormError("reveal-column", "Select the column you need to see")
+    require_reason(context, "reveal-why", "Enter why you need to see the value")
     declare_view("revealed", row.id, why=why, columns=[column])
-    return await _render_detail(context, shown={column: fields[column]}, column=column)
+    return await _render_detail(context, {column: fields[column]})
 
 
 async def edit(context: PageRequest) -> Response:
@@ -187,7 +176,7 @@ async def edit(context: PageRequest) -> Response:
     column = context.form.get("column", "")
     expected = context.form.get("edits", "")
     if not column:
-        return await _render_detail(context, 422, problem=("edit-column", "Select the column to change"))
+        raise FormError("edit-column", "Select the column to change")
     send = context.form.get("then") == "replay"
     changes = {column: context.form.get("value", "").strip()}
     expected_edits = parse_digits(expected, max_digits=6)
@@ -228,10 +217,10 @@ async def annotate(context: PageRequest) -> Response:
     if kind == "hold" and value:
         until = parse_datetime(value)
         if until is None:
-            return await _render_detail(context, 422, problem=("look-after-value", DATE_FORMAT_MESSAGE))
+            raise FormError("look-after-value", DATE_FORMAT_MESSAGE)
         until = until.replace(tzinfo=LONDON)
     if kind not in ("assign", "hold", "link", "note"):
-        return await _render_detail(context, 422, problem=("look-after-kind", "Select what you want to record"))
+        raise FormError("look-after-kind", "Select what you want to record")
 
     async def act(operator: DeadLetterCommands, letter_id: str, why: str) -> None:
         selection = Selection(ids=(letter_id,))
@@ -254,14 +243,10 @@ async def _run_action(context: PageRequest, form: str, action: _Action, name: st
     letter_id = str(context.request.path_params["letter"])
     operation = _OPERATIONS[name or form].at(context.vpd)
     begin_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation)
-    why = form_reason(context)
-    if not why:
-        return await _render_detail(context, 422, problem=(f"{form}-why", REASON_REQUIRED_MESSAGE))
+    why = require_reason(context, f"{form}-why")
     operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
-    try:
+    with show_refusal_at(f"{form}-why"):
         await action(operator, letter_id, why)
-    except DeadLetterError as error:
-        return await _render_detail(context, 409, problem=(f"{form}-why", error.sentence))
     return context.done(SUCCESS_MESSAGES.get(name or form, ""), "dead-letters", letter_id)
 
 
@@ -273,7 +258,7 @@ async def _load_dead_letter(context: PageRequest) -> store.AnyRow:
     return row
 
 
-async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+async def _render_detail(context: PageRequest, shown: Mapping[str, object]) -> Response:
     row = await _load_dead_letter(context)
     schemas = RecordValidator(context.site.config)
     async with context.site.reader.trust(context.vpd) as connection:
@@ -289,11 +274,8 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         if get_scope().declared is None:
             declare_view(_VIEW_ACTION, row.id)
             note_outcome("done")
-    variables: dict[str, Any] = {"problem": None, "shown": {}, "column": ""} | extra
     return context.page(
         "dead_letters/letter.html",
-        status,
-        trust=context.trust,
         letter=views.to_detail(row, reveal=False, schemas=schemas),
         explanation=explanation,
         owner=owner,
@@ -301,7 +283,7 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         shows_reasons=context.may(Right.REVEAL) or context.may(Right.AUDIT),  # they are often about the person
         edits=edits,
         history=await _load_history(context, row.id),
-        **variables,
+        shown=shown,
     )
 
 
@@ -340,12 +322,12 @@ async def _load_history(context: PageRequest, letter_id: str) -> list[AuditTrail
 
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/dead-letters"): Page(list_dead_letters, Right.SEE),
-    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.PERSON, is_search=True),
+    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.PERSON, is_search=True, form_page=list_dead_letters),
     ("GET", "/trusts/{vpd}/dead-letters/{letter}"): Page(show, Right.SEE),
-    ("POST", "/trusts/{vpd}/dead-letters/{letter}/reveal"): Page(reveal, Right.REVEAL),
-    ("POST", "/trusts/{vpd}/dead-letters/{letter}/edit"): Page(edit, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letters/{letter}/replay"): Page(replay, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letters/{letter}/discard"): Page(discard, Right.DISCARD),
-    ("POST", "/trusts/{vpd}/dead-letters/{letter}/undo"): Page(undo, Right.DISCARD),
-    ("POST", "/trusts/{vpd}/dead-letters/{letter}/look-after"): Page(annotate, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/reveal"): Page(reveal, Right.REVEAL, form_page=show),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/edit"): Page(edit, Right.RESOLVE, form_page=show),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/replay"): Page(replay, Right.RESOLVE, form_page=show),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/discard"): Page(discard, Right.DISCARD, form_page=show),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/undo"): Page(undo, Right.DISCARD, form_page=show),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/look-after"): Page(annotate, Right.RESOLVE, form_page=show),
 }

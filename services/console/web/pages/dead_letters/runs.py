@@ -1,7 +1,7 @@
 """Pages for bulk replay and discard plans: create, view, approve, start, stop and undo."""
 
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from starlette.responses import Response
 
@@ -11,13 +11,13 @@ from services.console.domain import DeadLetterError, compute_checksum, is_same_p
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner, RunOptions
 from services.console.runs.views import PREDICTION_LABELS, get_operation, list_items, list_operations
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     begin_own_action,
     form_field,
-    form_reason,
     parse_digits,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
 from shared.contracts.administration import dead_letter_runs as contract
@@ -89,7 +89,6 @@ async def list_plans(context: PageRequest) -> Response:
         rows = await list_operations(connection, context.vpd, before=last, limit=PAGE_SIZE + 1)
     return context.page(
         "dead_letters/runs.html",
-        trust=context.trust,
         runs=rows[:PAGE_SIZE],
         states=STATES,
         before=str(rows[PAGE_SIZE - 1].operation) if len(rows) > PAGE_SIZE else "",
@@ -101,66 +100,48 @@ async def prepare(context: PageRequest) -> Response:
     """Show the form for choosing the action and rate for the selected records."""
     picked = tuple(value for name, value in sorted(context.form.items()) if name.startswith("pick-") and value)
     if context.form.get("which") != "all" and not picked:
-        return await dead_letter_pages.show_selection_error(
-            context, "Select at least 1 record, or create a plan for all matching records"
-        )
+        raise FormError("pick-1", "Select at least 1 record, or create a plan for all matching records")
     return _render_form(context, () if context.form.get("which") == "all" else picked)
 
 
 async def create_plan(context: PageRequest) -> Response:
     """Create a plan and show it. Nothing is replayed or discarded yet."""
-    ids = tuple(letter_id for letter_id in context.form.get("ids", "").split() if letter_id)[:PAGE_SIZE]
+    ids = _read_ids(context)
     kind: Literal["replay", "discard"] = "discard" if context.form.get("kind") == "discard" else "replay"
     if context.form.get("kind") not in ("replay", "discard"):
-        return _render_form(context, ids, ("kind", "Select what to do"))
-    pace, problem = _parse_pace(context.form)
-    why = form_reason(context)
-    if not why:
-        problem = problem or ("why", REASON_REQUIRED_MESSAGE)
-    if problem:
-        return _render_form(context, ids, problem)
+        raise FormError("kind", "Select what to do")
+    pace = _parse_pace(context.form)
+    why = require_reason(context)
     selection = Selection(ids=ids) if ids else Selection(search=dead_letter_pages.search_from_form(context.form))
-    try:
+    with show_refusal_at("why"):
         begin_own_action(context, contract.PLAN_RUN.at(context.vpd), kind=kind)
         plan = await _planner(context).plan(context.vpd, kind, selection, context.caller.who, why, pace, at_once=False)
-    except DeadLetterError as error:
-        return _render_form(context, ids, ("why", error.sentence), status=409)
     return context.done(SUCCESS_MESSAGES["plan"], "dead-letter-runs", str(plan.operation))
 
 
-async def show(context: PageRequest) -> Response:
-    """Show a plan's records with their predicted and actual outcomes."""
-    return await _render_plan(context)
+async def _show_form_again(context: PageRequest) -> Response:
+    return _render_form(context, _read_ids(context))
 
 
-def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | None]:
+def _read_ids(context: PageRequest) -> tuple[str, ...]:
+    return tuple(context.form.get("ids", "").split())[:PAGE_SIZE]
+
+
+def _parse_pace(form: Mapping[str, str]) -> RunOptions:
     values: dict[str, int | None] = {}
     for name, (minimum, maximum, message) in _PACE_FIELDS.items():
-        value = form.get(name, "").strip()
-        if value and not (
-            value.isascii() and value.isdecimal() and len(value) < 5 and minimum <= int(value) <= maximum
-        ):
-            return RunOptions(), (name, message)
-        values[name] = int(value) if value else None
-    return RunOptions(insist=bool(form.get("insist")), **values), None
+        text = form.get(name, "").strip()
+        number = parse_digits(text, max_digits=4)
+        if text and (number is None or not minimum <= number <= maximum):
+            raise FormError(name, message)
+        values[name] = number
+    return RunOptions(insist=bool(form.get("insist")), **values)
 
 
-def _render_form(
-    context: PageRequest, ids: tuple[str, ...], problem: tuple[str, str] | None = None, *, status: int = 0
-) -> Response:
+def _render_form(context: PageRequest, ids: tuple[str, ...]) -> Response:
     criteria = dead_letter_pages.search_from_form(context.form)
-    limits = DeadLetterLimits()
     search_fields = {name: str(getattr(criteria, name) or "") for name in dead_letter_pages.SEARCH_FIELDS}
-    return context.page(
-        "dead_letters/run_new.html",
-        status or (422 if problem else 200),
-        trust=context.trust,
-        ids=ids,
-        search=search_fields,
-        limits=limits,
-        form=context.form,
-        problem=problem,
-    )
+    return context.page("dead_letters/run_new.html", ids=ids, search=search_fields, limits=DeadLetterLimits())
 
 
 _Decision = Callable[[PageRequest, int, str], Awaitable[contract.RunDetail]]
@@ -181,32 +162,14 @@ def _control(act: Callable[[BulkPlanner, str, int, str, str], Awaitable[contract
 
 def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision) -> Page:
     async def act(context: PageRequest) -> Response:
-        why = form_reason(context)
-        if not why:
-            return await _render_plan(context, 422, problem=(f"{name}-why", REASON_REQUIRED_MESSAGE))
+        why = require_reason(context, f"{name}-why")
         number = _plan_number(context)
-        try:
+        with show_refusal_at(f"{name}-why"):
             begin_own_action(context, operation.at(context.vpd, number))
             await decide(context, number, why)
-        except DeadLetterError as error:
-            return await _render_plan(context, 409, problem=(f"{name}-why", error.sentence))
         return context.done(SUCCESS_MESSAGES[name], "dead-letter-runs", str(number))
 
-    return Page(act, operation.right)
-
-
-_DECISIONS: Final = {
-    name: _create_decision_page(name, operation, decide)
-    for name, operation, decide in (
-        ("approve", approvals.APPROVE_PLAN, _answer("approve")),
-        ("reject", approvals.REJECT_PLAN, _answer("reject")),
-        ("start", contract.START_RUN, _control(BulkPlanner.start)),
-        ("pause", contract.PAUSE_RUN, _control(BulkPlanner.pause)),
-        ("resume", contract.RESUME_RUN, _control(BulkPlanner.resume)),
-        ("stop", contract.STOP_RUN, _control(BulkPlanner.stop)),
-        ("undo", contract.UNDO_RUN, _control(BulkPlanner.undo)),
-    )
-}
+    return Page(act, operation.right, form_page=show)
 
 
 def _planner(context: PageRequest) -> BulkPlanner:
@@ -220,7 +183,8 @@ def _plan_number(context: PageRequest) -> int:
     return int(text)
 
 
-async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+async def show(context: PageRequest) -> Response:
+    """Show a plan's records with their predicted and actual outcomes."""
     number = _plan_number(context)
     state = context.query_param("state")
     after = context.query_param("after")
@@ -231,11 +195,8 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         except DeadLetterError:
             raise PageError(404, "This plan was not found at this trust.") from None
         rows = await list_items(connection, context.vpd, number, state=state, after=cursor, limit=PAGE_SIZE + 1)
-    variables = {"problem": None} | extra
     return context.page(
         "dead_letters/run.html",
-        status,
-        trust=context.trust,
         plan=plan,
         checksum=compute_checksum(number, plan.kind, plan.total),
         progress=_progress(plan),
@@ -251,7 +212,6 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         became=OUTCOME_LABELS,
         skipped=SKIP_REASONS,
         now=context.site.clock.now(),
-        **variables,
     )
 
 
@@ -290,10 +250,24 @@ def _available_actions(context: PageRequest, plan: contract.RunDetail) -> list[s
     return [action for action in possible if context.may(_DECISIONS[action].right)]
 
 
+_DECISIONS: Final = {
+    name: _create_decision_page(name, operation, decide)
+    for name, operation, decide in (
+        ("approve", approvals.APPROVE_PLAN, _answer("approve")),
+        ("reject", approvals.REJECT_PLAN, _answer("reject")),
+        ("start", contract.START_RUN, _control(BulkPlanner.start)),
+        ("pause", contract.PAUSE_RUN, _control(BulkPlanner.pause)),
+        ("resume", contract.RESUME_RUN, _control(BulkPlanner.resume)),
+        ("stop", contract.STOP_RUN, _control(BulkPlanner.stop)),
+        ("undo", contract.UNDO_RUN, _control(BulkPlanner.undo)),
+    )
+}
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/dead-letter-runs"): Page(list_plans, Right.SEE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs"): Page(create_plan, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/new"): Page(prepare, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs"): Page(create_plan, Right.RESOLVE, form_page=_show_form_again),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/new"): Page(
+        prepare, Right.RESOLVE, form_page=dead_letter_pages.show_selection
+    ),
     ("GET", "/trusts/{vpd}/dead-letter-runs/{number}"): Page(show, Right.SEE),
     **{("POST", f"/trusts/{{vpd}}/dead-letter-runs/{{number}}/{name}"): page for name, page in _DECISIONS.items()},
 }

@@ -9,14 +9,9 @@ from typing import Any, Final, TypeVar, get_args
 from starlette.responses import Response
 
 from services.console.night_figures import Standing, get_standing
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.file_statuses import STATUS_STYLES
-from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    form_field,
-    form_reason,
-    parse_digits,
-)
+from services.console.web.page_helpers import form_field, parse_digits, require_reason, show_refusal_at
 from services.console.web.pages.files import missing
 from services.console.web.pages.files.decisions import (
     DECISION_LABELS,
@@ -25,11 +20,7 @@ from services.console.web.pages.files.decisions import (
     awaits_admission,
     send_decision,
 )
-from services.console.web.pages.overview.night_summary import (
-    count_finished_lines,
-    date_in_file_name,
-    file_cursor,
-)
+from services.console.web.pages.overview.night_summary import count_finished_lines, date_in_file_name, file_cursor
 from shared.contracts.choices import FileStatus
 from shared.contracts.feeds import ingest
 from shared.contracts.operation import Operation
@@ -103,7 +94,6 @@ async def list_files(context: PageRequest) -> Response:
         latest_batch, stopped_batches = await _fetch_batches(context)
     return context.page(
         "files/files.html",
-        trust=context.trust,
         files=[FileView(file) for file in (*stopped_batches, *page.files)],
         latest_batch=FileView(latest_batch) if latest_batch else None,
         source=source,
@@ -176,50 +166,42 @@ async def _fetch_page(
 
 async def decide(context: PageRequest) -> Response:
     """Release, discard or recheck a received file."""
-    name, decision, why = (
-        str(context.request.path_params["name"]),
-        form_field(context, "decision"),
-        form_reason(context),
-    )
+    name = str(context.request.path_params["name"])
+    decision = form_field(context, "decision")
     form_id = form_field(context, "place", 20) or "file-1"
     if decision not in DECISION_LABELS:
-        return await show(context, 422, (f"{form_id}-decision", "Select what to do"))
-    if not why:
-        return await show(context, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
-    try:
+        raise FormError(f"{form_id}-decision", "Select what to do")
+    why = require_reason(context, f"{form_id}-why")
+    with show_refusal_at(f"{form_id}-why"):
         await send_decision(context, name, decision, why)
-    except RefusedError as error:
-        return await show(context, 409, (f"{form_id}-why", error.sentence))
     return context.done(SUCCESS_MESSAGES[decision], "files", name)
 
 
-async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show each file received under a name, its line counts, available actions and optionally one line."""
     name = str(context.request.path_params["name"])
     arrivals = await _fetch(context, ingest.GET_FILE.at(context.vpd, name))
     if arrivals is None:
         raise PageError(404, "No file with this name has been received for this trust.")
-    line, outcome, problem = context.query_param("line"), None, ""
+    line, outcome = context.query_param("line"), None
     if line:
         number = parse_digits(line, max_digits=11)
         if not number or number > MAX_LINE_NUMBER:
-            problem = "Enter a line number, for example 17"
+            context.error = FormError("line", "Enter a line number, for example 17")
         else:
             outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, number))
             if not outcome:
-                problem = f"Line {number} has no outcome. It does not exist or is still being processed"
+                context.error = FormError(
+                    "line", f"Line {number} has no outcome. It does not exist or is still being processed"
+                )
     shown = [FileView(file, available_decisions(file)) for file in arrivals]
     return context.page(
         "files/file.html",
-        status,
-        trust=context.trust,
         name=name,
         arrivals=shown,
         in_progress=any(view.in_progress for view in shown),
         line=line,
         outcome=outcome,
-        problem=problem,
-        trouble=trouble or (("line", problem) if problem else None),
     )
 
 
@@ -242,5 +224,5 @@ PAGES: Final = {
     ("GET", "/trusts/{vpd}/files/{name}"): Page(show, Right.SEE),
     ("GET", "/trusts/{vpd}/files/{name}/missing"): Page(missing.show, Right.PERSON),
     ("GET", "/trusts/{vpd}/files/{name}/missing/download"): Page(missing.download, Right.PERSON),
-    ("POST", "/trusts/{vpd}/files/{name}"): Page(decide, Right.RELEASE),
+    ("POST", "/trusts/{vpd}/files/{name}"): Page(decide, Right.RELEASE, form_page=show),
 }

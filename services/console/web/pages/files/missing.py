@@ -22,7 +22,6 @@ async def show(context: PageRequest) -> Response:
     end = start + PAGE_SIZE
     return context.page(
         "files/missing.html",
-        trust=context.trust,
         name=context.request.path_params["name"],
         total=len(missing),
         headings=HEADINGS,

@@ -4,18 +4,18 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.downloads import attachment_headers
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     fetch_optional,
     fetch_visible,
     form_field,
-    form_reason,
     parse_number,
-    submit_action,
+    require_reason,
+    send_form,
+    show_refusal_at,
 )
 from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
 from shared.audit.scope import declare_view
@@ -35,10 +35,8 @@ EVERYONE: Final = "*"
 async def make_plan(context: PageRequest) -> Response:
     """Request a new plan."""
     operation = contract.REQUEST_PLAN.at(context.vpd)
-    try:
+    with show_refusal_at("make-stage"):
         await call_action(context, operation, who=context.caller.who, why="requested in the console")
-    except RefusedError as error:
-        return await show(context, 409, ("make-stage", error.sentence))
     return RedirectResponse(context.path("plan"), 303)
 
 
@@ -47,32 +45,28 @@ async def apply_stage(context: PageRequest) -> Response:
     stage = _parse_stage(form_field(context, "stage"))
     number = parse_number(form_field(context, "plan"), MAX_BIGINT)
     if stage is None or not number:
-        return await show(context, 422, ("apply-stage", "Select the stage to apply"))
+        raise FormError("apply-stage", "Select the stage to apply")
     # Nothing is preselected, so that a forgotten choice cannot turn a pilot into the whole trust.
     ward = form_field(context, "organisation")
     if not ward:
-        return await show(context, 422, ("apply-organisation", "Select a ward, or everyone"))
-    why = form_reason(context)
-    if not why:
-        return await show(context, 422, ("apply-why", REASON_REQUIRED_MESSAGE))
+        raise FormError("apply-organisation", "Select a ward, or everyone")
+    why = require_reason(context, "apply-why")
     operation = contract.APPROVE_STAGE.at(context.vpd)
     organisation = "" if ward == EVERYONE else ward
-    try:
+    with show_refusal_at("apply-why"):
         result = await call_action(
             context, operation, who=context.caller.who, why=why, stage=stage, plan=number, organisation=organisation
         )
-    except RefusedError as error:
-        return await show(context, 409, ("apply-why", error.sentence))
     return RedirectResponse(context.path("plan", check=str(result.plan or "")), 303)
 
 
 async def roll_back_stage(context: PageRequest) -> Response:
     """Start the rollback of a stage."""
     stage = _parse_stage(form_field(context, "stage"))
-    done = context.done("The rollback has started.", "plan")
     if stage is None:
-        return await show(context, 422, ("rollback-stage", "Select the stage to roll back"))
-    return await submit_action(context, contract.ROLL_BACK_STAGE, "rollback-why", show, done, stage=stage)
+        raise FormError("rollback-stage", "Select the stage to roll back")
+    await send_form(context, contract.ROLL_BACK_STAGE, "rollback-why", stage=stage)
+    return context.done("The rollback has started.", "plan")
 
 
 async def download(context: PageRequest) -> Response:
@@ -82,9 +76,7 @@ async def download(context: PageRequest) -> Response:
 
 async def download_revealed(context: PageRequest) -> Response:
     """Download the workbook with personal values, after auditing who requested it and why."""
-    why = form_reason(context)
-    if not why:
-        return await show(context, 422, ("download-why", "Enter why you need to see personal values"))
+    why = require_reason(context, "download-why", "Enter why you need to see personal values")
     declare_view("downloaded values of plan", "plan", why=why)
     return await _download(context, reveal=True)
 
@@ -108,7 +100,7 @@ async def _add_doubts(context: PageRequest, plan: contract.Plan) -> contract.Pla
     return doubts.add_to(plan) if doubts else plan
 
 
-async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the latest plan, for everyone or one ward, and a page of the items of one kind."""
     listed = await fetch_optional(context, contract.LIST_ORGANISATIONS.at(context.vpd))
     wards = {organisation.id: organisation.name for organisation in listed or ()}
@@ -130,8 +122,6 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         )
     return context.page(
         "go_live/plan.html",
-        status,
-        trust=context.trust,
         current=current,
         listed_stage=stage,
         listed_kind=kind,
@@ -145,7 +135,6 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         ward=ward,
         everyone=EVERYONE,
         chosen_stage=form_field(context, "stage") or context.query_param("apply"),
-        problem=problem,
         check=check,
         work=describe_work(current) if current else "",
     )
@@ -164,9 +153,9 @@ def _parse_stage(text: str) -> PlanStage | None:
 _BASE_PATH: Final = "/trusts/{vpd}/plan"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.SEE),
-    ("POST", f"{_BASE_PATH}/make"): Page(make_plan, contract.REQUEST_PLAN.right),
-    ("POST", f"{_BASE_PATH}/apply"): Page(apply_stage, contract.APPROVE_STAGE.right),
-    ("POST", f"{_BASE_PATH}/rollback"): Page(roll_back_stage, contract.ROLL_BACK_STAGE.right),
+    ("POST", f"{_BASE_PATH}/make"): Page(make_plan, contract.REQUEST_PLAN.right, form_page=show),
+    ("POST", f"{_BASE_PATH}/apply"): Page(apply_stage, contract.APPROVE_STAGE.right, form_page=show),
+    ("POST", f"{_BASE_PATH}/rollback"): Page(roll_back_stage, contract.ROLL_BACK_STAGE.right, form_page=show),
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.PERSON),
-    ("POST", f"{_BASE_PATH}/download"): Page(download_revealed, contract.LIST_PLAN_ITEMS.reveal_right),
+    ("POST", f"{_BASE_PATH}/download"): Page(download_revealed, contract.LIST_PLAN_ITEMS.reveal_right, form_page=show),
 }

@@ -8,8 +8,8 @@ from starlette.responses import Response
 from services.console import audit_trail
 from services.console.audit_trail import AuditFilter
 from services.console.web.connection_checks import check_all_connections
-from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import fetch, fetch_optional, submit_action
+from services.console.web.context import FormError, Page, PageRequest
+from services.console.web.page_helpers import fetch, fetch_optional, send_form
 from services.console.web.pages.go_live.progress import describe_work, refresh_if_outdated
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
 from services.console.web.pages.privacy import retention
@@ -32,7 +32,7 @@ _TESTED: Final = "tested connections"
 _UNAPPLIED_FILES: Final = (IssueKind.FILE_HELD, IssueKind.FILE_QUARANTINED)
 
 
-async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_tasks(context: PageRequest) -> Response:
     """Show the tasks, or that the trust is live."""
     current, counts, mapped, required, report = await asyncio.gather(
         fetch(context, plan.GET_PLAN_STATUS.at(context.vpd)),
@@ -58,18 +58,15 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
     )
     return context.page(
         "go_live/tasks.html",
-        status,
-        trust=context.trust,
         current=current,
         work=describe_work(current) if progress.people else "Waiting for ESR's first full file.",
         groups=list_tasks(progress),
-        problem=problem,
     )
 
 
 async def show_connections(context: PageRequest) -> Response:
     """Offer the test. It is not run by opening the page, because failed logins can lock an account."""
-    return context.page("go_live/connections.html", trust=context.trust, checks=None)
+    return context.page("go_live/connections.html", checks=None)
 
 
 async def test_connections(context: PageRequest) -> Response:
@@ -78,23 +75,20 @@ async def test_connections(context: PageRequest) -> Response:
     result = "failed" if any(check.status == "failed" for check in checks) else "passed"
     async with context.site.work.engine.begin() as connection:
         await record(connection, Entry(vpd=context.vpd, who=context.caller.who, action=_TESTED, subject=result))
-    return context.page("go_live/connections.html", trust=context.trust, checks=checks)
+    return context.page("go_live/connections.html", checks=checks)
 
 
-async def show_pending(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_pending(context: PageRequest) -> Response:
     """Show what is still pending, and ask for the approval to go live."""
     current, report = await asyncio.gather(
         fetch(context, plan.GET_PLAN_STATUS.at(context.vpd)), context.site.fetch_issues([context.trust])
     )
     return context.page(
         "go_live/confirm.html",
-        status,
-        trust=context.trust,
         current=current,
         unwritten=list_unwritten(current),
         issues=report.of(context.vpd),
         unread=report.unread,
-        problem=problem,
     )
 
 
@@ -102,16 +96,16 @@ async def go_live(context: PageRequest) -> Response:
     """End plan mode, once someone has said how long leavers are kept."""
     answer = retention.read_answer(context)
     if answer is None and not context.trust.retention.has_leavers_answer:
-        return await show_pending(context, 422, retention.NO_ANSWER)
+        raise FormError(*retention.NO_ANSWER)
     fields = dict(answer) if answer else {}
-    done = context.done(SUCCESS_MESSAGES["live"], "go-live")
-    return await submit_action(context, plan.GO_LIVE, "why", show_pending, done, **fields)
+    await send_form(context, plan.GO_LIVE, "why", **fields)
+    return context.done(SUCCESS_MESSAGES["live"], "go-live")
 
 
 async def return_to_plan(context: PageRequest) -> Response:
     """Take the go-live back."""
-    done = context.done(SUCCESS_MESSAGES["return"], "go-live")
-    return await submit_action(context, plan.RETURN_TO_PLAN, "why", show_tasks, done)
+    await send_form(context, plan.RETURN_TO_PLAN, "why")
+    return context.done(SUCCESS_MESSAGES["return"], "go-live")
 
 
 _PATH: Final = "/trusts/{vpd}/go-live"
@@ -120,6 +114,6 @@ PAGES: Final = {
     ("GET", f"{_PATH}/connections"): Page(show_connections, connections.CHECK_ALL_CONNECTIONS.right),
     ("POST", f"{_PATH}/connections"): Page(test_connections, connections.CHECK_ALL_CONNECTIONS.right),
     ("GET", f"{_PATH}/confirm"): Page(show_pending, Right.SEE),
-    ("POST", f"{_PATH}/confirm"): Page(go_live, plan.GO_LIVE.right),
-    ("POST", f"{_PATH}/return"): Page(return_to_plan, plan.RETURN_TO_PLAN.right),
+    ("POST", f"{_PATH}/confirm"): Page(go_live, plan.GO_LIVE.right, form_page=show_pending),
+    ("POST", f"{_PATH}/return"): Page(return_to_plan, plan.RETURN_TO_PLAN.right, form_page=show_tasks),
 }

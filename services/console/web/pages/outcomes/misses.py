@@ -32,7 +32,6 @@ async def show_misses(context: PageRequest) -> Response:
         raise PageError(503, "The list could not be read. Try again in a moment.")
     return context.page(
         "outcomes/misses.html",
-        trust=context.trust,
         figures=figures,
         outcome=outcome or "",
         misses=misses[:PAGE_SIZE],

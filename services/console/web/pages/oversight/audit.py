@@ -10,7 +10,7 @@ from starlette.responses import RedirectResponse, Response, StreamingResponse
 from services.console import audit_trail
 from services.console.audit_trail import AuditCursor, AuditFilter
 from services.console.search_hashes import hash_person
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.downloads import attachment_headers
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import load_person_hasher
@@ -41,10 +41,9 @@ COLUMNS: Final = (
 )
 
 
-async def list_entries(context: PageRequest, field_error: tuple[str, str] | None = None) -> Response:
-    """List matching audit entries, newest first, paginated. ``field_error`` is a validation error to show."""
-    query, problem = await _parse_filter(context)
-    problem = field_error or problem
+async def list_entries(context: PageRequest) -> Response:
+    """List matching audit entries, newest first, paginated."""
+    query = await _parse_filter(context)
     cursor = AuditCursor.parse(context.query_param("before"))
     async with context.site.reader.trust(context.vpd) as connection:
         page = await audit_trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE)
@@ -53,20 +52,17 @@ async def list_entries(context: PageRequest, field_error: tuple[str, str] | None
     }
     return context.page(
         "oversight/audit.html",
-        422 if problem else 200,
-        trust=context.trust,
         rows=page.entries,
         filters=filters,
         filtered=any(filters.values()),
         before=page.next,
         paged=cursor is not None,
-        problem=problem,
     )
 
 
 async def find_person(context: PageRequest) -> Response:
     """Redirect to a person's audit entries. Their name or number is posted, and only a keyed hash is in the URL."""
-    person = await choose_person(context, "person", lambda message: list_entries(context, ("person", message)))
+    person = await choose_person(context, "person")
     if isinstance(person, Response):
         return person
     return RedirectResponse(context.path("audit", person=(await load_person_hasher(context))(person.person_id)), 303)
@@ -74,8 +70,8 @@ async def find_person(context: PageRequest) -> Response:
 
 async def download(context: PageRequest) -> Response:
     """Stream all matching entries as CSV. The download is itself audited."""
-    query, problem = await _parse_filter(context)
-    if problem:
+    query = await _parse_filter(context)
+    if context.error:
         return await list_entries(context)
     declare_view("downloaded", "audit")
 
@@ -88,15 +84,14 @@ async def download(context: PageRequest) -> Response:
     return StreamingResponse(stream_csv(), media_type="text/csv", headers=attachment_headers(name))
 
 
-async def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | None]:
-    """Parse the filter from the query string; return it with the first validation error."""
-    problem: tuple[str, str] | None = None
+async def _parse_filter(context: PageRequest) -> AuditFilter:
+    """Parse the filter from the query string. The first invalid date becomes the page's error."""
     days: dict[str, date | None] = {"since": None, "until": None}
     for name in days:
         if text := context.query_param(name):
             days[name] = day = parse_form_date(text)
             if day is None:
-                problem = problem or (name, DATE_FORMAT_MESSAGE)
+                context.error = context.error or FormError(name, DATE_FORMAT_MESSAGE)
     source = context.query_param("source")
     query = AuditFilter(
         who=context.query_param("who"),
@@ -105,7 +100,7 @@ async def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, s
         source=_SOURCES.get(source),
         hashes=await _list_hashes(context, context.query_param("person")),
     )
-    return query.within_days(days["since"], days["until"]), problem
+    return query.within_days(days["since"], days["until"])
 
 
 async def _list_hashes(context: PageRequest, person_hash: str) -> list[str]:
@@ -148,6 +143,6 @@ def _csv_row(entry: AuditTrailEntry) -> list[Any]:
 
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/audit"): Page(list_entries, Right.AUDIT),
-    ("POST", "/trusts/{vpd}/audit"): Page(find_person, Right.AUDIT),
+    ("POST", "/trusts/{vpd}/audit"): Page(find_person, Right.AUDIT, form_page=list_entries),
     ("GET", "/trusts/{vpd}/audit/download"): Page(download, Right.AUDIT),
 }

@@ -51,7 +51,6 @@ async def show(context: PageRequest) -> Response:
         note_people(Number(NumberKind.ASSIGNMENT, number).owner_id for number in numbers)
     return context.page(
         "oversight/settings.html",
-        trust=context.trust,
         sections=explicit,
         defaults=[(name, rows) for name, rows in defaults if rows],
         kinds=await _file_kinds(context),

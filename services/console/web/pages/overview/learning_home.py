@@ -27,7 +27,6 @@ async def show_home(context: PageRequest) -> Response:
     lasting = list_lasting(issues.of(context.vpd), site.clock.now())
     return context.page(
         "overview/learning_home.html",
-        trust=context.trust,
         outcomes=outcomes,
         incidents=[issue for issue in lasting if issue.is_incident],
         rows=await build_rows(context, own_tasks[:MAX_TASKS]),

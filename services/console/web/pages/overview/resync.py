@@ -7,12 +7,7 @@ from starlette.responses import Response
 
 from services.console.peers import SERVICES
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    begin_own_action,
-    fetch_optional,
-    form_reason,
-)
+from services.console.web.page_helpers import begin_own_action, fetch_optional, require_reason
 from shared.contracts.administration import common
 from shared.contracts.administration.console import START_FULL_RESYNC
 from shared.contracts.rights import Right
@@ -23,14 +18,15 @@ SUCCESS_MESSAGE: Final = "All services have started to resync. This page shows t
 
 async def show(context: PageRequest) -> Response:
     """Show how much remains to be republished."""
-    return await _render(context)
+    progress = await asyncio.gather(
+        *(fetch_optional(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
+    )
+    return context.page("overview/resync.html", left=dict(zip(SERVICES, progress, strict=True)))
 
 
 async def start_resync(context: PageRequest) -> Response:
     """Start a resync in every service."""
-    why = form_reason(context)
-    if not why:
-        return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
+    why = require_reason(context)
     begin_own_action(context, START_FULL_RESYNC.at(context.vpd))
     try:
         for service in SERVICES:
@@ -42,22 +38,8 @@ async def start_resync(context: PageRequest) -> Response:
     return context.done(SUCCESS_MESSAGE, "retelling")
 
 
-async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
-    progress = await asyncio.gather(
-        *(fetch_optional(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
-    )
-    variables = {"problem": None} | extra
-    return context.page(
-        "overview/resync.html",
-        status,
-        trust=context.trust,
-        left=dict(zip(SERVICES, progress, strict=True)),
-        **variables,
-    )
-
-
 _BASE_PATH: Final = "/trusts/{vpd}/retelling"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.SEE),
-    ("POST", _BASE_PATH): Page(start_resync, START_FULL_RESYNC.right),
+    ("POST", _BASE_PATH): Page(start_resync, START_FULL_RESYNC.right, form_page=show),
 }

@@ -25,9 +25,7 @@ from services.console.tasks.rules import count_tasks, select_listed
 from services.console.web.access.rights import OpenAccess
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.navigation import find_start_page, list_entries
-from services.console.web.page_helpers import (
-    fetch_optional,
-)
+from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.overview.all_trusts import TrustFigures, read_figures
 from services.console.web.pages.overview.night_summary import (
     NightData,
@@ -119,7 +117,7 @@ async def show_menu(context: PageRequest) -> Response:
     """List the other pages that the user may open."""
     main = context.menu
     entries = [entry for entry in list_entries(context, context.trust) if entry not in main]
-    return context.page("overview/menu.html", trust=context.trust, entries=entries)
+    return context.page("overview/menu.html", entries=entries)
 
 
 async def tonight(context: PageRequest) -> Response:
@@ -136,7 +134,6 @@ async def tonight(context: PageRequest) -> Response:
     parts = summarise_night(data)
     return context.page(
         "overview/tonight.html",
-        trust=context.trust,
         outcomes=outcomes,
         is_verified=_are_verified(outcomes),
         tasks=describe_totals(count_tasks(report.tasks, context.site.clock.today()).to_json()),

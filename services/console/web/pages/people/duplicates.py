@@ -4,24 +4,17 @@ A pair is identified in a posted form, never in a URL, which browser history or 
 """
 
 import re
+from collections.abc import Sequence
 from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    call_action,
-    fetch,
-    form_field,
-    form_reason,
-    read_confirmation,
-)
+from services.console.web.context import FormError, Page, PageError, PageRequest
+from services.console.web.page_helpers import fetch, form_field, read_confirmation, require_reason, send_form
 from shared.audit.scope import declare_view, note_people
 from shared.common.person_numbers import refer_to
 from shared.contracts.rights import Right
 from shared.contracts.staff import people
-from shared.network.service_client import RefusedError
 
 PAGE_SIZE: Final = 50
 STATES: Final = {
@@ -63,7 +56,6 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
     last = pairs[PAGE_SIZE - 1] if len(pairs) > PAGE_SIZE else None
     return context.page(
         "people/duplicates.html",
-        trust=context.trust,
         pairs=pairs[:PAGE_SIZE],
         state=state,
         states=STATES,
@@ -79,16 +71,12 @@ async def show(context: PageRequest) -> Response:
 
 async def reveal(context: PageRequest) -> Response:
     """Reveal one field of both records, after auditing the access for each person."""
-    if not context.may(Right.REVEAL):
-        raise PageError(403, "You do not have permission to do this at this trust.")
+    context.require(Right.REVEAL)
     pair = await _fetch_pair(context)
     field = form_field(context, "field", 100)
-    why = form_reason(context)
     if field not in FIELDS:
-        return _render_pair(context, pair, 422, problem=("reveal-field", "Select the field you need to see"))
-    if not why:
-        problem = ("reveal-why", "Enter why you need to see the values")
-        return _render_pair(context, pair, 422, problem=problem, field=field)
+        raise FormError("reveal-field", "Select the field you need to see")
+    why = require_reason(context, "reveal-why", "Enter why you need to see the values")
     declare_view("revealed", why=why, columns=[field])
     note_people(person.person_id for person in pair.people)
     revealed = await _fetch_pair(context, reveal=True)
@@ -99,17 +87,11 @@ async def decide(context: PageRequest) -> Response:
     """Record that the two records are or are not the same person, or undo that decision."""
     pair = await _fetch_pair(context)
     decision = form_field(context, "decision")
-    why = form_reason(context)
     if decision not in _available_decisions(pair):
-        return _render_pair(context, pair, 422, problem=("decision", "Select a decision"))
-    if not why:
-        return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
-    operation = people.DECIDE_DUPLICATE.at(context.vpd, refer_to(pair.person_id), refer_to(pair.other_person_id))
+        raise FormError("decision", "Select a decision")
+    operation = people.DECIDE_DUPLICATE.at(refer_to(pair.person_id), refer_to(pair.other_person_id))
     fields: dict[str, Any] = {"decision": decision} | _read_other_trust(context) | read_confirmation(context, "same")
-    try:
-        await call_action(context, operation, who=context.caller.who, why=why, **fields)
-    except RefusedError as error:
-        return _render_pair(context, pair, 409, problem=("decide-why", error.sentence))
+    await send_form(context, operation, "decide-why", **fields)
     result = "shared-same" if pair.other_trust and decision == "same" else decision
     return context.done(SUCCESS_MESSAGES[result], "duplicates")
 
@@ -137,19 +119,18 @@ def _available_decisions(pair: people.DuplicatePair) -> list[str]:
     return [name for name in CHOICES if name != pair.state and (decided or name != "undo")]
 
 
-def _render_pair(context: PageRequest, pair: people.DuplicatePair, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables = {"problem": None, "field": "", "shown": None} | extra
+def _render_pair(
+    context: PageRequest, pair: people.DuplicatePair, field: str = "", shown: Sequence[str] = ()
+) -> Response:
+    labels = SHARED_SITE_CHOICES if pair.other_trust else CHOICES
     return context.page(
         "people/duplicate.html",
-        status,
-        trust=context.trust,
         pair=pair,
         states=STATES,
         fields=FIELDS,
-        choices=[
-            (name, (SHARED_SITE_CHOICES if pair.other_trust else CHOICES)[name]) for name in _available_decisions(pair)
-        ],
-        **variables,
+        choices=[(name, labels[name]) for name in _available_decisions(pair)],
+        field=field,
+        shown=shown,
     )
 
 
@@ -158,6 +139,6 @@ PAGES: Final = {
     ("GET", _BASE_PATH): Page(list_pairs, Right.RESOLVE),
     ("POST", _BASE_PATH): Page(next_page, Right.RESOLVE),
     ("POST", f"{_BASE_PATH}/pair"): Page(show, Right.RESOLVE),
-    ("POST", f"{_BASE_PATH}/reveal"): Page(reveal, Right.RESOLVE),
-    ("POST", f"{_BASE_PATH}/decide"): Page(decide, Right.RESOLVE),
+    ("POST", f"{_BASE_PATH}/reveal"): Page(reveal, Right.RESOLVE, form_page=show),
+    ("POST", f"{_BASE_PATH}/decide"): Page(decide, Right.RESOLVE, form_page=show),
 }

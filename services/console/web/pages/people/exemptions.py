@@ -4,7 +4,7 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     MAX_REASON_LENGTH,
@@ -14,12 +14,14 @@ from services.console.web.page_helpers import (
     form_field,
     load_person_hasher,
     parse_number,
+    show_refusal_at,
 )
 from services.console.web.pages.people.training import fetch_profile
 from shared.common.person_numbers import refer_to
 from shared.contracts.base import MAX_BIGINT
 from shared.contracts.reporting import exemptions as contract
 from shared.contracts.rights import Right
+from shared.contracts.staff.people import PersonProfile
 from shared.network.service_client import RefusedError
 
 SUCCESS_MESSAGES: Final = {
@@ -30,13 +32,12 @@ SUCCESS_MESSAGES: Final = {
 
 async def show_all(context: PageRequest) -> Response:
     """List the trust's current and future exemptions."""
-    return await _render(context, None, 200, person=None, problem=None)
+    return await _render(context, None)
 
 
-async def show_person(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_person(context: PageRequest) -> Response:
     """List all of a person's exemptions, with the form for another."""
-    person = await fetch_profile(context)
-    return await _render(context, person.person_id, status, person=person, problem=problem)
+    return await _render(context, await fetch_profile(context))
 
 
 async def add(context: PageRequest) -> Response:
@@ -46,15 +47,15 @@ async def add(context: PageRequest) -> Response:
     starts_on = parse_form_date(form_field(context, "starts_on"))
     ends_on = parse_form_date(form_field(context, "ends_on"))
     if not subject:
-        return await show_person(context, 422, ("subject", "Choose a subject or level"))
+        raise FormError("subject", "Choose a subject or level")
     if starts_on is None and form_field(context, "starts_on"):
-        return await show_person(context, 422, ("starts_on", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
+        raise FormError("starts_on", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
     if ends_on is None:
-        return await show_person(context, 422, ("ends_on", DATE_FORMAT_MESSAGE))
+        raise FormError("ends_on", DATE_FORMAT_MESSAGE)
     if not reason:
-        return await show_person(context, 422, ("reason", REASON_REQUIRED_MESSAGE))
+        raise FormError("reason", REASON_REQUIRED_MESSAGE)
     person = await fetch_profile(context)
-    try:
+    with show_refusal_at("ends_on"):
         await call_action(
             context,
             contract.ADD_EXEMPTION.at(context.vpd),
@@ -65,8 +66,6 @@ async def add(context: PageRequest) -> Response:
             starts_on=starts_on,
             ends_on=ends_on,
         )
-    except RefusedError as error:
-        return await show_person(context, 409, ("ends_on", _describe_refusal(error)))
     return await _redirect(context, person.person_id, "add")
 
 
@@ -76,26 +75,28 @@ async def end(context: PageRequest) -> Response:
     try:
         ended = await call_action(context, operation, who=context.caller.who)
     except RefusedError as error:
-        raise PageError(409, _describe_refusal(error)) from None
+        raise PageError(409, error.sentence) from None
     return await _redirect(context, ended.person_id, "end")
 
 
-async def _render(context: PageRequest, person_id: str | None, status: int, **variables: object) -> Response:
+async def _render(context: PageRequest, person: PersonProfile | None) -> Response:
     operation = contract.LIST_EXEMPTIONS.at(context.vpd)
     try:
         exemptions = await fetch(
-            context, operation, person_id=refer_to(person_id) if person_id else None, ended=bool(person_id), reveal=True
+            context,
+            operation,
+            person_id=refer_to(person.person_id) if person else None,
+            ended=bool(person),
+            reveal=True,
         )
     except RefusedError as error:
-        raise PageError(409, _describe_refusal(error)) from None
+        raise PageError(409, error.sentence) from None
     return context.page(
         "people/exemptions.html",
-        status,
-        trust=context.trust,
         exemptions=exemptions,
-        subjects=await fetch(context, contract.LIST_SUBJECTS.at(context.vpd)) if person_id else [],
+        subjects=await fetch(context, contract.LIST_SUBJECTS.at(context.vpd)) if person else [],
         hash_person=await load_person_hasher(context),
-        **variables,
+        person=person,
     )
 
 
@@ -104,13 +105,9 @@ async def _redirect(context: PageRequest, person_id: str, done: str) -> Response
     return context.done(SUCCESS_MESSAGES[done], "people", hash_person(person_id), "exemptions")
 
 
-def _describe_refusal(error: RefusedError) -> str:
-    return error.sentence[:1].upper() + error.sentence[1:]
-
-
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/requirements/exemptions"): Page(show_all, Right.EXEMPT),
     ("POST", "/trusts/{vpd}/requirements/exemptions/end"): Page(end, Right.EXEMPT),
     ("GET", "/trusts/{vpd}/people/{person}/exemptions"): Page(show_person, Right.EXEMPT),
-    ("POST", "/trusts/{vpd}/people/{person}/exemptions"): Page(add, Right.EXEMPT),
+    ("POST", "/trusts/{vpd}/people/{person}/exemptions"): Page(add, Right.EXEMPT, form_page=show_person),
 }

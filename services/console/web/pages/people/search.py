@@ -4,7 +4,7 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import PageRequest
+from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import fetch, form_field, load_person_hasher
 from shared.audit.scope import declare_view, note_outcome
 from shared.contracts.staff import people
@@ -15,18 +15,18 @@ TEXT_REQUIRED_MESSAGE: Final = "Enter a name, an email address or a number"
 
 async def show_form(context: PageRequest) -> Response:
     """Show the search form."""
-    return _render(context, 200)
+    return _render(context)
 
 
 async def find(context: PageRequest) -> Response:
     """Show the people who match, best match first."""
     text = form_field(context, "text", people.MAX_SEARCH_LENGTH)
     if not text:
-        return _render(context, 422, problem=("text", TEXT_REQUIRED_MESSAGE))
+        raise FormError("text", TEXT_REQUIRED_MESSAGE)
     matches = await find_people(context, text)
     hash_person = await load_person_hasher(context)
     found = [(person, context.path("people", hash_person(person.person_id))) for person in matches.people]
-    return _render(context, 200, text=text, found=found, total=matches.total, lacks_wards=matches.lacks_wards)
+    return _render(context, text=text, found=found, total=matches.total, lacks_wards=matches.lacks_wards)
 
 
 async def find_people(context: PageRequest, text: str) -> people.PersonMatches:
@@ -45,6 +45,6 @@ def format_scope(context: PageRequest) -> str:
     return ",".join(context.organisations or ())
 
 
-def _render(context: PageRequest, status: int, **variables: object) -> Response:
-    defaults = {"text": "", "found": [], "total": 0, "lacks_wards": False, "problem": None}
-    return context.page("people/search.html", status, trust=context.trust, **defaults | variables)
+def _render(context: PageRequest, **variables: object) -> Response:
+    defaults = {"text": "", "found": [], "total": 0, "lacks_wards": False}
+    return context.page("people/search.html", **defaults | variables)

@@ -43,7 +43,6 @@ async def _render(context: PageRequest, template: str) -> Response:
     key = hash_person(person.person_id)
     return context.page(
         template,
-        trust=context.trust,
         person=person,
         key=key,
         record=explanation,
@@ -79,7 +78,7 @@ async def _fetch_found(context: PageRequest, found: OnePerson) -> PersonProfile:
 _PEOPLE: Final = "/trusts/{vpd}/people"
 PAGES: Final = {
     ("GET", _PEOPLE): Page(search.show_form, Right.TRAINING),
-    ("POST", _PEOPLE): Page(search.find, Right.TRAINING, is_search=True),
+    ("POST", _PEOPLE): Page(search.find, Right.TRAINING, is_search=True, form_page=search.show_form),
     ("GET", f"{_PEOPLE}/{{person}}"): Page(show, Right.TRAINING),
     ("GET", f"{_PEOPLE}/{{person}}/record"): Page(show_printable, Right.TRAINING),
 }

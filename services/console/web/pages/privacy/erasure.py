@@ -9,13 +9,15 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.erasure.requests import ErasureRequests
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     begin_own_action,
     form_field,
     form_reason,
     load_person_hasher,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.people import search
 from services.console.web.person_choice import choose_person, look_up
@@ -41,8 +43,6 @@ STORES: Final = {
 }
 """The data that each service erases."""
 
-Problem = tuple[str, str]
-
 
 @dataclass(frozen=True, slots=True)
 class Preview:
@@ -67,7 +67,7 @@ async def find(context: PageRequest) -> Response:
     """List the people who match, and those whose details are erased or have never been loaded."""
     text = form_field(context, "text", people.MAX_SEARCH_LENGTH)
     if not text:
-        return _render_search(context, 422, problem=("text", search.TEXT_REQUIRED_MESSAGE))
+        raise FormError("text", search.TEXT_REQUIRED_MESSAGE)
     matches = await search.find_people(context, text)
     listed = {match.person_id for match in matches.people}
     unlisted = [
@@ -111,32 +111,26 @@ async def erase(context: PageRequest) -> Response:
     if report.erased_on:  # the form was sent twice
         return RedirectResponse(progress_url, 303)
     begin_own_action(context, contract.ERASE_PERSON.at(context.vpd))
-    problem = _check_confirmation(context, preview)
-    if problem:
-        return _render_preview(context, preview, 422, problem)
-    request = contract.EraseRequest(
-        who=context.caller.who[:MAX_WHO_LENGTH],
-        why=form_reason(context),
-        person_id=PersonId(report.person_ids[0]),
-        force=bool(form_field(context, "force")),
-        checksum=form_field(context, "checksum") or "missing",
-    )
+    # The form is shown again from here, because loading the preview again would audit a preview in place of this.
     try:
-        await _open_requests(context).erase(context.vpd, request)
-    except DecisionError as error:
-        return _render_preview(context, preview, 409, ("why", error.sentence))
+        _check_confirmation(context, preview)
+        with show_refusal_at("why"):
+            await _open_requests(context).erase(context.vpd, _read_request(context, report))
+    except FormError as error:
+        context.error = error
+        return _render_preview(context, preview)
     except ServiceError as error:
         raise _unavailable_error(error) from None
     return RedirectResponse(progress_url, 303)
 
 
-async def show_progress(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
+async def show_progress(context: PageRequest) -> Response:
     """Show which services have erased the person."""
     context.require(contract.GET_PROGRESS.right)
     requests = _open_requests(context)
     key = str(context.request.path_params["person"])
     person_id = await requests.find_erased(context.vpd, key)
-    if not person_id and "HX-Request" in context.request.headers:
+    if not person_id and context.is_poll:
         return Response(headers={"HX-Refresh": "true"})  # htmx would ignore an error, and go on showing progress
     if not person_id:
         raise PageError(404, "This person is not erased. They may have been readmitted, or have come back to work.")
@@ -144,14 +138,11 @@ async def show_progress(context: PageRequest, status: int = 200, problem: Proble
     progress = await requests.get_progress(context.vpd, person_id)
     return context.page(
         "privacy/erasure_progress.html",
-        status,
-        trust=context.trust,
         key=key,
         person_id=person_id,
         progress=progress,
         stores=STORES,
         remains=requests.remains,
-        problem=problem,
     )
 
 
@@ -161,7 +152,7 @@ async def readmit(context: PageRequest) -> Response:
     requests = _open_requests(context)
     person_id = await requests.find_erased(context.vpd, str(context.request.path_params["person"]))
     if not person_id or not form_reason(context):
-        return await show_progress(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+        raise FormError("why", REASON_REQUIRED_MESSAGE)
     try:
         begin_own_action(context, operation)
         note_people([person_id])
@@ -172,20 +163,27 @@ async def readmit(context: PageRequest) -> Response:
     return context.done(f"The person has been readmitted. {advice}", "erasure")
 
 
-def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | None:
+def _read_request(context: PageRequest, report: ErasureReport) -> contract.EraseRequest:
+    return contract.EraseRequest(
+        who=context.caller.who[:MAX_WHO_LENGTH],
+        why=require_reason(context),
+        person_id=PersonId(report.person_ids[0]),
+        force=bool(form_field(context, "force")),
+        checksum=form_field(context, "checksum") or "missing",
+    )
+
+
+def _check_confirmation(context: PageRequest, preview: Preview) -> None:
     name, report = preview.name, preview.report
     if name and "".join(split_name(form_field(context, "name", 400))) != "".join(name):
-        return "name", "The name you entered is not this person's. Check that you have the right person"
+        raise FormError("name", "The name you entered is not this person's. Check that you have the right person")
     numbers = {
         number.casefold() for number in (*report.person_ids, *(preview.person.numbers if preview.person else ()))
     }
     if (preview.has_namesake or not name) and form_field(context, "number").casefold() not in numbers:
-        return "number", "The number you entered is not this person's. Check that you have the right person"
+        raise FormError("number", "The number you entered is not this person's. Check that you have the right person")
     if report.waits and not form_field(context, "force"):
-        return "force", "Select the box to erase without waiting, or come back later"
-    if not form_reason(context):
-        return "why", REASON_REQUIRED_MESSAGE
-    return None
+        raise FormError("force", "Select the box to erase without waiting, or come back later")
 
 
 async def _load_preview(context: PageRequest) -> Preview | Response:
@@ -239,27 +237,19 @@ def _unavailable_error(error: ServiceError) -> PageError:
     return PageError(503, f"The {error.service} service did not respond, so nothing was erased. Try again in a moment.")
 
 
-def _render_search(context: PageRequest, status: int = 200, **variables: object) -> Response:
-    defaults = {"text": "", "found": [], "total": 0, "unlisted": [], "problem": None}
-    return context.page("privacy/erasure_search.html", status, trust=context.trust, **defaults | variables)
+def _render_search(context: PageRequest, **variables: object) -> Response:
+    defaults = {"text": "", "found": [], "total": 0, "unlisted": []}
+    return context.page("privacy/erasure_search.html", **defaults | variables)
 
 
-def _render_preview(
-    context: PageRequest,
-    preview: Preview,
-    status: int = 200,
-    problem: Problem | None = None,
-) -> Response:
+def _render_preview(context: PageRequest, preview: Preview) -> Response:
     return context.page(
         "privacy/erasure_preview.html",
-        status,
-        trust=context.trust,
         report=preview.report,
         person=preview.person,
         has_name=bool(preview.name),
         has_namesake=preview.has_namesake,
         stores=STORES,
-        problem=problem,
     )
 
 
@@ -267,9 +257,9 @@ _BASE_PATH: Final = "/trusts/{vpd}/erasure"
 _RIGHT: Final = contract.ERASE_PERSON.right
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show_form, _RIGHT),
-    ("POST", _BASE_PATH): Page(find, _RIGHT, is_search=True),
+    ("POST", _BASE_PATH): Page(find, _RIGHT, is_search=True, form_page=show_form),
     ("POST", f"{_BASE_PATH}/preview"): Page(show_preview, _RIGHT),
     ("POST", f"{_BASE_PATH}/confirm"): Page(erase, _RIGHT),
     ("GET", f"{_BASE_PATH}/{{person}}"): Page(show_progress, _RIGHT),
-    ("POST", f"{_BASE_PATH}/{{person}}/readmit"): Page(readmit, contract.READMIT_PERSON.right),
+    ("POST", f"{_BASE_PATH}/{{person}}/readmit"): Page(readmit, contract.READMIT_PERSON.right, form_page=show_progress),
 }

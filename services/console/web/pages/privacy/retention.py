@@ -4,13 +4,10 @@ from typing import Final, TypedDict
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_field, form_reason
+from services.console.web.context import FormError, Page, PageRequest
+from services.console.web.page_helpers import begin_own_action, form_field, require_reason, show_refusal_at
 from shared.contracts.staff import erasure as contract
-from shared.errors import DecisionError
 from shared.settings import leaver_periods
-
-Problem = tuple[str, str]
 
 NO_ANSWER: Final = (
     "leavers-days",
@@ -35,31 +32,26 @@ def read_answer(context: PageRequest) -> Answer | None:
     return None
 
 
-async def show(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the trust's answer, and the form."""
-    return context.page("privacy/retention.html", status, trust=context.trust, problem=problem)
+    return context.page("privacy/retention.html")
 
 
 async def save(context: PageRequest) -> Response:
     """Store the answer."""
     answer = read_answer(context)
     if answer is None:
-        return await show(context, 422, NO_ANSWER)
-    if not form_reason(context):
-        return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+        raise FormError(*NO_ANSWER)
+    why = require_reason(context)
     begin_own_action(context, contract.SET_LEAVERS_PERIOD.at(context.vpd), **answer)
-    try:
+    with show_refusal_at(NO_ANSWER[0]):
         async with context.site.work.engine.begin() as connection:
-            await leaver_periods.save(
-                connection, context.trust, answer["leavers_days"], context.caller.who, form_reason(context)
-            )
-    except DecisionError as error:
-        return await show(context, 409, (NO_ANSWER[0], error.sentence))
+            await leaver_periods.save(connection, context.trust, answer["leavers_days"], context.caller.who, why)
     return context.done("Your answer is saved. It can take a few seconds to show here.", "retention")
 
 
 _PATH: Final = "/trusts/{vpd}/retention"
 PAGES: Final = {
     ("GET", _PATH): Page(show, contract.PREVIEW_RETENTION.right),
-    ("POST", _PATH): Page(save, contract.SET_LEAVERS_PERIOD.right),
+    ("POST", _PATH): Page(save, contract.SET_LEAVERS_PERIOD.right, form_page=show),
 }

@@ -5,7 +5,8 @@ from typing import Any, Final
 from starlette.responses import Response
 
 from services.console import subject_access
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
+from services.console.web.page_helpers import form_reason
 from services.console.web.pages.privacy.export_files import MEDIA_TYPES, SERVICE_TITLES, create_download, display_export
 from services.console.web.person_choice import choose_person
 from shared.audit.scope import declare_view, note_outcome
@@ -30,7 +31,7 @@ async def find(context: PageRequest) -> Response:
 
 async def reveal(context: PageRequest) -> Response:
     """Show or download the full export, after auditing who requested it and why."""
-    why = context.form.get("why", "").strip()[:1000]
+    why = form_reason(context)
     form = context.form.get("as", "page")
     action = f"downloaded a person's file ({form})" if form in MEDIA_TYPES else "revealed a person's file"
     declare_view(action, why=why)
@@ -38,9 +39,8 @@ async def reveal(context: PageRequest) -> Response:
     if isinstance(export, Response):
         return export
     if not why:
-        return _render(
-            context, 422, export=export, problem=("why", "Enter why you need this data, for example a request number")
-        )
+        context.error = FormError("why", "Enter why you need this data, for example a request number")
+        return _render(context, export=export)
     subject_access.note_managers(export)
     if form in MEDIA_TYPES:
         return create_download(export, form, context.trust, context.site.templates)
@@ -51,7 +51,7 @@ async def _load_export(context: PageRequest, field: str) -> dict[str, Any] | Res
     """Return the export of the person in a form's field, or the page that says why there is none."""
 
     async def refuse(message: str) -> Response:
-        return _render(context, 422, problem=("number", message))
+        raise FormError("number", message)
 
     person = await choose_person(context, field, refuse)
     if isinstance(person, Response):
@@ -68,24 +68,12 @@ async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
     try:
         export = await subject_access.build_export(site.client, site.reader, site.clock, context.vpd, person_id)
     except subject_access.IncompleteExportError as error:
-        raise _unavailable_error(error.service) from None
+        cause = f"The {error.service} service did not respond, so the export would be incomplete."
+        raise PageError(503, f"{cause} Try again in a moment.") from None
     return export.to_json()
 
 
-def _unavailable_error(service: str) -> PageError:
-    return PageError(
-        503, f"The {service} service did not respond, so the export would be incomplete. Try again in a moment."
-    )
-
-
-def _render(
-    context: PageRequest,
-    status: int = 200,
-    *,
-    export: dict[str, Any] | None = None,
-    problem: tuple[str, str] | None = None,
-    shown: bool = False,
-) -> Response:
+def _render(context: PageRequest, export: dict[str, Any] | None = None, *, shown: bool = False) -> Response:
     person_id = ""
     masked = []
     if export:
@@ -94,18 +82,15 @@ def _render(
         masked = [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in entries]
     return context.page(
         "privacy/subject_access.html",
-        status,
-        trust=context.trust,
         person_id=person_id,
         masked=masked,
         file=display_export(export) if export and shown else None,
         not_included=subject_access.NOT_INCLUDED,
-        problem=problem,
     )
 
 
 PAGES: Final = {
     ("GET", "/trusts/{vpd}/person"): Page(show_form, Right.PERSON),
-    ("POST", "/trusts/{vpd}/person"): Page(find, Right.PERSON),
-    ("POST", "/trusts/{vpd}/person/file"): Page(reveal, Right.PERSON),
+    ("POST", "/trusts/{vpd}/person"): Page(find, Right.PERSON, form_page=show_form),
+    ("POST", "/trusts/{vpd}/person/file"): Page(reveal, Right.PERSON, form_page=show_form),
 }

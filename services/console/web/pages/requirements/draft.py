@@ -6,25 +6,15 @@ from typing import Final
 from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
-from services.console.web.page_helpers import call_action, fetch, form_field, parse_number
+from services.console.web.page_helpers import call_action, fetch, form_field, parse_number, show_refusal_at
 from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
 from shared.contracts.reporting import requirements as contract
-from shared.network.service_client import RefusedError
 
 NEW: Final = "new"
 
 SUCCESS_MESSAGE: Final = "The draft has been saved. It has no effect until it is applied."
-
-
-class FormError(Exception):
-    """A problem with a form, and the ID of the field to show it at."""
-
-    def __init__(self, field: str, message: str, status: int = 422) -> None:
-        super().__init__(message)
-        self.problem = (field, message)
-        self.status = status
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +47,7 @@ async def save_draft(context: PageRequest, document: Json, change: str, field: s
 
     Raises FormError, for example if the form was shown for other content.
     """
-    try:
+    with show_refusal_at(field):
         operation = contract.SAVE_DRAFT.at(context.vpd)
         await call_action(
             context,
@@ -67,8 +57,6 @@ async def save_draft(context: PageRequest, document: Json, change: str, field: s
             content=document,
             checksum=form_field(context, "seen"),
         )
-    except RefusedError as error:
-        raise FormError(field, error.sentence, 409) from None
     return context.done(SUCCESS_MESSAGE, "requirements", "draft", **params)
 
 

@@ -4,12 +4,11 @@ import re
 
 from starlette.responses import Response
 
-from services.console.web.context import PageRequest
+from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import fetch, form_field
 from services.console.web.pages.requirements.draft import (
     NEW,
     EditableRequirements,
-    FormError,
     fetch_editable,
     read_item_number,
     read_ticked,
@@ -60,7 +59,8 @@ async def save(context: PageRequest) -> Response:
         _require_unused(editable.content, levels)
         return await save_draft(context, editable.to_json() | {"subjects": _group_levels(levels)}, change, "title")
     except FormError as error:
-        return await _render(context, editable, number, level, error)
+        context.error = error
+        return await _render(context, editable, number, level)
 
 
 def _validate(level: Json) -> None:
@@ -130,20 +130,15 @@ def _list_options(competences: dict[str, str], ticked: list[str]) -> list[Json]:
     return [*kept, *offered]
 
 
-async def _render(
-    context: PageRequest, editable: EditableRequirements, number: int, level: Json, error: FormError | None = None
-) -> Response:
+async def _render(context: PageRequest, editable: EditableRequirements, number: int, level: Json) -> Response:
     choices = await fetch(context, contract.LIST_CHOICES.at(context.vpd))
     return context.page(
         "requirements/level.html",
-        error.status if error else 200,
-        trust=context.trust,
         number=number,
         item=str(number or NEW),
         level=level,
         titles=[(title, "") for title in sorted(choices.subjects.values())],
         all_of=_list_options(choices.competences, level["all_of"]),
         any_of=_list_options(choices.competences, level["any_of"]),
-        seen=form_field(context, "seen") if error and number else editable.state.checksum,
-        problem=error.problem if error else None,
+        seen=form_field(context, "seen") if context.error and number else editable.state.checksum,
     )

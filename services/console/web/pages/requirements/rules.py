@@ -5,12 +5,11 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import PageRequest
+from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import fetch, form_field
 from services.console.web.pages.requirements.draft import (
     NEW,
     EditableRequirements,
-    FormError,
     fetch_editable,
     read_item_number,
     read_ticked,
@@ -68,7 +67,8 @@ async def save(context: PageRequest) -> Response:
             change = f"Added rule {len(rules)}"
         return await save_draft(context, document, change, "training", rule=str(number or len(rules)))
     except FormError as error:
-        return await _render(context, editable, number, training | audience, applies_to, error)
+        context.error = error
+        return await _render(context, editable, number, training | audience, applies_to)
 
 
 def _remove(rules: list[Json], number: int, *, uses_lms: bool) -> None:
@@ -111,12 +111,7 @@ def _list_options(choices: list[contract.AudienceChoice], ticked: list[str]) -> 
 
 
 async def _render(
-    context: PageRequest,
-    editable: EditableRequirements,
-    number: int,
-    rule: Json,
-    applies_to: str,
-    error: FormError | None = None,
+    context: PageRequest, editable: EditableRequirements, number: int, rule: Json, applies_to: str
 ) -> Response:
     choices = await fetch(context, contract.LIST_CHOICES.at(context.vpd))
     training = {_encode_training(choice.rule): choice.label for choice in choices.training}
@@ -126,8 +121,6 @@ async def _render(
         training = {chosen: name or ", ".join(json.loads(chosen).values())} | training
     return context.page(
         "requirements/rule.html",
-        error.status if error else 200,
-        trust=context.trust,
         number=number,
         item=str(number or NEW),
         training=list(training.items()),
@@ -138,6 +131,5 @@ async def _render(
             for field, label in AUDIENCE_LABELS.items()
         ],
         # After a conflict, the rule with this number may be another one, so only a new rule can be sent again.
-        seen=form_field(context, "seen") if error and number else editable.state.checksum,
-        problem=error.problem if error else None,
+        seen=form_field(context, "seen") if context.error and number else editable.state.checksum,
     )

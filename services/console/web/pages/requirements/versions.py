@@ -1,24 +1,15 @@
 """Pages for versions of the requirements: view with their effect, preview, apply, discard and roll back."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
 from typing import Final, get_args
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageHandler, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
-from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    call_action,
-    fetch,
-    fetch_optional,
-    form_field,
-    form_reason,
-    parse_number,
-)
+from services.console.web.page_helpers import fetch, fetch_optional, form_field, parse_number, send_form
 from services.console.web.pages.requirements import levels, rules
-from services.console.web.pages.requirements.draft import FormError, fetch_editable, save_draft
+from services.console.web.pages.requirements.draft import fetch_editable, save_draft
 from shared.common.json_types import Json
 from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements, RequirementSet
 from shared.config.requirements import requirements_from_json
@@ -48,29 +39,29 @@ ESR_MODES: Final = {
 }
 
 
-async def show_active(context: PageRequest, error: FormError | None = None) -> Response:
+async def show_active(context: PageRequest) -> Response:
     """Show the active requirements with their effect, the draft and the history."""
     state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
     history = await fetch_optional(context, contract.LIST_HISTORY.at(context.vpd))
     variables = await _describe(context, state.version, state.in_force)
-    return _render(context, "active", error, state=state, history=history, **variables)
+    return context.page("requirements/active.html", state=state, history=history, **variables)
 
 
-async def show_draft(context: PageRequest, error: FormError | None = None) -> Response:
+async def show_draft(context: PageRequest) -> Response:
     """Show the draft with its effect. Without one, show the active version as the starting point for edits."""
     editable = await fetch_editable(context)
     state = editable.state
     variables = await _describe(context, editable.version, editable.content.to_json())
     saved = parse_number(context.query_param("rule"))
-    return _render(context, "draft", error, state=state, seen=editable.state.checksum, saved=saved, **variables)
+    return context.page("requirements/draft.html", state=state, seen=editable.state.checksum, saved=saved, **variables)
 
 
-async def show_version(context: PageRequest, error: FormError | None = None) -> Response:
+async def show_version(context: PageRequest) -> Response:
     """Show any version, with the effect it would have today."""
     number, document = await _fetch_version(context)
     editable = await fetch_editable(context)
     variables = await _describe(context, number, document)
-    return _render(context, "version", error, state=editable.state, seen=editable.state.checksum, **variables)
+    return context.page("requirements/version.html", state=editable.state, seen=editable.state.checksum, **variables)
 
 
 async def copy_version(context: PageRequest) -> Response:
@@ -87,14 +78,14 @@ async def _fetch_version(context: PageRequest) -> tuple[int, Json]:
         raise PageError(404, "This version of the requirements does not exist.") from None
 
 
-async def show_preview(context: PageRequest, error: FormError | None = None) -> Response:
+async def show_preview(context: PageRequest) -> Response:
     """Show what applying the draft would change."""
     try:
         preview = await fetch(context, contract.PREVIEW_DRAFT.at(context.vpd))
     except RefusedError:
         raise PageError(404, "There is no draft. It may have been applied or discarded.") from None
     check = await fetch(context, contract.CHECK.at(context.vpd), version=preview.version)
-    return _render(context, "preview", error, preview=preview, check=check, seen=preview.checksum)
+    return context.page("requirements/preview.html", preview=preview, check=check, seen=preview.checksum)
 
 
 async def save_source(context: PageRequest) -> Response:
@@ -156,13 +147,7 @@ async def accept(context: PageRequest) -> Response:
 
 
 async def _run_action(context: PageRequest, action: str, operation: AnyOperation, **fields: object) -> Response:
-    why = form_reason(context)
-    if not why:
-        raise FormError(f"{action}-why", REASON_REQUIRED_MESSAGE)
-    try:
-        await call_action(context, operation.at(context.vpd), who=context.caller.who, why=why, **fields)
-    except RefusedError as error:
-        raise FormError(f"{action}-why", error.sentence, 409) from None
+    await send_form(context, operation, f"{action}-why", **fields)
     return context.done(SUCCESS_MESSAGES[action], "requirements")
 
 
@@ -194,43 +179,21 @@ def _describe_audience(rule: ComplianceRule, organisations: dict[str, str]) -> l
     return described or ["Every employee"]
 
 
-def _render(context: PageRequest, template: str, error: FormError | None, **variables: object) -> Response:
-    return context.page(
-        f"requirements/{template}.html",
-        error.status if error else 200,
-        trust=context.trust,
-        problem=error.problem if error else None,
-        **variables,
-    )
-
-
-def _show_errors(action: PageHandler, page: Callable[[PageRequest, FormError], Awaitable[Response]]) -> PageHandler:
-    """Return a handler that runs the action, and shows the form's page again if the action raises FormError."""
-
-    async def run(context: PageRequest) -> Response:
-        try:
-            return await action(context)
-        except FormError as error:
-            return await page(context, error)
-
-    return run
-
-
 _PATH: Final = "/trusts/{vpd}/requirements"
 PAGES: Final = {
     ("GET", _PATH): Page(show_active, Right.SEE),
     ("GET", f"{_PATH}/draft"): Page(show_draft, Right.SEE),
-    ("POST", f"{_PATH}/draft"): Page(_show_errors(save_options, show_draft), Right.DRAFT),
-    ("POST", f"{_PATH}/draft/source"): Page(_show_errors(save_source, show_draft), Right.DRAFT),
+    ("POST", f"{_PATH}/draft"): Page(save_options, Right.DRAFT, form_page=show_draft),
+    ("POST", f"{_PATH}/draft/source"): Page(save_source, Right.DRAFT, form_page=show_draft),
     ("GET", f"{_PATH}/draft/rules/{{number}}"): Page(rules.show, Right.DRAFT),
     ("POST", f"{_PATH}/draft/rules/{{number}}"): Page(rules.save, Right.DRAFT),
     ("GET", f"{_PATH}/draft/levels/{{number}}"): Page(levels.show, Right.DRAFT),
     ("POST", f"{_PATH}/draft/levels/{{number}}"): Page(levels.save, Right.DRAFT),
     ("GET", f"{_PATH}/preview"): Page(show_preview, Right.SEE),
     ("GET", f"{_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
-    ("POST", f"{_PATH}/versions/{{version}}"): Page(_show_errors(copy_version, show_version), Right.DRAFT),
-    ("POST", f"{_PATH}/apply"): Page(_show_errors(apply, show_preview), Right.APPLY),
-    ("POST", f"{_PATH}/discard"): Page(_show_errors(discard, show_draft), Right.DRAFT),
-    ("POST", f"{_PATH}/accept"): Page(_show_errors(accept, show_active), contract.ACCEPT_CHANGES.right),
-    ("POST", f"{_PATH}/undo"): Page(_show_errors(undo, show_active), Right.APPLY),
+    ("POST", f"{_PATH}/versions/{{version}}"): Page(copy_version, Right.DRAFT, form_page=show_version),
+    ("POST", f"{_PATH}/apply"): Page(apply, Right.APPLY, form_page=show_preview),
+    ("POST", f"{_PATH}/discard"): Page(discard, Right.DRAFT, form_page=show_draft),
+    ("POST", f"{_PATH}/accept"): Page(accept, contract.ACCEPT_CHANGES.right, form_page=show_active),
+    ("POST", f"{_PATH}/undo"): Page(undo, Right.APPLY, form_page=show_active),
 }

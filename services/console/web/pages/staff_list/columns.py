@@ -2,14 +2,14 @@
 
 from starlette.responses import Response
 
-from services.console.web.context import PageRequest
-from services.console.web.page_helpers import call_action, submit_action
+from services.console.web.context import FormError, PageRequest
+from services.console.web.page_helpers import call_action, send_form
 from shared.contracts.feeds import staff_list
 from shared.esr.reports.columns import LEVELS, STAFF_LIST
 from shared.network.service_client import RefusedError
 
 
-async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the remembered or suggested columns, or else the form's, with a few rows as they would be read."""
     preview = None
     refusal = ""
@@ -20,13 +20,10 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     spare_levels = [level for level in LEVELS if preview and level not in preview.choice][1:]
     return context.page(
         "staff_list/columns.html",
-        status,
-        trust=context.trust,
         preview=preview,
         refusal=refusal,
         facts=[fact for fact in STAFF_LIST.facts if fact.name not in spare_levels],
         spare_levels=spare_levels,
-        problem=problem if preview else None,
     )
 
 
@@ -34,9 +31,9 @@ async def save(context: PageRequest) -> Response:
     """Save the form's columns, but only once the user has seen what they read."""
     columns = _read_columns(context)
     if columns != _read_columns(context, prefix="shown."):
-        return await show(context, 409, ("examples", "You changed a column. Check the new examples, then save again"))
-    done = context.done("The columns have been saved.", "staff-list")
-    return await submit_action(context, staff_list.SAVE_COLUMNS, "why", show, done, columns=columns)
+        raise FormError("examples", "You changed a column. Check the new examples, then save again", 409)
+    await send_form(context, staff_list.SAVE_COLUMNS, "why", columns=columns)
+    return context.done("The columns have been saved.", "staff-list")
 
 
 def _read_columns(context: PageRequest, prefix: str = "") -> dict[str, str]:

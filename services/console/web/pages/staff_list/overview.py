@@ -27,7 +27,6 @@ async def show(context: PageRequest) -> Response:
         coverage = await fetch_optional(context, posts.GET_POST_COVERAGE.at(context.vpd), limit=SHOWN_ROWS)
     return context.page(
         "staff_list/overview.html",
-        trust=context.trust,
         current=status,
         view=FileView(status.newest) if status.newest else None,
         facts=STAFF_LIST.facts_by_name,
@@ -50,5 +49,5 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.PERSON),
     ("GET", f"{_BASE_PATH}/columns"): Page(columns.show, Right.PERSON),
     ("POST", f"{_BASE_PATH}/columns"): Page(columns.show, Right.PERSON),
-    ("POST", f"{_BASE_PATH}/columns/save"): Page(columns.save, Right.RELEASE),
+    ("POST", f"{_BASE_PATH}/columns/save"): Page(columns.save, Right.RELEASE, form_page=columns.show),
 }

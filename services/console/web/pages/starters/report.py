@@ -60,7 +60,6 @@ async def show(context: PageRequest) -> Response:
     return context.page(
         "starters/starters.html",
         422 if problem else 200,
-        trust=context.trust,
         report=report,
         listed=listed,
         starters=listed.starters[:PAGE_SIZE] if listed else [],
