@@ -25,6 +25,7 @@ def create_environment() -> Environment:
     environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     environment.lstrip_blocks = True
     environment.filters |= formatting.FILTERS | {"linked": link_citations, "refer_to": refer_to, "error": reword_error}
+    environment.filters["zip"] = zip
     environment.globals |= {"Right": Right, "describe_missing": describe_missing, "HOW_TO_SUPPLY": HOW_TO_SUPPLY}
     environment.globals |= {"IssueKind": IssueKind, "describe_item": describe_item, "describe_totals": describe_totals}
     environment.globals |= {

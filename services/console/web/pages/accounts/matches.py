@@ -80,7 +80,7 @@ async def find(context: PageRequest) -> Response:
 
 
 async def _render_list(context: PageRequest, **extra: object) -> Response:
-    variables = {"older": "", "paged": False, "staff": ""} | extra
+    variables: dict[str, Any] = {"older": "", "paged": False, "staff": ""} | extra
     questions = await fetch_questions(context)
     if questions is None:
         raise PageError(503, "The outbound service did not respond. Try again in a moment.")

@@ -187,12 +187,12 @@ async def show(context: PageRequest) -> Response:
     if line:
         number = parse_digits(line, max_digits=11)
         if not number or number > MAX_LINE_NUMBER:
-            context.error = FormError("line", "Enter a line number, for example 17")
+            context.error = FormError("line", "Enter a line number, for example 17", status=200)
         else:
             outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, number))
             if not outcome:
                 context.error = FormError(
-                    "line", f"Line {number} has no outcome. It does not exist or is still being processed"
+                    "line", f"Line {number} has no outcome. It does not exist or is still being processed", status=200
                 )
     shown = [FileView(file, available_decisions(file)) for file in arrivals]
     return context.page(

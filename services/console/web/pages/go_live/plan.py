@@ -131,6 +131,7 @@ async def show(context: PageRequest) -> Response:
         stage_labels=contract.STAGE_LABELS,
         kind_labels=contract.KIND_LABELS,
         wards=wards,
+        ward_choices=[(key, f"{name} ({key})") for key, name in wards.items()],
         lacks_wards=listed == [],
         ward=ward,
         everyone=EVERYONE,

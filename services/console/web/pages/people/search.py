@@ -1,6 +1,6 @@
 """The page that finds a person. The text can be read in no URL, log or audit entry."""
 
-from typing import Final
+from typing import Any, Final
 
 from starlette.responses import Response
 
@@ -46,5 +46,5 @@ def format_scope(context: PageRequest) -> str:
 
 
 def _render(context: PageRequest, **variables: object) -> Response:
-    defaults = {"text": "", "found": [], "total": 0, "lacks_wards": False}
-    return context.page("people/search.html", **defaults | variables)
+    values: dict[str, Any] = {"text": "", "found": [], "total": 0, "lacks_wards": False} | variables
+    return context.page("people/search.html", **values)

@@ -4,7 +4,7 @@ Person IDs are posted. Only the page of an erasure that has begun has a URL, wit
 """
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
@@ -238,8 +238,8 @@ def _unavailable_error(error: ServiceError) -> PageError:
 
 
 def _render_search(context: PageRequest, **variables: object) -> Response:
-    defaults = {"text": "", "found": [], "total": 0, "unlisted": []}
-    return context.page("privacy/erasure_search.html", **defaults | variables)
+    values: dict[str, Any] = {"text": "", "found": [], "total": 0, "unlisted": []} | variables
+    return context.page("privacy/erasure_search.html", **values)
 
 
 def _render_preview(context: PageRequest, preview: Preview) -> Response:
