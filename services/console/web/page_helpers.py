@@ -1,14 +1,14 @@
 """Helpers for pages that call other services: rights, error pages and form fields."""
 
-from collections.abc import Awaitable, Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from datetime import date
 from typing import Any, Final, ParamSpec, TypeVar
-
-from starlette.responses import Response
 
 from services.console.tasks.labels import fetch_staff_labels
 from services.console.web.context import FormError, PageError, PageRequest
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from shared.audit.hashes import get_or_create_staff_key, hash_person_id
 from shared.audit.scope import get_scope
 from shared.contracts.attention.tasks import LIST_TASKS, TaskItem
@@ -18,9 +18,6 @@ from shared.network.service_client import NotFoundError, RefusedError, ServiceEr
 
 Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
-
-Render = Callable[[PageRequest, int, tuple[str, str]], Awaitable[Response]]
-"""Shows a page again with a status, and the ID of the field at fault with its message."""
 
 MAX_REASON_LENGTH: Final = 1000
 REASON_REQUIRED_MESSAGE: Final = "Enter a reason, so that others can understand this later"
@@ -93,17 +90,6 @@ async def send_form(context: PageRequest, operation: AnyOperation, field: str, /
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
 
 
-async def submit_action(
-    context: PageRequest, operation: AnyOperation, field: str, render: Render, done: Response, /, **fields: object
-) -> Response:
-    """Like ``send_form``, but return ``done``, or else the page with the problem."""
-    try:
-        await send_form(context, operation, field, **fields)
-    except FormError as error:
-        return await render(context, error.status, (field, error.sentence))
-    return done
-
-
 async def call_action(
     context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
 ) -> Result:
@@ -160,6 +146,15 @@ def require_reason(context: PageRequest, field: str = "why", message: str = REAS
 def form_field(context: PageRequest, name: str, max_length: int = 255) -> str:
     """Return a form field, stripped and truncated; empty if it is missing."""
     return context.form.get(name, "").strip()[:max_length]
+
+
+def read_optional_day(context: PageRequest, field: str, name: str = "day") -> date | None:
+    """Return the date in a form's field, or None if it is blank. Raises FormError at ``field`` for any other text."""
+    text = form_field(context, name, 40)
+    day = parse_form_date(text)
+    if text and day is None:
+        raise FormError(field, f"{DATE_FORMAT_MESSAGE}, or leave it blank")
+    return day
 
 
 def parse_digits(text: str, max_digits: int) -> int | None:

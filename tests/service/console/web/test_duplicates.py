@@ -7,6 +7,7 @@ import pytest
 
 from services.people import views
 from services.people.schema import SCHEMA
+from shared.contracts.staff.people import PairQuery
 from shared.db.facts import FactStore
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
@@ -145,7 +146,7 @@ async def test_stubbed_pair_has_the_same_shape_as_a_real_one(database: str, pass
             first = await views.list_duplicates(connection, facts, VPD, "open", 4, reveal=False)
             cursor = f"{first[-1].person_id}~{first[-1].other_person_id}"
             rest = await views.list_duplicates(connection, facts, VPD, "open", 100, reveal=False, after=cursor)
-            revealed = await views.get_duplicate(connection, facts, VPD, "2", "1", reveal=True)
+            revealed = await views.get_duplicate(connection, facts, VPD, "2", "1", PairQuery(reveal=True))
     assert (len(all_pairs), first + rest) == (6, all_pairs)
     assert all_pairs[0].to_json().keys() == PAIR.keys()
     assert all_pairs[0].people[0].to_json().keys() == PEOPLE[0].keys()

@@ -18,7 +18,6 @@ PAGE_SIZE: Final = 50
 STATES: Final = ("open", "overdue", "confirmed", "rejected")
 NO_PAGE_MESSAGE: Final = "This page of the list does not exist."
 
-Problem = tuple[str, str]
 Result = TypeVar("Result")
 
 
@@ -30,9 +29,7 @@ async def list_items(context: PageRequest) -> Response:
     return await show_items(context, {name: value for name, value in filters.items() if value})
 
 
-async def show_items(
-    context: PageRequest, filters: dict[str, str], status: int = 200, problem: Problem | None = None
-) -> Response:
+async def show_items(context: PageRequest, filters: dict[str, str]) -> Response:
     """Show a page of items."""
     params: dict[str, Any] = {name: value for name, value in filters.items() if name != "state"}
     if filters.get("state") == "overdue":
@@ -49,8 +46,6 @@ async def show_items(
     )
     return context.page(
         "completions/items.html",
-        status,
-        trust=context.trust,
         records=shown,
         statuses=statuses,
         asked=filters,
@@ -58,14 +53,13 @@ async def show_items(
         paged=bool(after),
         after=f"{last.sent_file}~{last.position}" if last else "",
         of_code=set(filters) == {"state", "code"} and filters["state"] == "rejected",
-        problem=problem,
     )
 
 
 async def list_rejections(context: PageRequest) -> Response:
     """Show rejections by ESR code, with the meaning, the advice and any automatic follow-up."""
     result = await fetch(context, confirmations.LIST_REFUSALS.at(context.vpd))
-    return context.page("completions/refused.html", trust=context.trust, refused=result)
+    return context.page("completions/refused.html", refused=result)
 
 
 async def list_unmatched(context: PageRequest) -> Response:
@@ -74,7 +68,6 @@ async def list_unmatched(context: PageRequest) -> Response:
     result = await _fetch_page(context, confirmations.LIST_ANOMALIES, after=after, limit=PAGE_SIZE)
     return context.page(
         "completions/unmatched.html",
-        trust=context.trust,
         anomalies=result.unmatched,
         after=result.next,
         paged=bool(after),
@@ -85,9 +78,7 @@ async def list_files(context: PageRequest) -> Response:
     """Show the completion files, newest first."""
     after = context.query_param("after")
     result = await _fetch_page(context, confirmations.LIST_SENT_FILES, after=after, limit=PAGE_SIZE)
-    return context.page(
-        "completions/files.html", trust=context.trust, files=result.files, after=result.next, paged=bool(after)
-    )
+    return context.page("completions/files.html", files=result.files, after=result.next, paged=bool(after))
 
 
 async def file_detail(context: PageRequest) -> Response:
@@ -95,7 +86,7 @@ async def file_detail(context: PageRequest) -> Response:
     return await show_file(context, str(context.request.path_params["name"]))
 
 
-async def show_file(context: PageRequest, name: str, status: int = 200, problem: Problem | None = None) -> Response:
+async def show_file(context: PageRequest, name: str) -> Response:
     """Show one completion file."""
     result = await fetch(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
     if not result.files:
@@ -103,14 +94,7 @@ async def show_file(context: PageRequest, name: str, status: int = 200, problem:
     first = None
     if context.may(confirmations.LIST_ITEMS.right):
         first = await fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
-    return context.page(
-        "completions/file.html",
-        status,
-        trust=context.trust,
-        file=result.files[0],
-        records=first,
-        problem=problem,
-    )
+    return context.page("completions/file.html", file=result.files[0], records=first)
 
 
 async def _fetch_page(context: PageRequest, operation: Operation[..., Result], **params: object) -> Result:

@@ -6,17 +6,17 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     fetch_optional,
     fetch_people,
     form_field,
-    form_reason,
     load_person_hasher,
+    read_optional_day,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.completions import lists, texts
 from services.console.web.person_choice import choose_person, find_linked_person
@@ -28,7 +28,6 @@ from shared.contracts.completions import confirmations, outbound
 from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 from shared.contracts.staff.lookup import OnePerson
-from shared.network.service_client import RefusedError
 
 HISTORY_PERIOD: Final = timedelta(days=30)
 MAX_COMPLETIONS: Final = 50
@@ -56,27 +55,18 @@ SUCCESS_MESSAGES: Final = {
 
 async def overview(context: PageRequest) -> Response:
     """Show the nightly totals, the issues that need attention and the search forms."""
-    return await _render_overview(context)
-
-
-async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     since = context.site.clock.today() - HISTORY_PERIOD
     nights = await fetch(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since)
     stopped, unmatched = await asyncio.gather(
         fetch_optional(context, answers.GET_STOPPED_COMPLETIONS.at(context.vpd)),
         fetch_optional(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
     )
-    variables = {"problem": None} | extra
     return context.page(
         "completions/nights.html",
-        status,
-        trust=context.trust,
         nights=nights,
         count_stopped=lambda *states: stopped and sum(stopped.states.get(state, 0) for state in states),
         unmatched=None if unmatched is None else len(unmatched.unmatched),
         most=MAX_COUNTED,
-        form=context.form,
-        **variables,
     )
 
 
@@ -85,16 +75,11 @@ async def find_person(context: PageRequest) -> Response:
     return await _render_person(context, "staff")
 
 
-async def _render_person(context: PageRequest, field: str, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    person = await choose_person(
-        context,
-        field,
-        lambda message: _render_overview(context, 422, problem=("staff", message)),
-        service="confirmations",
-    )
+async def _render_person(context: PageRequest, field: str, **extra: object) -> Response:
+    person = await choose_person(context, field, service="confirmations")
     if isinstance(person, Response):
         return person
-    return await _render_ledger(context, person, status, **extra)
+    return await _render_ledger(context, person, **extra)
 
 
 async def show_person(context: PageRequest) -> Response:
@@ -103,52 +88,40 @@ async def show_person(context: PageRequest) -> Response:
     if person is None:
         raise PageError(404, "This person was not found.")
     note_people(person.person_ids)
-    return await _render_ledger(context, person, 200)
+    return await _render_ledger(context, person)
 
 
-async def _render_ledger(context: PageRequest, person: OnePerson, status: int, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+async def _render_ledger(context: PageRequest, person: OnePerson, **extra: object) -> Response:
     operation = confirmations.GET_LEDGER.at(context.vpd)
     page = await fetch(context, operation, person_id=refer_to(person.person_id), limit=MAX_COMPLETIONS)
     declare_view("looked up completions")
     note_outcome("done" if page.completions else "nothing found")
     return await _render_completions(
-        context, page.completions, status, by_person=True, staff=person.person_id, more=bool(page.next), **extra
+        context, page.completions, by_person=True, staff=person.person_id, more=bool(page.next), **extra
     )
 
 
 async def show_history(context: PageRequest) -> Response:
     """Show one completion's history, found by any of its references."""
-    return await _render_history(context)
-
-
-async def _render_history(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     reference = str(context.request.path_params.get("reference") or form_field(context, "reference"))
     page = await fetch(context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS)
     if not page.completions:
         raise PageError(404, "Nothing has been sent with this reference.")
-    return await _render_completions(context, page.completions, status, reference=reference, **extra)
+    return await _render_completions(context, page.completions, reference=reference)
 
 
 async def _render_completions(
-    context: PageRequest, completions: list[confirmations.CompletionHistory], status: int, **extra: object
+    context: PageRequest, completions: list[confirmations.CompletionHistory], **extra: object
 ) -> Response:
     decisions = await asyncio.gather(*(_fetch_decisions(context, completion) for completion in completions))
-    variables = {
-        "problem": None,
-        "by_person": False,
-        "staff": "",
-        "reference": "",
-        "more": False,
-    }
+    variables: dict[str, Any] = {"by_person": False, "staff": "", "reference": "", "more": False, **extra}
     return context.page(
         "completions/completion.html",
-        status,
-        trust=context.trust,
         hash_person=await load_person_hasher(context),
         people=await fetch_people(context, [completion.person_id for completion in completions]),
         histories=list(zip(completions, decisions, strict=True)),
         action_labels=ACTION_LABELS,
-        **(variables | extra),
+        **variables,
     )
 
 
@@ -172,26 +145,27 @@ async def _fetch_decisions(
 
 async def decide(context: PageRequest) -> Response:
     """Resend, withdraw or abandon, or undo that, for one completion, a file or a rejection code."""
-    decision, why = form_field(context, "decision"), form_reason(context)
-    target = {name: form_field(context, name) for name in ("reference", "file", "code", "person_id", "key")}
-    target = {name: value for name, value in target.items() if value}
-    if not target:
-        raise PageError(422, "The form does not identify any completions.")
+    decision = form_field(context, "decision")
+    target = _read_target(context)
     form_id = form_field(context, "place", 20) or "decide"
     if decision not in ACTION_LABELS:
-        return await _render_error(context, target, 422, (f"{form_id}-decision", "Select what to do"))
-    if not why:
-        return await _render_error(context, target, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
+        raise FormError(f"{form_id}-decision", "Select what to do")
+    why = require_reason(context, f"{form_id}-why")
     fields: dict[str, Any] = {"decision": decision, **target}
-    try:
-        result = await call_action(
-            context, outbound.DECIDE_COMPLETION.at(context.vpd), who=context.caller.who, why=why, **fields
-        )
-    except RefusedError as error:
-        return await _render_error(context, target, 409, (f"{form_id}-why", error.sentence))
+    operation = outbound.DECIDE_COMPLETION.at(context.vpd)
+    with show_refusal_at(f"{form_id}-why"):
+        result = await call_action(context, operation, who=context.caller.who, why=why, **fields)
     if "person_id" in target:
         return await _render_person(context, "person_id", done=SUCCESS_MESSAGES[decision])
     return _return_to_page(context, target, decision, result.completions)
+
+
+def _read_target(context: PageRequest) -> dict[str, str]:
+    fields = {name: form_field(context, name) for name in ("reference", "file", "code", "person_id", "key")}
+    target = {name: value for name, value in fields.items() if value}
+    if not target:
+        raise PageError(422, "The form does not identify any completions.")
+    return target
 
 
 def _return_to_page(context: PageRequest, target: dict[str, str], decision: str, count: int) -> Response:
@@ -203,31 +177,24 @@ def _return_to_page(context: PageRequest, target: dict[str, str], decision: str,
     return context.done(resent, "completions", "items", state="rejected", code=target["code"])
 
 
-async def _render_error(context: PageRequest, target: dict[str, str], status: int, problem: lists.Problem) -> Response:
-    """Show the form's page again with the error."""
+async def _show_decision_form(context: PageRequest) -> Response:
+    target = _read_target(context)
     if "reference" in target:
-        return await _render_history(context, status, problem=problem)
+        return await show_history(context)
     if "file" in target:
-        return await lists.show_file(context, target["file"], status, problem=problem)
+        return await lists.show_file(context, target["file"])
     if "code" in target:
-        return await lists.show_items(context, {"code": target["code"], "state": "rejected"}, status, problem)
-    return await _render_person(context, "person_id", status, problem=problem)
+        return await lists.show_items(context, {"code": target["code"], "state": "rejected"})
+    return await _render_person(context, "person_id")
 
 
 async def write_file(context: PageRequest) -> Response:
     """Write a completion file now, or one for completions that missed a day's cut-off."""
-    why, typed = form_reason(context), form_field(context, "day", 40)
-    day = parse_form_date(typed)
-    if typed and day is None:
-        return await _render_overview(context, 422, problem=("write-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
-    if not why:
-        return await _render_overview(context, 422, problem=("write-why", REASON_REQUIRED_MESSAGE))
-    try:
-        done = await call_action(
-            context, outbound.WRITE_COMPLETION_FILE.at(context.vpd), who=context.caller.who, why=why, day=day
-        )
-    except RefusedError as error:
-        return await _render_overview(context, 409, problem=("write-why", error.sentence))
+    day = read_optional_day(context, "write-day")
+    why = require_reason(context, "write-why")
+    operation = outbound.WRITE_COMPLETION_FILE.at(context.vpd)
+    with show_refusal_at("write-why"):
+        done = await call_action(context, operation, who=context.caller.who, why=why, day=day)
     left = "write" if done.completions else "nothing"
     return context.done(SUCCESS_MESSAGES[left], "completions")
 
@@ -235,7 +202,7 @@ async def write_file(context: PageRequest) -> Response:
 _BASE_PATH: Final = "/trusts/{vpd}/completions"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(overview, Right.SEE),
-    ("POST", _BASE_PATH): Page(find_person, Right.PERSON, is_search=True),
+    ("POST", _BASE_PATH): Page(find_person, Right.PERSON, is_search=True, form_page=overview),
     ("GET", f"{_BASE_PATH}/items"): Page(lists.list_items, Right.PERSON),
     ("GET", f"{_BASE_PATH}/refused"): Page(lists.list_rejections, Right.SEE),
     ("GET", f"{_BASE_PATH}/unmatched"): Page(lists.list_unmatched, Right.SEE),
@@ -244,7 +211,7 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/files/{{name}}"): Page(lists.file_detail, Right.SEE),
     ("GET", f"{_BASE_PATH}/references/{{reference}}"): Page(show_history, Right.PERSON),
     ("GET", f"{_BASE_PATH}/text"): Page(texts.ask_reason, Right.REVEAL),
-    ("POST", f"{_BASE_PATH}/text"): Page(texts.reveal, Right.REVEAL),
-    ("POST", f"{_BASE_PATH}/decide"): Page(decide, Right.RESOLVE),
-    ("POST", f"{_BASE_PATH}/write"): Page(write_file, Right.RESOLVE),
+    ("POST", f"{_BASE_PATH}/text"): Page(texts.reveal, Right.REVEAL, form_page=texts.ask_reason),
+    ("POST", f"{_BASE_PATH}/decide"): Page(decide, Right.RESOLVE, form_page=_show_decision_form),
+    ("POST", f"{_BASE_PATH}/write"): Page(write_file, Right.RESOLVE, form_page=overview),
 }

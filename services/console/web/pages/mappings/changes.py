@@ -1,17 +1,16 @@
 """The form that settles a change of the LMS's catalogue, by writing its answers into the draft."""
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Iterable
 from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.context import PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, call_action, fetch, form_field, form_reason
+from services.console.web.context import FormError, PageRequest
+from services.console.web.page_helpers import fetch, form_field, send_form
 from services.console.web.pages.mappings.naming import Choice, DisplayNames
 from shared.contracts.training import mappings
 from shared.contracts.training.catalogue import CatalogueChange, ChangedEntry, EntryAnswer
 from shared.formats.cstf import format_competence_name
-from shared.network.service_client import RefusedError
 
 _LABELS: Final = {
     EntryAnswer.REPLACES: "It replaces {mapped}, and earlier training counts for it",
@@ -22,8 +21,6 @@ _LABELS: Final = {
     EntryAnswer.COUNTS: "It counts for {mapped}, within that course's period",
     EntryAnswer.DOES_NOT_COUNT: "It does not count",
 }
-
-Render = Callable[..., Awaitable[Response]]
 
 
 def list_choices(entry: ChangedEntry, names: DisplayNames) -> list[Choice]:
@@ -47,20 +44,13 @@ def read_answers(context: PageRequest, changes: Iterable[CatalogueChange]) -> di
     return answers
 
 
-async def save_answers(context: PageRequest, render: Render) -> Response:
-    """Add one change's answers to the draft. ``render`` shows the page again, with a status and a problem."""
+async def save_answers(context: PageRequest) -> Response:
+    """Add one change's answers to the draft."""
     state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
     chosen = read_answers(context, state.changes)
     field = f"change-{form_field(context, 'change', 10)}-why"
-    why = form_reason(context)
     if not chosen:
-        return await render(context, 422, problem=(field, "Select an answer"))
-    if not why:
-        return await render(context, 422, problem=(field, REASON_REQUIRED_MESSAGE), chosen=chosen)
-    operation = mappings.SETTLE_ENTRY.at(context.vpd)
-    try:
-        for key, answer in chosen.items():
-            await call_action(context, operation, who=context.caller.who, why=why, entry=key, answer=answer)
-    except RefusedError as error:
-        return await render(context, 409, problem=(field, error.sentence), chosen=chosen)
+        raise FormError(field, "Select an answer")
+    for key, answer in chosen.items():
+        await send_form(context, mappings.SETTLE_ENTRY, field, entry=key, answer=answer)
     return RedirectResponse(context.path("mappings", "preview"), 303)

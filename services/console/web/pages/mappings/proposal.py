@@ -6,20 +6,19 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.context import PageRequest
+from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     fetch,
     form_field,
     form_reason,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.naming import Choice, choices
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_json
 from shared.contracts.training import mappings
-from shared.network.service_client import RefusedError
 
-Problem = tuple[str, str]
 DEFAULT_REASON: Final = "Selected from the proposal, based on subject, level and period"
 
 
@@ -37,7 +36,20 @@ class ProposalRow:
 
 async def show(context: PageRequest) -> Response:
     """Show the unmapped competences, with certain matches ticked."""
-    return await _render(context)
+    proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
+    _, number, checksum = await fetch_current(context)
+    rows = _build_rows(proposal, context.form)
+    return context.page(
+        "mappings/proposal.html",
+        rows=rows,
+        fitting=sum(row.proposed.sure for row in rows),
+        certifications=choices(proposal.certifications),
+        listed=proposal.listed,
+        has_definitions=proposal.has_definitions,
+        number=number,
+        seen=checksum,
+        why=form_reason(context) if context.form else DEFAULT_REASON,
+    )
 
 
 async def accept(context: PageRequest) -> Response:
@@ -46,9 +58,8 @@ async def accept(context: PageRequest) -> Response:
     content = (await fetch_current(context)).content
     rows = _build_rows(proposal, context.form)
     chosen = [row for row in rows if row.ticked]
-    problem = _validate(rows, form_reason(context))
-    if problem is not None:
-        return await _render(context, 422, problem)
+    _check_choices(rows)
+    why = require_reason(context)
     existing = mappings_from_json(content)
     new = tuple(
         MappingRow.model_validate(
@@ -60,36 +71,10 @@ async def accept(context: PageRequest) -> Response:
         )
         for row in chosen
     )
-    try:
-        await save_draft(
-            context,
-            mappings_to_json(existing.model_copy(update={"mappings": (*existing.mappings, *new)})),
-            form_reason(context),
-            form_field(context, "seen"),
-        )
-    except RefusedError as error:
-        return await _render(context, 409, ("why", error.sentence))
+    extended = existing.model_copy(update={"mappings": (*existing.mappings, *new)})
+    with show_refusal_at("why"):
+        await save_draft(context, mappings_to_json(extended), why, form_field(context, "seen"))
     return RedirectResponse(context.path("mappings", "preview"), 303)
-
-
-async def _render(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
-    proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
-    _, number, checksum = await fetch_current(context)
-    rows = _build_rows(proposal, context.form)
-    return context.page(
-        "mappings/proposal.html",
-        status,
-        trust=context.trust,
-        rows=rows,
-        fitting=sum(row.proposed.sure for row in rows),
-        certifications=choices(proposal.certifications),
-        listed=proposal.listed,
-        has_definitions=proposal.has_definitions,
-        number=number,
-        seen=checksum,
-        why=form_reason(context) if context.form else DEFAULT_REASON,
-        problem=problem,
-    )
 
 
 def _build_rows(proposal: mappings.Proposal, form: Mapping[str, str]) -> list[ProposalRow]:
@@ -111,11 +96,10 @@ def _build_rows(proposal: mappings.Proposal, form: Mapping[str, str]) -> list[Pr
     return sorted(rows, key=lambda row: (row.proposed.sure, not row.best))
 
 
-def _validate(rows: list[ProposalRow], why: str) -> Problem | None:
+def _check_choices(rows: list[ProposalRow]) -> None:
     if not any(row.ticked for row in rows):
-        return "take-1", "Select at least 1 competence"
+        raise FormError("take-1", "Select at least 1 competence")
     for number, row in enumerate(rows, 1):
         if row.ticked and not row.chosen:
             name = row.proposed.subject or row.proposed.competence
-            return f"as-{number}", f"Select a certification for {name}, or untick it"
-    return None if why else ("why", REASON_REQUIRED_MESSAGE)
+            raise FormError(f"as-{number}", f"Select a certification for {name}, or untick it")

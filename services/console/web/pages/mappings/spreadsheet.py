@@ -6,14 +6,14 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
-from services.console.web.context import PageRequest
+from services.console.web.context import FormError, PageRequest
 from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
     MAX_REASON_LENGTH,
-    REASON_REQUIRED_MESSAGE,
     fetch,
     form_field,
-    form_reason,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.mappings import sheet
 from services.console.web.pages.mappings.draft import fetch_current, save_draft
@@ -21,20 +21,14 @@ from services.console.web.pages.mappings.naming import choices, fetch_names
 from shared.config.mappings import mappings_from_json, mappings_to_json
 from shared.contracts.training.mappings import GET_PROPOSAL
 from shared.formats.spreadsheets import Sheet
-from shared.network.service_client import RefusedError
 
 MAX_NOTE_CHARACTERS: Final = 500
 
 
 async def show(context: PageRequest) -> Response:
     """Show the download and upload page."""
-    return await _render(context)
-
-
-async def _render(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     _, number, checksum = await fetch_current(context)
-    variables: dict[str, Any] = {"number": number, "seen": checksum, "problem": problem}
-    return context.page("mappings/spreadsheet.html", status, trust=context.trust, **variables)
+    return context.page("mappings/spreadsheet.html", number=number, seen=checksum)
 
 
 async def download(context: PageRequest) -> Response:
@@ -62,22 +56,16 @@ async def upload(context: PageRequest) -> Response:
     file = context.files.get("file", uploads.Upload()).content
     content = (await fetch_current(context)).content
     if not file.strip():
-        return await _render(context, 422, ("file", "Select a spreadsheet"))
-    if not form_reason(context):
-        return await _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+        raise FormError("file", "Select a spreadsheet")
+    why = require_reason(context)
     try:
         mapping_set, warnings = await asyncio.to_thread(
             sheet.read_with_warnings, file, mappings_from_json(content), await fetch_names(context)
         )
-        note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
-        await save_draft(
-            context,
-            mappings_to_json(mapping_set),
-            form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note,
-            form_field(context, "seen"),
-        )
     except sheet.SheetError as error:
-        return await _render(context, 422, ("file", f"Nothing was changed: {error}"))
-    except RefusedError as error:
-        return await _render(context, 409, ("file", error.sentence))
+        raise FormError("file", f"Nothing was changed: {error}") from None
+    note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
+    why = why[: MAX_REASON_LENGTH - len(note)] + note
+    with show_refusal_at("file"):
+        await save_draft(context, mappings_to_json(mapping_set), why, form_field(context, "seen"))
     return RedirectResponse(context.path("mappings", "draft" if warnings else "preview"), 303)

@@ -2,22 +2,21 @@
 
 import asyncio
 from collections.abc import Iterable
-from typing import Any, Final, get_args
+from typing import Final, get_args
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    call_action,
     fetch,
     fetch_optional,
     form_field,
-    form_reason,
     parse_number,
     read_confirmation,
-    submit_action,
+    read_optional_day,
+    require_reason,
+    send_form,
+    show_refusal_at,
 )
 from services.console.web.pages.mappings import changes, proposal, spreadsheet
 from services.console.web.pages.mappings import draft as mapping_edit
@@ -48,21 +47,14 @@ SUCCESS_MESSAGES: Final = {
 
 async def overview(context: PageRequest) -> Response:
     """Show the active and scheduled mappings, the draft, unmapped items and the history."""
-    return await _render_overview(context)
-
-
-async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
     missing, history, display_names = await asyncio.gather(
         fetch_optional(context, mappings.LIST_UNMAPPED.at(context.vpd)),
         fetch_optional(context, mappings.LIST_HISTORY.at(context.vpd)),
         fetch_names(context),
     )
-    variables: dict[str, Any] = {"problem": None, "chosen": {}} | extra
     return context.page(
         "mappings/versions.html",
-        status,
-        trust=context.trust,
         shown=state,
         lines=table_rows(state.in_force),
         rest=mappings_to_yaml(without_mappings(state.in_force)),
@@ -71,8 +63,8 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         missing=_unmapped_items(missing, state),
         most=MAX_UNMAPPED_SHOWN,
         list_choices=changes.list_choices,
+        chosen=changes.read_answers(context, state.changes),
         history=history,
-        **variables,
     )
 
 
@@ -107,23 +99,14 @@ def _covers(row: MappingRow, missing: mappings.UnmappedTraining) -> bool:
 async def start_draft(context: PageRequest) -> Response:
     """Start a draft from the active mappings. An existing draft is left unchanged."""
     content, number, checksum = await fetch_current(context)
-    why = form_reason(context)
-    if not number and not why:
-        return await _render_overview(context, 422, problem=("begin-why", REASON_REQUIRED_MESSAGE))
-    try:
-        if not number:
-            await save_draft(context, content, why, checksum)
-    except RefusedError as error:
-        return await _render_overview(context, 409, problem=("begin-why", error.sentence))
+    if not number:
+        with show_refusal_at("begin-why"):
+            await save_draft(context, content, require_reason(context, "begin-why"), checksum)
     return RedirectResponse(context.path("mappings", "draft"), 303)
 
 
 async def draft(context: PageRequest) -> Response:
     """Show the draft, its validation errors and the available actions."""
-    return await _render_draft(context)
-
-
-async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
     if state.draft is None:
         raise PageError(404, "There are no draft mappings. The draft may have been applied or discarded.")
@@ -131,11 +114,8 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
     check, display_names = await asyncio.gather(
         fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
     )
-    variables = {"problem": None} | extra
     return context.page(
         "mappings/draft.html",
-        status,
-        trust=context.trust,
         draft=state.draft,
         lines=table_rows(content),
         rest=mappings_to_yaml(without_mappings(content)),
@@ -143,7 +123,6 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
         check=check,
         seen=state.checksum,
         today=context.site.clock.today().strftime("%d/%m/%Y"),
-        **variables,
     )
 
 
@@ -158,7 +137,6 @@ async def preview(context: PageRequest) -> Response:
     )
     return context.page(
         "mappings/preview.html",
-        trust=context.trust,
         preview=result,
         effect=describe_effects(result.people),
         names=display_names,
@@ -182,7 +160,7 @@ async def show_version(context: PageRequest) -> Response:
         "rest": rest,
         "names": await fetch_names(context),
     }
-    return context.page("mappings/version.html", trust=context.trust, **variables)
+    return context.page("mappings/version.html", **variables)
 
 
 async def download(context: PageRequest) -> Response:
@@ -203,84 +181,34 @@ async def download(context: PageRequest) -> Response:
 
 async def apply(context: PageRequest) -> Response:
     """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    why, day_text = form_reason(context), form_field(context, "day", 20)
-    day = parse_form_date(day_text)
-    if day_text and day is None:
-        return await _render_draft(context, 422, problem=("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
-    if not why:
-        return await _render_draft(context, 422, problem=("apply-why", REASON_REQUIRED_MESSAGE))
-    fields = {"why": why, "day": day.isoformat() if day else None, **read_confirmation(context, "subjects")}
-    subject = f"version {(await fetch_current(context)).number}"
-    return await _run_action(context, "apply", fields, subject, _render_draft, "apply-why")
+    day = read_optional_day(context, "apply-day")
+    confirmation = read_confirmation(context, "subjects")
+    return await _run_action(context, "apply", mappings.APPLY_DRAFT, day=day, **confirmation)
 
 
 async def discard(context: PageRequest) -> Response:
     """Discard the draft, only if it is unchanged since the user saw it."""
-    why = form_reason(context)
-    if not why:
-        return await _render_draft(context, 422, problem=("discard-why", REASON_REQUIRED_MESSAGE))
-    return await _run_action(context, "discard", {"why": why}, "draft", _render_draft, "discard-why")
+    return await _run_action(context, "discard", mappings.DISCARD_DRAFT)
 
 
 async def undo(context: PageRequest) -> Response:
     """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
-    why = form_reason(context)
-    if not why:
-        return await _render_overview(context, 422, problem=("undo-why", REASON_REQUIRED_MESSAGE))
-    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
-    fields, subject = (
-        {"why": why, **read_confirmation(context, "subjects")},
-        f"version {(state.later or state).version}",
-    )
-    return await _run_action(context, "undo", fields, subject, _render_overview, "undo-why")
+    return await _run_action(context, "undo", mappings.UNDO_VERSION, **read_confirmation(context, "subjects"))
 
 
 async def answer(context: PageRequest) -> Response:
     """Record whether a replaced mapping ended or was wrong."""
-
-    async def render(context: PageRequest, status: int, problem: tuple[str, str] | None) -> Response:
-        return await _render_overview(context, status, problem=problem)
-
     number = parse_number(form_field(context, "number"))
     choice = form_field(context, "answer")
     if not number or choice not in get_args(mappings.Answer):
-        return await render(context, 422, (f"answer-{number}-choice", "Select whether the mapping ended or was wrong"))
-    field = f"answer-{number}-why"
-    done = context.done(SUCCESS_MESSAGES[choice], "mappings")
-    return await submit_action(context, mappings.ANSWER_QUESTION, field, render, done, number=number, answer=choice)
+        raise FormError(f"answer-{number}-choice", "Select whether the mapping ended or was wrong")
+    await send_form(context, mappings.ANSWER_QUESTION, f"answer-{number}-why", number=number, answer=choice)
+    return context.done(SUCCESS_MESSAGES[choice], "mappings")
 
 
-async def settle(context: PageRequest) -> Response:
-    """Add the answers about a change of the catalogue to the draft."""
-    return await changes.save_answers(context, _render_overview)
-
-
-_ACTIONS: Final[dict[str, AnyOperation]] = {
-    "apply": mappings.APPLY_DRAFT,
-    "discard": mappings.DISCARD_DRAFT,
-    "undo": mappings.UNDO_VERSION,
-}
-
-
-async def _run_action(
-    context: PageRequest,
-    action: str,
-    fields: Json,
-    subject: str,
-    page: Any,  # noqa: ANN401 - a page
-    field_id: str,
-) -> Response:
-    operation = _ACTIONS[action].at(context.vpd)
-    try:
-        await call_action(context, operation, who=context.caller.who, checksum=form_field(context, "seen"), **fields)
-    except RefusedError as error:
-        return await _render_error(context, page, (field_id, error.sentence))
+async def _run_action(context: PageRequest, action: str, operation: AnyOperation, **fields: object) -> Response:
+    await send_form(context, operation, f"{action}-why", checksum=form_field(context, "seen"), **fields)
     return context.done(SUCCESS_MESSAGES[action], "mappings")
-
-
-async def _render_error(context: PageRequest, page: Any, problem: tuple[str, str]) -> Response:  # noqa: ANN401 - a page
-    response: Response = await page(context, 409, problem=problem)
-    return response
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/mappings"
@@ -288,23 +216,23 @@ _LINE: Final = f"{_BASE_PATH}/draft/lines/{{line}}"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(overview, Right.SEE),
     ("GET", f"{_BASE_PATH}/draft"): Page(draft, Right.SEE),
-    ("POST", f"{_BASE_PATH}/draft"): Page(start_draft, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/draft"): Page(start_draft, Right.DRAFT, form_page=overview),
     ("GET", _LINE): Page(mapping_edit.show_line, Right.DRAFT),
     ("POST", _LINE): Page(mapping_edit.save, Right.DRAFT),
     ("POST", f"{_LINE}/remove"): Page(mapping_edit.remove, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/proposal"): Page(proposal.show, Right.DRAFT),
-    ("POST", f"{_BASE_PATH}/proposal"): Page(proposal.accept, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/proposal"): Page(proposal.accept, Right.DRAFT, form_page=proposal.show),
     ("GET", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.show, Right.DRAFT),
-    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.upload, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.upload, Right.DRAFT, form_page=spreadsheet.show),
     ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(spreadsheet.download, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/yaml"): Page(mapping_edit.show_yaml, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/yaml"): Page(mapping_edit.save_yaml, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.SEE),
     ("GET", f"{_BASE_PATH}/preview"): Page(preview, Right.SEE),
     ("GET", f"{_BASE_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
-    ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY),
-    ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT),
-    ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY),
-    ("POST", f"{_BASE_PATH}/answer"): Page(answer, Right.APPLY),
-    ("POST", f"{_BASE_PATH}/settle"): Page(settle, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY, form_page=draft),
+    ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT, form_page=draft),
+    ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY, form_page=overview),
+    ("POST", f"{_BASE_PATH}/answer"): Page(answer, Right.APPLY, form_page=overview),
+    ("POST", f"{_BASE_PATH}/settle"): Page(changes.save_answers, Right.DRAFT, form_page=overview),
 }

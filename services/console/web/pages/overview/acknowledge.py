@@ -6,15 +6,19 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, begin_own_action, form_reason, parse_number
+from services.console.web.page_helpers import (
+    begin_own_action,
+    parse_number,
+    require_reason,
+    show_refusal_at,
+)
 from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.rights import Right
-from shared.errors import DecisionError
 
 
-async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show an issue with a form to acknowledge it or withdraw its acknowledgement."""
     cause = (context.vpd, context.request.path_params["what"], context.query_param("code"))
     report = await context.site.fetch_issues([context.trust])
@@ -22,28 +26,21 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     acknowledgement = next((item for item in report.acknowledged if (item.vpd, item.what, item.code) == cause), None)
     if not (issue or acknowledgement):
         raise PageError(404, "This issue no longer needs attention.")
-    return context.page(
-        "overview/acknowledge.html",
-        status,
-        trust=context.trust,
-        issue=issue or acknowledgement,
-        given=acknowledgement,
-        problem=problem,
-    )
+    return context.page("overview/acknowledge.html", issue=issue or acknowledgement, given=acknowledgement)
 
 
 async def decide(context: PageRequest) -> Response:
     """Acknowledge the issue as displayed, or withdraw its acknowledgement."""
-    why = form_reason(context)
+    why = require_reason(context)
     code = context.query_param("code")
     who = context.caller.who
-    if not why or context.request.path_params["what"] not in list_kinds():
-        return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    if context.request.path_params["what"] not in list_kinds():
+        raise PageError(404, "There is no such kind of issue.")
     what = IssueKind(context.request.path_params["what"])
     displayed_count = parse_number(context.form.get("number", ""))
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)
     operation = (UNACKNOWLEDGE_ISSUE if context.form.get("undo") else ACKNOWLEDGE_ISSUE).at(context.vpd)
-    try:
+    with show_refusal_at("why"):
         begin_own_action(context, operation, what=what)
         async with context.site.work.engine.begin() as connection:
             if context.form.get("undo"):
@@ -52,10 +49,11 @@ async def decide(context: PageRequest) -> Response:
                 await acknowledgements.acknowledge(
                     connection, issues, what, code, who, why, context.site.clock.now(), displayed_count
                 )
-    except DecisionError as error:
-        return await show(context, 409, ("why", error.sentence[:1].upper() + error.sentence[1:]))
     return RedirectResponse(context.path("tonight"), 303)
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/acknowledge/{what}"
-PAGES: Final = {("GET", _BASE_PATH): Page(show, Right.RESOLVE), ("POST", _BASE_PATH): Page(decide, Right.RESOLVE)}
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(show, Right.RESOLVE),
+    ("POST", _BASE_PATH): Page(decide, Right.RESOLVE, form_page=show),
+}

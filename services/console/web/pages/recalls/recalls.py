@@ -4,26 +4,25 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import FormError, Page, PageError, PageRequest
 from services.console.web.downloads import table_response
-from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     fetch_optional,
     fetch_visible,
     form_field,
-    form_reason,
     parse_number,
-    submit_action,
+    read_optional_day,
+    require_reason,
+    send_form,
+    show_refusal_at,
 )
 from shared.common.person_numbers import split_people
 from shared.contracts.lms import approvals
 from shared.contracts.rights import Right
 from shared.contracts.training import mappings
 from shared.contracts.training import recalls as contract
-from shared.network.service_client import RefusedError
 from shared.sheets.recall_sheet import build_sheet
 
 PAGE_SIZE: Final = 100
@@ -38,14 +37,12 @@ _SUCCESS_MESSAGES: Final = {
 }
 
 
-async def list_recalls(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def list_recalls(context: PageRequest) -> Response:
     """Show the recalls, and the form that opens one."""
     recalls = await fetch(context, contract.LIST_RECALLS.at(context.vpd))
     definitions = await fetch_optional(context, mappings.LIST_DEFINITIONS.at(context.vpd))
     competences = [(item.competence_id, item.competence) for item in definitions or ()]
-    return context.page(
-        "recalls/recalls.html", status, trust=context.trust, recalls=recalls, competences=competences, problem=problem
-    )
+    return context.page("recalls/recalls.html", recalls=recalls, competences=competences)
 
 
 async def open_recall(context: PageRequest) -> Response:
@@ -54,33 +51,23 @@ async def open_recall(context: PageRequest) -> Response:
     for name in contract.Selection.model_fields:
         selection[name] = form_field(context, name, MAX_NAME_LENGTH) or None
     for name in ("since", "until"):
-        if selection[name]:
-            selection[name] = parse_form_date(selection[name])
-            if selection[name] is None:
-                return await list_recalls(context, 422, (name, DATE_FORMAT_MESSAGE))
-    why = form_reason(context)
-    if not why:
-        return await list_recalls(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+        selection[name] = read_optional_day(context, name, name)
+    why = require_reason(context)
     operation = contract.OPEN_RECALL.at(context.vpd)
-    try:
+    with show_refusal_at("selection"):
         recall = await call_action(context, operation, who=context.caller.who, why=why, **selection)
-    except RefusedError as error:
-        return await list_recalls(context, 409, ("selection", error.sentence))
     return context.done(_SUCCESS_MESSAGES["open"], "recalls", str(recall.number))
 
 
-async def show_recall(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_recall(context: PageRequest) -> Response:
     """Show a recall's progress, and a page of one of its lists."""
     offset = parse_number(context.query_param("offset"))
     return context.page(
         "recalls/recall.html",
-        status,
-        trust=context.trust,
         recall=await _fetch_recall(context, offset, PAGE_SIZE),
         shown=_read_list(context),
         labels=contract.LIST_LABELS,
         offset=offset,
-        problem=problem,
     )
 
 
@@ -95,14 +82,14 @@ async def decide(context: PageRequest) -> Response:
     number = _read_number(context)
     decision = form_field(context, "decision")
     only = split_people(context.form.get("only", ""))
-    done = context.done(_SUCCESS_MESSAGES.get(decision, ""), "recalls", str(number))
     if decision == "undo":
-        return await submit_action(context, contract.UNDO_RECALL.at(number), "why", show_recall, done, only=only)
-    if decision not in _VERDICTS:
-        return await show_recall(context, 422, ("decision", "Select what to do"))
-    operation = _VERDICTS[decision].at(number)
-    checksum = form_field(context, "checksum")
-    return await submit_action(context, operation, "why", show_recall, done, checksum=checksum, only=only)
+        await send_form(context, contract.UNDO_RECALL.at(number), "why", only=only)
+    elif decision in _VERDICTS:
+        checksum = form_field(context, "checksum")
+        await send_form(context, _VERDICTS[decision].at(number), "why", checksum=checksum, only=only)
+    else:
+        raise FormError("decision", "Select what to do")
+    return context.done(_SUCCESS_MESSAGES[decision], "recalls", str(number))
 
 
 async def _fetch_recall(context: PageRequest, offset: int, limit: int | None) -> contract.RecallDetails:
@@ -128,8 +115,8 @@ def _read_list(context: PageRequest) -> contract.RowList:
 _PATH: Final = "/trusts/{vpd}/recalls"
 PAGES: Final = {
     ("GET", _PATH): Page(list_recalls, contract.LIST_RECALLS.right),
-    ("POST", _PATH): Page(open_recall, contract.OPEN_RECALL.right),
+    ("POST", _PATH): Page(open_recall, contract.OPEN_RECALL.right, form_page=list_recalls),
     ("GET", f"{_PATH}/{{number}}"): Page(show_recall, contract.GET_RECALL.right),
     ("GET", f"{_PATH}/{{number}}/download"): Page(download, Right.PERSON),
-    ("POST", f"{_PATH}/{{number}}"): Page(decide, approvals.APPROVE_RECALL.right),
+    ("POST", f"{_PATH}/{{number}}"): Page(decide, approvals.APPROVE_RECALL.right, form_page=show_recall),
 }

@@ -6,8 +6,14 @@ from typing import Final, get_args
 from starlette.responses import Response
 
 from services.console.web.context import FormError, Page, PageError, PageRequest
-from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
-from services.console.web.page_helpers import fetch, fetch_optional, form_field, parse_number, send_form
+from services.console.web.page_helpers import (
+    fetch,
+    fetch_optional,
+    form_field,
+    parse_number,
+    read_optional_day,
+    send_form,
+)
 from services.console.web.pages.requirements import levels, rules
 from services.console.web.pages.requirements.draft import fetch_editable, save_draft
 from shared.common.json_types import Json
@@ -122,10 +128,7 @@ async def save_options(context: PageRequest) -> Response:
 
 async def apply(context: PageRequest) -> Response:
     """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    day_text = form_field(context, "day", 30)
-    day = parse_form_date(day_text)
-    if day_text and day is None:
-        raise FormError("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
+    day = read_optional_day(context, "apply-day")
     if day and day < context.site.clock.today():
         raise FormError("apply-day", "The start date must be today or later")
     return await _run_action(context, "apply", contract.APPLY_DRAFT, checksum=form_field(context, "seen"), day=day)

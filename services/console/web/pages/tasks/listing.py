@@ -8,18 +8,16 @@ from services.console.tasks import store
 from services.console.tasks.rules import count_tasks, select_tasks
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
-from services.console.web.formatting import capitalise_first
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     begin_own_action,
-    form_reason,
     load_person_hasher,
     parse_number,
+    require_reason,
+    show_refusal_at,
 )
 from services.console.web.pages.tasks.rows import add_labels, build_rows, find_task, read_tasks
 from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.tasks import LIST_TASKS, SET_TASK_ASIDE, SetAsideRequest
-from shared.errors import DecisionError
 from shared.sheets.task_sheet import MAX_DETAILS, build_sheet
 
 PAGE_SIZE: Final = 25
@@ -36,7 +34,6 @@ async def show_tasks(context: PageRequest) -> Response:
     end = start + PAGE_SIZE
     return context.page(
         "tasks/listing.html",
-        trust=context.trust,
         rows=await build_rows(context, selected[start:end]),
         totals=count_tasks(report.tasks, context.site.clock.today()),
         unread=report.unread,
@@ -63,29 +60,25 @@ async def show_details(context: PageRequest) -> Response:
     """Show the people and the records that a task is about."""
     (task,) = await add_labels(context, [await find_task(context, context.request.path_params["key"])])
     hash_person = await load_person_hasher(context)
-    return context.page("tasks/details.html", trust=context.trust, task=task, hash_person=hash_person)
+    return context.page("tasks/details.html", task=task, hash_person=hash_person)
 
 
-async def show_task(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+async def show_task(context: PageRequest) -> Response:
     """Show a task with the form that sets it aside or brings it back."""
     (task,) = await add_labels(context, [await find_task(context, context.request.path_params["key"])], max_items=0)
-    return context.page("tasks/task.html", status, trust=context.trust, task=task, problem=problem)
+    return context.page("tasks/task.html", task=task)
 
 
 async def set_aside(context: PageRequest) -> Response:
     """Set a task aside, or bring it back."""
-    why = form_reason(context)
-    if not why:
-        return await show_task(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    why = require_reason(context)
     task = await find_task(context, context.request.path_params["key"])
     request = SetAsideRequest(who=context.caller.who, why=why, key=task.key, undo=bool(context.form.get("undo")))
     operation = SET_TASK_ASIDE.at(context.vpd)
-    try:
+    with show_refusal_at("why"):
         begin_own_action(context, operation, key=task.key)
         async with context.site.work.engine.begin() as connection:
             await store.set_task_aside(connection, context.vpd, [task], request, context.site.clock.now())
-    except DecisionError as error:
-        return await show_task(context, 409, ("why", capitalise_first(error.sentence)))
     done = "back" if request.undo else "aside"
     return context.done(SUCCESS_MESSAGES[done], "tasks", owner=context.query_param("owner"))
 
@@ -103,5 +96,5 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/download"): Page(download, LIST_TASKS.right),
     ("GET", f"{_BASE_PATH}/{{key}}"): Page(show_task, SET_TASK_ASIDE.right),
     ("GET", f"{_BASE_PATH}/{{key}}/details"): Page(show_details, LIST_TASKS.right),
-    ("POST", f"{_BASE_PATH}/{{key}}"): Page(set_aside, SET_TASK_ASIDE.right),
+    ("POST", f"{_BASE_PATH}/{{key}}"): Page(set_aside, SET_TASK_ASIDE.right, form_page=show_task),
 }
