@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
+from services.outbound.store.personal_data import declare_by_person
 from services.outbound.store.reports import cause_store, report_store
 from services.outbound.store.to_lms.site_store import is_import_state
 from shared.common.json_types import Json

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
+from services.outbound.store.personal_data import declare_by_person
 from services.outbound.store.reports import backlogs, cause_store
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles, load_trust_profile

@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
+from services.outbound.store.personal_data import declare_by_person
 from services.outbound.store.reports import cause_store, issue_store, rejection_store, report_store
 from shared.common.json_types import Json
 from shared.platform.features.declaration import Feature, IssueCheck, StatusPart, StatusRequest

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
 from services.outbound.store.outcomes import reports
+from services.outbound.store.personal_data import declare_by_person
 from shared.common.json_types import Json
 from shared.common.metrics.snapshot import OUTCOME_PEOPLE, OUTCOME_VERIFIED, GaugeReading
 from shared.config import TrustConfig

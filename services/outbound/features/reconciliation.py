@@ -6,8 +6,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.features.lms_sync import build_syncs
-from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
+from services.outbound.store.personal_data import declare_by_person
 from services.outbound.store.reports import cause_store, issue_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig

@@ -3,8 +3,8 @@
 from functools import partial
 from typing import Final
 
-from services.outbound.personal_data import declare_by_person
 from services.outbound.store import schema
+from services.outbound.store.personal_data import declare_by_person
 from services.outbound.store.reports import cause_store
 from shared.platform.features.declaration import Feature
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
