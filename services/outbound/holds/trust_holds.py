@@ -14,6 +14,7 @@ from services.outbound.rules.holds.admission import apply_verdict, choose_change
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.holds import hold_store, suspension_store
+from services.outbound.store.outcomes.news import end_rest
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.base import Reason
@@ -134,6 +135,8 @@ class TrustHolds:
             remaining = await self._load(uow, hold_id)
             event = HoldDecided(vpd=vpd, cause=NO_CAUSE, hold=hold.id, verdict=verdict, held_on=find_first_day(chosen))
             uow.emit(event, hold.checksum, remaining.checksum)
+        async with self._work.engine.begin() as connection:  # apart, because a sync locks this row before the accounts
+            await end_rest(connection, vpd)
         return DecisionCounts(number, len(remaining.undecided))
 
     async def revoke(self, day: date, reason: Reason) -> int:

@@ -58,6 +58,13 @@ async def note_news(connection: AsyncConnection, vpd: str, today: date) -> None:
     await connection.execute(text(NOTE_NEWS), {"vpd": vpd, "day": today})
 
 
+async def end_rest(connection: AsyncConnection, vpd: str) -> None:
+    """Have the next news judged at once, because someone who has decided something looks for its result."""
+    await connection.execute(
+        text("UPDATE outbound.outcome_checks SET rests_until = NULL WHERE vpd = :vpd"), {"vpd": vpd}
+    )
+
+
 def _describe_failed(event: events.FailedRecordsListed) -> str:
     lists = {"employment": event.employment, "esr_training": event.esr_training, "lms_training": event.lms_training}
     return to_json({"failed": lists, "failed_at": event.listed_at.timestamp()})

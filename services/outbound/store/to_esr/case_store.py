@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store import copy_status_store, decision_store
 from services.outbound.store.decision_store import AuditedDecision
-from services.outbound.store.outcomes.news import note_news
+from services.outbound.store.outcomes.news import end_rest, note_news
 from services.outbound.store.states import COMPLETION_STATE, is_among, select_last_item
 from shared.common.json_types import Json
 from shared.contracts.attention.states import RESENDABLE_STATES
@@ -112,6 +112,7 @@ class CompletionCommands:
         )
         await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
         await note_news(connection, vpd, self._work.clock.today())
+        await end_rest(connection, vpd)
 
 
 _RESEND: Final = text(f"""

@@ -8,7 +8,7 @@ from services.outbound.features.outcomes import read_metrics
 from shared.common.metrics.snapshot import OUTCOME_PEOPLE
 from shared.contracts.attention.outcomes import GET_OUTCOMES, LIST_MISSES
 from shared.contracts.attention.tasks import LIST_TASK_CAUSES, TaskCause
-from shared.contracts.lms.approvals import APPROVE_HOLD
+from shared.contracts.lms.approvals import APPROVE_HOLD, REJECT_HOLD
 from shared.events import TrainingHistoryChanged, UncountedWork
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.reconciliation.conftest import IDNUMBER
@@ -55,6 +55,20 @@ async def test_lost_training_misses_only_while_its_repair_is_held(start) -> None
     assert await outbound.decide_repairs(APPROVE_HOLD) == 2
     await outbound.run_job("reconcile")
     assert await list_misses(outbound) == []
+
+
+async def test_a_decision_ends_the_rest(start) -> None:
+    outbound = await start(reconciliation={"max_changes_always": 1})
+    await outbound.receive(outbound.person(), outbound.person("9000002"))
+    backup = outbound.site.back_up()
+    await outbound.receive(outbound.achieved(), outbound.achieved(person_id="9000002"))
+    outbound.site.restore(backup)
+    await outbound.next_night()
+    await outbound.receive(outbound.person("9000003", email=""))
+    assert ("cannot-sign-in", "cannot-sign-in") not in await list_misses(outbound)
+    await outbound.decide_repairs(REJECT_HOLD)
+    await outbound.run_job("reconcile")
+    assert ("cannot-sign-in", "cannot-sign-in") in await list_misses(outbound)
 
 
 async def test_what_a_driver_cannot_read_and_an_old_check_are_not_verified(start) -> None:
