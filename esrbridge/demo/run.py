@@ -63,7 +63,8 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console, *, nex
         screen.print()
         print_figures(period, screen)
     _print_next_steps(folder, today, screen)
-    return SUCCESS if all(file["adds_up"] for file in trust["files"]) else ATTENTION
+    kept = [file for file in trust["files"] if file["status"] != "discarded"]
+    return SUCCESS if all(file["adds_up"] for file in kept) else ATTENTION
 
 
 def _print_next_steps(folder: Path, today: date, screen: Console) -> None:

@@ -164,6 +164,10 @@ def test_the_next_night_shows_the_answers_to_the_tasks(folder: Path) -> None:
     run_cli("completions", "resend", folder, "--reference", reference, "--why", "again", *MORNING)
     run_cli("reconciliation", "repair", folder, difference["id"], "--why", "removed by mistake", *MORNING)
 
+    (folder / "999" / "from-esr" / "notes.txt").write_text("a stray file")
+    run_cli("once", folder, *MORNING, code=1)
+    run_cli("files", "discard", folder, "notes.txt", "--why", "not ESR's", *MORNING)
+
     command = read_commands("quick-start.md", "### Run the next night").split()
     printed = run_cli("demo", folder, *command[3:]).stdout
 
