@@ -35,6 +35,8 @@ def find_task_step(task: Mapping[str, Any], target: str, vpd: str) -> str:
     command = IssueKind(task["what"]).declaration.command
     if task["hold"]:
         command = NextCommand("approvals show", shlex.quote(task["hold"]))
+    elif task["page"].startswith("dead-letters/"):
+        command = NextCommand("dead show", task["page"].rpartition("/")[2])
     elif command and command.words == "tasks list":
         people = [part["person_id"] for part in (task, *task.get("items", ())) if part.get("person_id")]
         command = NextCommand("people explain", shlex.quote(refer_to(people[0]))) if people else None

@@ -48,7 +48,9 @@ def check_replay(letter: DeadLetter, now: datetime | None = None) -> None:
         raise DeadLetterError(f"dead letter {letter.id} is {letter.state}. Only open dead letters can be replayed")
     if now and letter.hold_until and now < letter.hold_until:
         until = letter.hold_until.isoformat(timespec="minutes")
-        raise DeadLetterError(f"dead letter {letter.id} is on hold until {until}. Remove the hold first")
+        raise DeadLetterError(
+            f"dead letter {letter.id} is on hold until {until}. Remove the hold first, by holding it without a date"
+        )
 
 
 def check_discard(letter: DeadLetter) -> None:

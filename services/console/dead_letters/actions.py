@@ -107,6 +107,8 @@ class DeadLetterCommands:
 
     async def hold(self, vpd: str, selection: Selection, until: datetime | None, why: str) -> int:
         """Prevent replays until a given time, or end the hold with None; return how many dead letters."""
+        if until and until <= self._now:
+            raise DeadLetterError("a hold must end in the future. To remove one, give no date")
         return await self._update_selected(vpd, selection, "hold", why, {"hold_until": until})
 
     async def link(self, vpd: str, selection: Selection, ticket: str, why: str) -> int:

@@ -151,8 +151,9 @@ def test_status_of_the_services_shows_an_outcome_that_has_no_figures_yet() -> No
         ({"what": "completions", "person_id": "7"}, "esrbridge people explain here id:7"),
         ({"what": "completions", "items": [{"person_id": "8"}]}, "esrbridge people explain here id:8"),
         ({"what": "completions"}, ""),
+        ({"what": "dead-letters", "page": "dead-letters/ab12"}, "esrbridge dead show here ab12"),
         ({"what": "duplicates", "person_id": "7"}, "esrbridge people duplicates here"),
     ],
 )
 def test_a_task_leads_to_its_own_hold_or_person_and_never_back_to_the_list(task, step) -> None:
-    assert find_task_step({"hold": ""} | task, "here", "") == step
+    assert find_task_step({"hold": "", "page": ""} | task, "here", "") == step

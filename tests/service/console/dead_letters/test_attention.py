@@ -3,7 +3,10 @@
 from collections.abc import Mapping
 from datetime import timedelta
 
+import pytest
+
 from services.console.dead_letters.search import Search, Selection
+from services.console.domain import DeadLetterError
 from shared.contracts.attention.issues import IssueKind
 from tests.service.console.dead_letters.rig import ALL_OPEN, NOON, VPD, DeadLetterRig, running_rig
 from tests.support.features import find_issues
@@ -26,6 +29,8 @@ async def test_open_letters_not_on_hold_and_unapproved_plans_need_attention(
     async with running_rig(module_database, passwords) as rig:
         letters = await rig.create_letters(*["A!"] * 11)
         held = Selection(ids=tuple(letters[:4]), search=Search())
+        with pytest.raises(DeadLetterError, match="must end in the future"):
+            await rig.first_replica.operator().hold(VPD, held, NOON - timedelta(days=1), "a mistyped year")
         await rig.first_replica.operator().hold(VPD, held, NOON + timedelta(hours=1), "the trust looks for the value")
         assert await list_issues(rig) == {(IssueKind.DEAD_LETTERS, 7, "")}
         rig.clock.set(NOON + timedelta(hours=2))
