@@ -79,14 +79,16 @@ def show_refusal_at(field: str, status: int = 409) -> Iterator[None]:
         raise FormError(field, error.sentence, status) from None
 
 
-async def send_form(context: PageRequest, operation: AnyOperation, field: str, /, **fields: object) -> None:
-    """Send a form's action with its reason, which is in ``field``. Raises FormError.
+async def send_form(
+    context: PageRequest, operation: AnyOperation, field: str, doubted: str = "", /, **fields: object
+) -> None:
+    """Send a form's action with its reason, which is in ``field``. Raises FormError, for a refusal at any ``doubted``.
 
     The trust's VPD is put before any path values of ``operation``.
     """
     why = require_reason(context, field)
     operation = replace(operation, path_values=(context.vpd, *operation.path_values))
-    with show_refusal_at(field):
+    with show_refusal_at(doubted or field):
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
 
 

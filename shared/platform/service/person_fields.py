@@ -179,10 +179,11 @@ async def resolve_arguments(operation: AnyOperation, arguments: dict[str, object
 async def resolve_among_keys(texts: Iterable[str], keys: Collection[str], *, checks_ids: bool = False) -> list[str]:
     """Return each text that is one of a list's own keys, and the person ID for any other. Raises HTTPException."""
     resolver = PersonResolver("")
-    resolved = [
-        text if text in keys else await resolver.resolve(text, checks_ids=checks_ids, if_nobody=_NO_KEY)
-        for text in texts
-    ]
+    resolved = []
+    for place, text in enumerate(texts, 1):
+        if_nobody = f"{_NO_KEY} (entry {place}). A name must be whole"
+        is_key = text in keys
+        resolved.append(text if is_key else await resolver.resolve(text, checks_ids=checks_ids, if_nobody=if_nobody))
     resolver.conclude()
     return resolved
 

@@ -336,6 +336,17 @@ async def test_viewed_draft_is_applied_today_or_on_a_given_date(site: ConsoleRig
     assert len(site.posted) == post_count
 
 
+async def test_an_error_stays_on_the_preview_and_at_its_own_field(site: ConsoleRig) -> None:
+    site.responses["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
+    site.responses["POST competency/mappings/apply"] = (
+        "DECISION: the levels differ, so confirm that you have checked it"
+    )
+    for why, field in (("", "apply-why"), ("agreed", "confirm")):
+        response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why=why, seen="c1", shown_on="preview")
+        assert "<title>Error: Preview" in response.text
+        assert f'id="{field}-error"' in response.text
+
+
 async def test_undo_needs_a_reason_and_can_cancel_a_scheduled_version(site: ConsoleRig) -> None:
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="wrong", seen="3")).headers[
         "location"

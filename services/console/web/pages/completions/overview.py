@@ -193,7 +193,7 @@ async def write_file(context: PageRequest) -> Response:
     day = read_optional_day(context, "write-day")
     why = require_reason(context, "write-why")
     operation = outbound.WRITE_COMPLETION_FILE.at(context.vpd)
-    with show_refusal_at("write-why"):
+    with show_refusal_at("write-day" if day else "write-why"):
         done = await call_action(context, operation, who=context.caller.who, why=why, day=day)
     left = "write" if done.completions else "nothing"
     return context.done(SUCCESS_MESSAGES[left], "completions")

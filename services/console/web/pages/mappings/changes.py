@@ -48,9 +48,9 @@ async def save_answers(context: PageRequest) -> Response:
     """Add one change's answers to the draft."""
     state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
     chosen = read_answers(context, state.changes)
-    field = f"change-{form_field(context, 'change', 10)}-why"
+    form_id = f"change-{form_field(context, 'change', 10)}"
     if not chosen:
-        raise FormError(field, "Select an answer")
+        raise FormError(f"{form_id}-1-answer", "Select an answer")
     for key, answer in chosen.items():
-        await send_form(context, mappings.SETTLE_ENTRY, field, entry=key, answer=answer)
+        await send_form(context, mappings.SETTLE_ENTRY, f"{form_id}-why", entry=key, answer=answer)
     return RedirectResponse(context.path("mappings", "preview"), 303)

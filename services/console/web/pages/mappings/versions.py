@@ -186,6 +186,10 @@ async def apply(context: PageRequest) -> Response:
     return await _run_action(context, "apply", mappings.APPLY_DRAFT, day=day, **confirmation)
 
 
+async def _show_apply_form(context: PageRequest) -> Response:
+    return await (preview if form_field(context, "shown_on") == "preview" else draft)(context)
+
+
 async def discard(context: PageRequest) -> Response:
     """Discard the draft, only if it is unchanged since the user saw it."""
     return await _run_action(context, "discard", mappings.DISCARD_DRAFT)
@@ -207,7 +211,12 @@ async def answer(context: PageRequest) -> Response:
 
 
 async def _run_action(context: PageRequest, action: str, operation: AnyOperation, **fields: object) -> Response:
-    await send_form(context, operation, f"{action}-why", checksum=form_field(context, "seen"), **fields)
+    try:
+        await send_form(context, operation, f"{action}-why", checksum=form_field(context, "seen"), **fields)
+    except FormError as error:
+        if "confirm that you have checked it" in error.sentence:
+            error.field_id = "confirm"
+        raise
     return context.done(SUCCESS_MESSAGES[action], "mappings")
 
 
@@ -230,7 +239,7 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.SEE),
     ("GET", f"{_BASE_PATH}/preview"): Page(preview, Right.SEE),
     ("GET", f"{_BASE_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
-    ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY, form_page=draft),
+    ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY, form_page=_show_apply_form),
     ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT, form_page=draft),
     ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY, form_page=overview),
     ("POST", f"{_BASE_PATH}/answer"): Page(answer, Right.APPLY, form_page=overview),
