@@ -30,7 +30,7 @@ VOLUNTEER = {
     "start": "2026-03-03",
 }
 BODIES = {"/completions": {"completions": [COMPLETION]}, "/non-staff": {"people": [VOLUNTEER]}}
-"""The bodies that a handler reads itself, by path suffix."""
+"""The bodies that a handler of ``ingest`` reads itself, by path suffix."""
 
 
 def parse_metrics(response: httpx2.Response) -> dict[str, float]:
@@ -83,7 +83,8 @@ async def send_request(running: RunningService, method: str, path: str) -> httpx
         if method in found.methods and found.path_regex.match(route)
     )
     body = next((body for suffix, body in BODIES.items() if route.endswith(suffix)), None)
-    body = body or make_sample("", operation.request)
+    if body is None or operation.service != "ingest":
+        body = make_sample("", operation.request)
     if operation.is_decision:
         return await running.relayed.post(path, json=body | ({"who": OPERATOR} if "who" in body else {}))
     return await running.client.post(path, json=body)
