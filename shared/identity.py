@@ -21,7 +21,8 @@ NAME_FORM: Final = "form_of_first_name"
 """Agrees in place of ``first_name`` for a short form, an initial, a middle name or swapped names."""
 FIRST_NAMES: Final = frozenset({"first_name", NAME_FORM})
 LAST_NAMES: Final = frozenset({"last_name", "previous_last_name"})
-HOW_TO_CONFIRM: Final = "confirm that you have checked it (add --confirm to the command)"
+ASK_TO_CONFIRM: Final = "confirm that you have checked it"
+HOW_TO_CONFIRM: Final = f"{ASK_TO_CONFIRM} (add --confirm to the command)"
 
 _WHOLE_NUMBER: Final = re.compile(r"0*(\w+?)(?:-\d{1,2}|\.0)?")
 """An employee number, perhaps with an assignment suffix, or as a spreadsheet has saved it."""

@@ -80,15 +80,16 @@ def show_refusal_at(field: str, status: int = 409) -> Iterator[None]:
 
 
 async def send_form(
-    context: PageRequest, operation: AnyOperation, field: str, doubted: str = "", /, **fields: object
+    context: PageRequest, operation: AnyOperation, field: str, refusal_field: str = "", /, **fields: object
 ) -> None:
-    """Send a form's action with its reason, which is in ``field``. Raises FormError, for a refusal at any ``doubted``.
+    """Send a form's action with its reason, which is in ``field``. Raises FormError.
 
-    The trust's VPD is put before any path values of ``operation``.
+    A refusal is shown at ``refusal_field``, or else at the reason. The trust's VPD is put before any path values
+    of ``operation``.
     """
     why = require_reason(context, field)
     operation = replace(operation, path_values=(context.vpd, *operation.path_values))
-    with show_refusal_at(doubted or field):
+    with show_refusal_at(refusal_field or field):
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
 
 

@@ -35,6 +35,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.formats.cstf import format_competence_name
 from shared.formats.framework.meanings import Framework
+from shared.identity import ASK_TO_CONFIRM
 
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import (
@@ -340,7 +341,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             messages = [finding.message for finding in check_names(catalogue) if finding.needs_confirmation]
             raise DecisionError(
                 f"{'; '.join(dict.fromkeys(messages))}. People would count as trained in something that they "
-                "were not taught. Correct the mappings or, if this is intended, confirm that you have checked it "
+                f"were not taught. Correct the mappings or, if this is intended, {ASK_TO_CONFIRM} "
                 "(add --confirm to 'esrbridge mappings apply' or 'undo')"
             )
 

@@ -29,6 +29,7 @@ from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_y
 from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 from shared.contracts.training import mappings
+from shared.identity import ASK_TO_CONFIRM
 from shared.network.service_client import RefusedError
 
 MAX_UNMAPPED_SHOWN: Final = 20
@@ -214,7 +215,7 @@ async def _run_action(context: PageRequest, action: str, operation: AnyOperation
     try:
         await send_form(context, operation, f"{action}-why", checksum=form_field(context, "seen"), **fields)
     except FormError as error:
-        if "confirm that you have checked it" in error.sentence:
+        if ASK_TO_CONFIRM in error.sentence:
             error.field_id = "confirm"
         raise
     return context.done(SUCCESS_MESSAGES[action], "mappings")

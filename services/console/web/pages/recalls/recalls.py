@@ -82,12 +82,12 @@ async def decide(context: PageRequest) -> Response:
     number = _read_number(context)
     decision = form_field(context, "decision")
     only = split_people(context.form.get("only", ""))
-    doubted = "only" if only else "decision"
+    refusal_field = "only" if only else "decision"
     if decision == "undo":
-        await send_form(context, contract.UNDO_RECALL.at(number), "why", doubted, only=only)
+        await send_form(context, contract.UNDO_RECALL.at(number), "why", refusal_field, only=only)
     elif decision in _VERDICTS:
         checksum = form_field(context, "checksum")
-        await send_form(context, _VERDICTS[decision].at(number), "why", doubted, checksum=checksum, only=only)
+        await send_form(context, _VERDICTS[decision].at(number), "why", refusal_field, checksum=checksum, only=only)
     else:
         raise FormError("decision", "Select what to do")
     return context.done(_SUCCESS_MESSAGES[decision], "recalls", str(number))
