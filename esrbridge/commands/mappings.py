@@ -21,6 +21,7 @@ from esrbridge.commands.options import (
     run_async,
 )
 from shared.contracts.training import mappings as contract
+from shared.contracts.training.versions import describe_saved
 from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:
@@ -31,10 +32,7 @@ if TYPE_CHECKING:
 Checksum = Annotated[
     str | None, typer.Option(help="The checksum that was shown. Nothing is done if anything has changed since.")
 ]
-_SAVED_TEXT: Final = (
-    "Saved the draft as version {version}, with {mappings:mapping}.",
-    "next: esrbridge mappings preview {target}",
-)
+_SAVED_TEXT: Final = (describe_saved, "[next: esrbridge mappings preview {target}{edits!x}]")
 _NOT_SENT_TEXT: Final = (
     "warning: This competence is local, so completions will not be sent to ESR (MW03). "
     "To send them, run the same command again with --for-esr."
@@ -55,21 +53,22 @@ def export_(
     Version 0 is the mappings in bridge.yaml. The folder of a readiness report has no versions.
     """
     from esrbridge.readiness.folder import ReportFolder
+    from shared.config.documents import note_base
     from shared.config.mappings import mappings_from_json, mappings_to_json, mappings_to_yaml
 
-    async def read(session: "Session") -> "MappingSet":
+    async def read(session: "Session") -> tuple["MappingSet", str | None]:
         if version is None:
-            return (await _read_editable(session))[0]
-        return mappings_from_json(await session.call(contract.GET_VERSION.at(version)))
+            return await _read_editable(session)
+        return mappings_from_json(await session.call(contract.GET_VERSION.at(version))), None
 
     with exit_on_error():
-        mappings = ReportFolder(Path(target)).export_mappings() if version is None else None
+        mappings, base = ReportFolder(Path(target)).export_mappings() if version is None else None, None
     if mappings is None:
-        mappings = run_async(create_target(target, trust).run_reads(read))
+        mappings, base = run_async(create_target(target, trust).run_reads(read))
     if json_:
         print_json(mappings_to_json(mappings))
     else:
-        typer.echo(mappings_to_yaml(mappings), nl=False)
+        typer.echo(note_base(mappings_to_yaml(mappings), base), nl=False)
 
 
 @returns(contract.SAVE_DRAFT)
@@ -81,18 +80,20 @@ def import_(
     trust: Trust = "",
     json_: JsonOption = False,
 ) -> None:
-    """Replace the draft with the content of a file."""
+    """Add a file's changes to the draft.
+
+    A file from export names what it was based on, and only its differences from that are saved. Any other file
+    replaces the draft.
+    """
+    from shared.config.documents import find_base
     from shared.config.mappings import mappings_from_yaml, mappings_to_json
-    from shared.formats.parsing.text import NotTextError, read_text
 
     with exit_on_error():
-        try:
-            mappings = mappings_from_yaml(read_text(file))
-        except NotTextError:
-            raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
+        text = read_document(file)
+        content = mappings_to_json(mappings_from_yaml(text))
     destination = create_target(target, trust)
     saving = destination.act(
-        contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings), checksum=checksum
+        contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum, based_on=find_base(text)
     )
     print_result(run_async(saving), _SAVED_TEXT, as_json=json_, target=destination)
 
@@ -107,7 +108,7 @@ def add(
     direction: Annotated[str, typer.Option("--direction", help="both, to-lms or to-esr.")] = "both",
     starts: Annotated[datetime | None, date_option("--from", help="Earliest achievement date covered.")] = None,
     until: Annotated[datetime | None, date_option("--until", help="Latest achievement date covered.")] = None,
-    expiry: Annotated[str, typer.Option("--expiry", help="Expiry date to send to ESR: lms, esr or local.")] = "lms",
+    expiry: Annotated[str, typer.Option("--expiry", help="Expiry for ESR: lms, esr, local or never.")] = "lms",
     period: Annotated[str, typer.Option("--period", help="Period for --expiry local, for example '2 years'.")] = "",
     for_esr: Annotated[bool, typer.Option("--for-esr", help="Send this local competence to ESR.")] = False,
     trust: Trust = "",
@@ -115,7 +116,7 @@ def add(
 ) -> None:
     """Add one mapping to the draft. A new draft starts from the active mappings.
 
-    Needs --competence or --competence-id. With --expiry local and no --period, the competence never expires.
+    Needs --competence or --competence-id. --expiry local needs --period.
 
     ESR is sent a local competence only after --for-esr. To do that for an existing mapping, add it again with it.
     """
@@ -164,6 +165,16 @@ def remove(
     _edit_draft(target, trust, why, remove_row, as_json=json_)
 
 
+def read_document(file: Path) -> str:
+    """Return the text of a file of mappings or requirements. Raises ConfigurationError."""
+    from shared.formats.parsing.text import NotTextError, read_text
+
+    try:
+        return read_text(file)
+    except NotTextError:
+        raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
+
+
 def _edit_draft(
     target: str, trust: str, why: str, change: Callable[["MappingSet"], "MappingSet"], *, as_json: bool
 ) -> None:
@@ -175,7 +186,7 @@ def _edit_draft(
         current, checksum = await _read_editable(session)
         draft = change(current)
         result = await session.fetch_json(
-            contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft), checksum=checksum
+            contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft), based_on=checksum
         )
         await session.wait_until_idle()
         if len(draft.mappings) > len(current.mappings):
@@ -199,4 +210,4 @@ async def _read_editable(session: "Session") -> tuple["MappingSet", str]:
     from shared.config.mappings import mappings_from_json
 
     mappings = await session.call(contract.GET_MAPPINGS)
-    return mappings_from_json(mappings.draft.content if mappings.draft else mappings.in_force), mappings.checksum
+    return mappings_from_json(mappings.editable), mappings.checksum

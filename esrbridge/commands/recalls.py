@@ -22,6 +22,7 @@ from esrbridge.commands.options import (
 )
 from shared.common.person_numbers import split_at_commas
 from shared.contracts.command import Table, Text
+from shared.contracts.lms.effects import Effects
 from shared.contracts.personal import WITHHELD_NOTE, is_withheld
 from shared.contracts.training.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
 from shared.errors import ConfigurationError
@@ -51,6 +52,9 @@ _TEXT: Final[Text] = (
     ),
     *(f"[{label} (--list {name}): {{counts.{name}:,}}]" for name, label in LIST_LABELS.items()),
     "[Waiting for approval as recall-{number}: {waiting:record}, checksum {checksum}]",
+    lambda recall: Effects.model_validate(recall["effects"]).describe() if recall.get("effects") else (),
+    "[next: esrbridge approvals approve {target} recall-{number} --checksum {checksum} --why REASON{waiting!x}]",
+    "[Another recall still covers {still_recalled:undone record}.]",
     "[{is_clear!x}Neither side has a copy of the recalled records any more.]",
 )
 
@@ -75,7 +79,7 @@ def show(
         destination.run_reads(lambda session: session.call(GET_RECALL.at(number), rows=rows, reveal=reveal))
     )
     if output is None:
-        print_result(recall.to_json(), _TEXT, as_json=json_)
+        print_result(recall.to_json(), _TEXT, as_json=json_, target=destination)
         return
     with exit_on_error():
         if is_withheld(recall, "rows"):
@@ -105,7 +109,10 @@ def undo(
     async def work(session: "Session") -> None:
         recall = await session.call(UNDO_RECALL.at(number), who=destination.who, why=why, only=chosen)
         await session.wait_until_idle()
-        text = "Recall {number} is undone for {undone:record}[, and still covers {approved:,}]."
+        text = (
+            "Recall {number} is undone for {undone:record}[, and still covers {approved:,}].",
+            "[Another recall still covers {still_recalled:,} of them, which do not count until that is undone too.]",
+        )
         print_result(recall.to_json(), text, as_json=json_)
 
     run_async(destination.run_actions(work))

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from esrbridge.commands.mappings import Checksum
+from esrbridge.commands.mappings import Checksum, read_document
 from esrbridge.commands.options import (
     JsonOption,
     Now,
@@ -20,7 +20,7 @@ from esrbridge.commands.options import (
     run_async,
 )
 from shared.contracts.reporting import requirements as contract
-from shared.errors import ConfigurationError
+from shared.contracts.training.versions import describe_saved
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
@@ -35,26 +35,26 @@ def export_(target: TargetArgument, trust: Trust = "", version: Version = None, 
 
     Version 0 is the requirements in bridge.yaml.
     """
-    from shared.config.documents import write_yaml
+    from shared.config.documents import note_base, write_yaml
     from shared.config.requirements import requirements_from_json
 
-    async def read(session: "Session") -> dict[str, Any]:
+    async def read(session: "Session") -> tuple[dict[str, Any], str | None]:
         if version is None:
             state = await session.call(contract.GET_REQUIREMENTS)
-            document = state.draft.content if state.draft else state.in_force
+            document, base = state.editable, state.checksum
         else:
-            document = await session.call(contract.GET_VERSION.at(version))
+            document, base = await session.call(contract.GET_VERSION.at(version)), None
         content = requirements_from_json(document)
         if content.rules or content.uses_lms:
-            return content.to_explicit_json()
+            return content.to_explicit_json(), base
         subjects = (await session.call(contract.LIST_CHOICES)).default_subjects
-        return content.to_explicit_json() | {"rules": [{"subject": subject} for subject in subjects]}
+        return content.to_explicit_json() | {"rules": [{"subject": subject} for subject in subjects]}, base
 
-    requirements = run_async(create_target(target, trust).run_reads(read))
+    requirements, base = run_async(create_target(target, trust).run_reads(read))
     if json_:
         print_json(requirements)
     else:
-        typer.echo(write_yaml(requirements), nl=False)
+        typer.echo(note_base(write_yaml(requirements), base), nl=False)
 
 
 @returns(contract.SAVE_DRAFT)
@@ -67,18 +67,20 @@ def import_(
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
-    """Replace the draft with the content of a file."""
+    """Add a file's changes to the draft.
+
+    A file from export names what it was based on, and only its differences from that are saved. Any other file
+    replaces the draft.
+    """
+    from shared.config.documents import find_base
     from shared.config.requirements import requirements_from_yaml
-    from shared.formats.parsing.text import NotTextError, read_text
 
     with exit_on_error():
-        try:
-            content = requirements_from_yaml(read_text(file)).to_json()
-        except NotTextError:
-            raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
+        text = read_document(file)
+        content = requirements_from_yaml(text).to_json()
     destination = create_target(target, trust, now)
-    saved = run_async(
-        destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum)
+    saving = destination.act(
+        contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum, based_on=find_base(text)
     )
-    text = ("Saved the draft as version {version}.", "next: esrbridge requirements preview {target}")
-    print_result(saved, text, as_json=json_, target=destination)
+    result = (describe_saved, "[next: esrbridge requirements preview {target}{edits!x}]")
+    print_result(run_async(saving), result, as_json=json_, target=destination)

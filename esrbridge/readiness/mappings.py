@@ -21,7 +21,7 @@ class MappingAdviser:
         self._definitions = definitions
         self._records = records
         self._lms = lms
-        self._proposals = build_proposal(0, self._build_catalogue(MappingSet()), (), records, today).competences
+        self._proposals = build_proposal(0, self._build_catalogue(MappingSet()), (), records, (), today).competences
         self._reasons = {proposal.competence: proposal.reason for proposal in self._proposals}
         self.suggested = self._drop_doubtful(self._list_sure_rows())
 

@@ -33,7 +33,13 @@ from services.competency.training.full_file_check.comparer import FullFileCompar
 from services.competency.training.full_file_check.omissions import delete_omitted
 from services.competency.training.mappings.commands import MappingCommands
 from services.competency.training.sharing import store as sharing
-from services.competency.training.store import copy_statuses, esr_confirmations, lms_certifications, queue
+from services.competency.training.store import (
+    copy_statuses,
+    esr_confirmations,
+    lms_certifications,
+    mapping_versions,
+    queue,
+)
 from services.competency.training.store import people as store
 from services.competency.training.store.definitions import (
     remember_definitions,
@@ -70,7 +76,13 @@ REDERIVE_BATCH_SIZE: Final = 500
 
 _HAS_DUE: Final = any_of(sharing.HAS_UPDATES, MAPPINGS.has_due, queue.HAS_QUEUED, HAS_NEW_HOLDERS)
 _HAS_REVIEWS: Final = any_of(queue.HAS_REVIEWS, REQUIREMENTS.has_due)
-HAS_DAILY_WORK: Final = any_of(_HAS_DUE, _HAS_REVIEWS, has_old_counters(store.SCHEMA), lms_assignments.HAS_OLD_HISTORY)
+HAS_DAILY_WORK: Final = any_of(
+    _HAS_DUE,
+    _HAS_REVIEWS,
+    has_old_counters(store.SCHEMA),
+    lms_assignments.HAS_OLD_HISTORY,
+    mapping_versions.HAS_APPROVED,
+)
 
 
 class CompetencyHandlers:
@@ -81,7 +93,7 @@ class CompetencyHandlers:
         self._facts = FactStore(store.SCHEMA)
         self.deriver = DecisionDeriver(config, self._facts, work.clock)
         self._affected = AffectedPeople(work, self._facts, self.deriver)
-        self.mapping_commands = MappingCommands(work, self.deriver, self._facts)
+        self.mapping_commands = MappingCommands(work, self.deriver)
         self._config = config
         self.comparer = FullFileComparer(work, config.trusts)
         self.uploads = UploadVerifier(work, self.deriver, config.trusts)
@@ -119,9 +131,9 @@ class CompetencyHandlers:
             for replaced in batch.replaced_lines:
                 uow.set_outcome(*replaced, Fate.SUPERSEDED)
             changed_facts = await select_changed_facts(uow.connection, self._work.ledger, batch, stored)
-            mappings = await self.deriver.lock_mappings(uow, _trusts(batch))
+            rules = await self.deriver.lock_mappings(uow, _trusts(batch))
             affected = await self._affected.find_for_batch(uow, batch, changed_facts, holders)
-            await self.deriver.derive_people(uow, mappings, affected)
+            await self.deriver.derive_people(uow, rules, affected)
             for message, error in (*batch.faulty, *list_unreadable_periods(batch)):
                 uow.dead_letter(message, RECORDS_QUEUE, error)
 
@@ -143,8 +155,8 @@ class CompetencyHandlers:
         learners = await self._affected.note_local_passes(learners - affected.keys())
         affected = await self._affected.derive_excess(dict.fromkeys(learners, NO_CAUSE) | affected)
         async with self._work.unit() as uow:
-            mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
-            await self.deriver.derive_people(uow, mappings, affected)
+            rules = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
+            await self.deriver.derive_people(uow, rules, affected)
             await self.uploads.on_events(uow, received)
             await watch.record_files(uow.connection, received, self._work.clock.today())
             await self.comparer.on_events(uow, messages, received)
@@ -191,9 +203,9 @@ class CompetencyHandlers:
             await self.mapping_commands.activate_scheduled(trust_vpd)
         if waiting:
             async with self._work.unit() as uow:
-                mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in waiting})
+                rules = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in waiting})
                 taken = await queue.claim(uow.connection, waiting)
-                await self.deriver.derive_people(uow, mappings, dict.fromkeys(taken, NO_CAUSE))
+                await self.deriver.derive_people(uow, rules, dict.fromkeys(taken, NO_CAUSE))
         return configured + joined + len(trusts) + len(waiting)
 
     async def prune(self, vpd: str) -> None:
@@ -201,6 +213,7 @@ class CompetencyHandlers:
         await self._work.prune_counters(vpd)
         async with autocommit(self._work.engine) as connection:
             await lms_assignments.prune_history(connection, vpd, self._work.clock.today())
+            await mapping_versions.forget_approved(connection, vpd)
 
     async def _configure(self) -> int:
         """Take on edited settings, before anyone is derived under the old ones. Return how many trusts changed."""
@@ -304,10 +317,10 @@ class CompetencyHandlers:
     async def _on_certifications_listed(self, listings: Sequence[events.CertificationsListed]) -> None:
         """Store the LMS's certifications and queue the people affected by changed renewal terms."""
         async with self._work.unit() as uow:
-            mappings = await self.deriver.lock_mappings(uow, {listing.vpd for listing in listings})
+            rules = await self.deriver.lock_mappings(uow, {listing.vpd for listing in listings})
             for vpd, changed in (await lms_certifications.save_listings(uow.connection, listings)).items():
-                rows = [row for row in mappings[vpd].mappings if row.certification in changed]
-                names = competence_names(rows, await self.deriver.load_catalogue(uow, vpd, mappings[vpd]))
+                rows = [row for row in rules[vpd].mappings.mappings if row.certification in changed]
+                names = competence_names(rows, await self.deriver.load_catalogue(uow, vpd, rules[vpd].mappings))
                 await queue.enqueue(uow.connection, vpd, names, [row.certification for row in rows])
         self._to_configure |= self.mapping_commands.with_refused_edit
         # The settings may already have a certification's new ID number.

@@ -116,6 +116,9 @@ def _define_versions(kind: str) -> Table:
         Column("who", Text, nullable=False),
         Column("why", Text, nullable=False),
         Column("at", DateTime(timezone=True), nullable=False),
+        Column("base_content", JSONB, comment="what its edits change; without it, version base as it is now"),
+        Column("starts_on", Date, comment="if it was scheduled"),
+        Column("shown", JSONB, nullable=False, server_default="[]", comment="digests of its last preview"),
         Index(f"{kind}_one_draft", "vpd", unique=True, postgresql_where=text("state = 'draft'")),
     )
 
@@ -144,6 +147,16 @@ MAPPING_STATE: Final = Table(
     Column("mapped_number", BigInteger, nullable=False, server_default="0"),
     Column("framework", Text, nullable=False, server_default="", comment="the checksum of a trust's own framework"),
     Column("competences", JSONB, nullable=False, server_default="[]", comment="the mappings last published"),
+    Column("approved", JSONB, nullable=False, server_default="[]", comment="digests that an approver was shown"),
+)
+
+EDIT_BASES: Final = Table(
+    "edit_bases",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("kind", Text, primary_key=True),
+    Column("checksum", Text, primary_key=True),
+    Column("content", JSONB, nullable=False, comment="what a form or a download with this checksum showed"),
 )
 
 LISTINGS: Final = Table(

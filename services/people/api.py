@@ -4,6 +4,7 @@ from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
 from services.people.commands import PeopleCommands
+from services.people.restriction_commands import RestrictionCommands
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
@@ -121,25 +122,25 @@ def add_duplicate_routes(router: APIRouter, reader: TrustReader, commands: Peopl
             return await views.list_links(connection, vpd, query.state, query.limit, query.after)
 
 
-def add_restriction_routes(router: APIRouter, commands: PeopleCommands) -> None:
+def add_restriction_routes(router: APIRouter, commands: RestrictionCommands) -> None:
     """Add the routes for the restriction of scope."""
 
     @handle(router, contract.GET_RESTRICTION)
     async def get_restriction(vpd: Vpd, query: contract.LimitQuery) -> contract.Restriction:
         """Show which people are in scope, and preview the effect of any pending change to the restriction."""
-        return await commands.show_restriction(vpd, query.limit)
+        return await commands.show(vpd, query.limit)
 
     @handle(router, approvals.GET_RESTRICTION, refusal_code=False)
     async def get_held_restriction(vpd: Vpd, query: HoldQuery) -> HoldDetails:
         """Show the restriction that waits, and whom it would affect. Its count is 0 if none does."""
-        return await commands.show_restriction_hold(vpd)
+        return await commands.show_hold(vpd)
 
     @handle(router, approvals.APPROVE_RESTRICTION, refusal_code=False)
     async def approve_restriction(vpd: Vpd, body: HoldDecision) -> DecidedHold:
         """Apply the restriction from ``bridge.yaml``, or accept the values that match nobody."""
-        return await commands.decide_restriction(vpd, "approve", body)
+        return await commands.decide(vpd, "approve", body)
 
     @handle(router, approvals.REJECT_RESTRICTION, refusal_code=False)
     async def reject_restriction(vpd: Vpd, body: HoldDecision) -> DecidedHold:
         """Keep the active restriction, although ``bridge.yaml`` has another."""
-        return await commands.decide_restriction(vpd, "reject", body)
+        return await commands.decide(vpd, "reject", body)

@@ -22,7 +22,7 @@ from services.people.derivation.result import (
     referenced_org_units,
     with_cause,
 )
-from services.people.derivation.scope import keep_standing
+from services.people.derivation.scope import Standing, keep_standing
 from services.people.derivation.transitions import NON_STAFF, event_for_change, with_revision
 from services.people.domain import derive_person
 from services.people.duplicates import detection
@@ -36,6 +36,7 @@ from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.posts.joining import join_waiting
 from services.people.restriction_store import DerivationSettings
 from services.people.store import PersonKey, StoredPerson
+from shared.common.approvals import Approvals
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
 from shared.config.trust_profiles import load_profiles
@@ -160,26 +161,30 @@ class PersonDeriver:
         uow: UnitOfWork,
         rules: Mapping[str, DerivationRules],
         causes: Mapping[PersonKey, Cause],
-        *,
-        changes_scope: bool = False,
-    ) -> None:
-        """Re-derive these people and publish the changes. ``rules`` comes from ``lock_rules``.
+        reviewed: Approvals | None = None,
+    ) -> dict[PersonKey, StoredPerson]:
+        """Re-derive these people, publish the changes and return them. ``rules`` comes from ``lock_rules``.
 
-        Only a review ``changes_scope`` in a trust with a restriction.
+        In a trust with a restriction, only a review changes their scope. It says whose leaving was approved.
         """
         if not causes:
-            return
+            return {}
         day = self._work.clock.today()
         locked = await self.lock_people(uow, rules, causes)
         stored = locked.stored
-        standings = {key: row for key, row in stored.items() if not (changes_scope and key in causes)}
+        standings = {
+            key: Standing(row.person.state, row.scope_change)
+            for key, row in stored.items()
+            if not (reviewed and key in causes)
+        }
         facts = await note_offers(uow.connection, self._facts, locked.facts, day)
         derived = await self.derive_people(uow, rules, facts, day, standings)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
         changed_pairs = await add_links(uow, locked, derived, self._work.clock.now())
         rows = {
-            key: _publish_person(uow, key, stored[key].person, derived[key], locked.identities[key]) for key in stored
+            key: _publish_person(uow, key, stored[key].person, derived[key], locked.identities[key], reviewed)
+            for key in stored
         }
         await store.save_people(uow.connection, {key: row for key, row in rows.items() if row != stored[key]})
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
@@ -188,6 +193,7 @@ class PersonDeriver:
         await store.record_former_numbers(uow.connection, people)
         await audit.record_changes(uow, people, self._work.clock.now())
         await self.update_people(uow, rules, await self._join_waiting_posts(uow, locked, derived))
+        return rows
 
     def has_post_source(self, vpd: str) -> bool:
         """Return whether a trust has a second source of posts."""
@@ -224,7 +230,7 @@ class PersonDeriver:
         rules: Mapping[str, DerivationRules],
         facts: Facts,
         day: date,
-        standings: Mapping[PersonKey, StoredPerson] | None = None,
+        standings: Mapping[PersonKey, Standing] | None = None,
     ) -> dict[PersonKey, DerivedPerson]:
         """Derive people from their facts and org units, without storing or publishing anything.
 
@@ -244,7 +250,7 @@ class PersonDeriver:
             result = derive(rules[vpd])
             before = standings.get((vpd, person_id)) if standings else None
             if before and rules[vpd].restriction.targets and not person_id.startswith(NON_STAFF):
-                result = keep_standing(result, before.person.state, before.scope_change, derive, rules[vpd])
+                result = keep_standing(result, before.state, before.change, derive, rules[vpd])
             derived[vpd, person_id] = result
         return derived
 
@@ -279,14 +285,20 @@ class PersonDeriver:
 
 
 def _publish_person(
-    uow: UnitOfWork, key: PersonKey, before: Person, derived: DerivedPerson, identity: Identity
+    uow: UnitOfWork,
+    key: PersonKey,
+    before: Person,
+    derived: DerivedPerson,
+    identity: Identity,
+    reviewed: Approvals | None,
 ) -> StoredPerson:
     """Emit the event for any change, and return the row to store."""
     event = event_for_change(before, derived.person)
     changed = event is not None or before.state != derived.person.state
     person = with_revision(derived.person, before.revision + 1 if changed else before.revision)
     if event is not None:
-        uow.emit(event(vpd=key[0], cause=derived.cause, person=person), key[1], person.revision)
+        is_approved = person.state == "out_of_scope" and reviewed is not None and reviewed.covers(key)
+        uow.emit(event(vpd=key[0], cause=derived.cause, person=person, approved=is_approved), key[1], person.revision)
     file_no = derived.cause.file_no
     return StoredPerson(person, identity.digest, file_no, derived.due, derived.needs_details, derived.scope_change)
 

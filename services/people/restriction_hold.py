@@ -1,7 +1,7 @@
 """The question that a trust's restriction asks, and its words as a hold. No I/O."""
 
 import hashlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from services.people.derivation.restriction import Restriction
@@ -60,7 +60,9 @@ def list_unmatched(settings: PeopleSettings, states: Mapping[str, str]) -> Selec
     return unmatched
 
 
-def describe_question(question: Question, effect: Mapping[str, RestrictionEffect]) -> HoldDetails:
+def describe_question(
+    question: Question, effect: Mapping[str, RestrictionEffect], results: Iterable[str]
+) -> HoldDetails:
     """Return the hold. A value that matches nobody cannot be rejected: it is corrected in ``bridge.yaml``."""
     if question.is_change:
         title = "Changed restriction"
@@ -81,7 +83,7 @@ def describe_question(question: Question, effect: Mapping[str, RestrictionEffect
         since=None,
         on_approval="The bridge decides again who is in scope.",
         on_rejection="The present restriction stays, whatever bridge.yaml says." if question.is_change else "",
-        notes=notes if question.exists else [],
+        notes=[*notes, *results] if question.exists else [],
         changes=[],
     )
 

@@ -87,10 +87,20 @@ async def lock_exclusive(connection: AsyncConnection, vpd: str) -> PeopleSetting
 async def replace_applied(
     connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime
 ) -> None:
-    """Replace the applied restriction. The caller must have locked it."""
+    """Replace the applied restriction, and approve what its preview showed. The caller must have locked it."""
     content = settings.model_dump_json(exclude_defaults=True)
     params = {"vpd": vpd, "content": content, "who": who, "why": why, "at": at}
     await connection.execute(_REPLACE, params)
+
+
+async def save_shown(connection: AsyncConnection, vpd: str, digests: Iterable[str]) -> None:
+    """Store whom the preview of the restriction that waits has shown as leaving."""
+    await connection.execute(update(RESTRICTIONS).filter_by(vpd=vpd).values(shown=sorted(digests)))
+
+
+async def forget_approved(connection: AsyncConnection, vpd: str) -> None:
+    """Forget whose leaving was approved, unless another approval has yet to be reviewed."""
+    await connection.execute(update(RESTRICTIONS).filter_by(vpd=vpd, needs_review=False).values(approved=[]))
 
 
 async def accept_unmatched(connection: AsyncConnection, vpd: str) -> bool:
@@ -120,7 +130,8 @@ _SET_NI_NUMBERS: Final = text("UPDATE people.restrictions SET ni_numbers = :ni W
 
 _REPLACE: Final = text(
     "UPDATE people.restrictions SET content = CAST(:content AS jsonb), at = :at, who = :who, why = :why, "
-    "needs_review = true, file_no = GREATEST(file_no, (SELECT max(file_no) FROM people.people "
+    "approved = approved || shown, shown = '[]', needs_review = true, "
+    "file_no = GREATEST(file_no, (SELECT max(file_no) FROM people.people "
     "WHERE vpd = :vpd AND person_id NOT LIKE 'N-%')) WHERE vpd = :vpd"
 )
 """Complete files are recorded only while a trust has a restriction."""

@@ -77,6 +77,14 @@ RESTRICTIONS: Final = Table(
     Column("targets", JSONB, nullable=False, server_default="{}", comment="matched, vacant or asked, for each value"),
     Column("file_no", BigInteger, nullable=False, server_default="0", comment="ESR's newest complete file"),
     Column("needs_review", Boolean, nullable=False, server_default=false()),
+    Column("shown", JSONB, nullable=False, server_default="[]", comment="digests of the last preview"),
+    Column(
+        "approved",
+        JSONB,
+        nullable=False,
+        server_default="[]",
+        comment="those that were approved, until the next review",
+    ),
 )
 
 DUPLICATES: Final = Table(

@@ -1,6 +1,6 @@
 """Compares a trust's restriction with its people, and makes the changes of scope that need no answer."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
@@ -10,14 +10,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people import org_units, restriction_store
 from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.jobs import build_post, current_assignments
-from services.people.derivation.restriction import EVERYONE, Post, Restriction
+from services.people.derivation.restriction import EVERYONE, Post, Restriction, Target
 from services.people.derivation.result import DerivationRules, referenced_org_units
-from services.people.derivation.scope import IN_SCOPE, PostHolder, review_targets
+from services.people.derivation.scope import IN_SCOPE, PostHolder, Review, Standing, review_targets
 from services.people.derivation.slices import AssignmentSlice, parse_facts
 from services.people.derivation.transitions import NON_STAFF
-from services.people.deriver import PersonDeriver
+from services.people.deriver import Facts, PersonDeriver
 from services.people.domain import derive_person
 from services.people.schema import HIERARCHY, PEOPLE, RESTRICTIONS, SCHEMA
+from services.people.store import PersonKey
+from shared.common.approvals import Approvals
 from shared.db.conditions import has_rows, one_of
 from shared.db.engine import autocommit
 from shared.db.facts import FactStore
@@ -50,28 +52,34 @@ class ScopeReviewer:
         async with self._work.reading() as connection:
             vpds = list(await connection.scalars(_DUE_TRUSTS, {"vpd": vpd}))
         for due in vpds:
-            released = await self._review(due)
+            released, approvals = await self._review(due)
             for first in range(0, len(released), _PAGE_SIZE):
                 async with self._work.unit() as uow:
                     rules = await self._deriver.lock_rules(uow, [due])
                     causes = {(due, person_id): NO_CAUSE for person_id in released[first : first + _PAGE_SIZE]}
-                    await self._deriver.update_people(uow, rules, causes, changes_scope=True)
+                    await self._deriver.update_people(uow, rules, causes, approvals)
+            if approvals.digests:
+                async with autocommit(self._work.engine) as connection:
+                    await restriction_store.forget_approved(connection, due)
         return len(vpds)
 
-    async def _review(self, vpd: str) -> list[str]:
-        """Store the state of each value and who waits for an answer. Return the people whose scope may change."""
+    async def _review(self, vpd: str) -> tuple[list[str], Approvals]:
+        """Store the state of each value and who waits. Return whose scope may change, and whose leaving is approved."""
         day = self._work.clock.today()
         async with self._work.engine.begin() as connection:
             targets = Restriction(await restriction_store.lock_exclusive(connection, vpd)).targets
             applied = (await connection.execute(select(RESTRICTIONS).filter_by(vpd=vpd))).one()
-            rows = (await connection.execute(_PEOPLE, {"vpd": vpd, "prefix": NON_STAFF})).all()
+            rows = await list_staff(connection, vpd)
             people = []
             for first in range(0, len(rows), _PAGE_SIZE):
-                people += await _load(connection, vpd, rows[first : first + _PAGE_SIZE], day)
-            # Before ESR's first people, nothing can be said of any value.
-            review = review_targets(
-                targets if people else (), applied.targets, people, await _load_units(connection, vpd)
-            )
+                page = {
+                    (vpd, row.person_id): Standing(row.state, row.scope_change)
+                    for row in rows[first : first + _PAGE_SIZE]
+                }
+                people += await describe_people(
+                    connection, page, await FactStore(SCHEMA).load_live(connection, page), day
+                )
+            review = await review_people(connection, vpd, targets, applied.targets, people)
             await connection.execute(
                 update(RESTRICTIONS).filter_by(vpd=vpd).values(targets=review.states, needs_review=False)
             )
@@ -79,29 +87,47 @@ class ScopeReviewer:
             changing = update(PEOPLE).where(PEOPLE.c.vpd == vpd, PEOPLE.c.scope_change != "")
             await connection.execute(changing.values(awaits_answer=is_waiting))
         ready = (row.person_id for row in rows if row.scope_change and row.file_no <= applied.file_no)
-        return [person_id for person_id in ready if person_id not in review.waiting]
+        return [person_id for person_id in ready if person_id not in review.waiting], Approvals(applied.approved)
 
 
-async def _load(connection: AsyncConnection, vpd: str, rows: Sequence[Row[Any]], day: date) -> list[PostHolder]:
-    facts = await FactStore(SCHEMA).load_live(connection, [(vpd, row.person_id) for row in rows])
-    keys = {(vpd, *key) for own in facts.values() for key in referenced_org_units(own)}
+async def list_staff(connection: AsyncConnection, vpd: str) -> Sequence[Row[Any]]:
+    """Return the standing of each of ESR's people."""
+    return (await connection.execute(_PEOPLE, {"vpd": vpd, "prefix": NON_STAFF})).all()
+
+
+async def describe_people(
+    connection: AsyncConnection, standings: Mapping[PersonKey, Standing], facts: Facts, day: date
+) -> list[PostHolder]:
+    """Return some of one trust's people as a review sees them."""
+    keys = {(vpd, *key) for (vpd, _), own in facts.items() for key in referenced_org_units(own)}
     places = {key[1:]: unit for key, unit in (await org_units.derive_org_units(connection, keys, day)).items()}
-    return [_describe(row, facts.get((vpd, row.person_id), []), places, day) for row in rows]
+    return [_describe(key[1], standing, facts.get(key, []), places, day) for key, standing in standings.items()]
 
 
-def _describe(row: Row[Any], facts: Sequence[Fact], places: OrgUnits, day: date) -> PostHolder:
+async def review_people(
+    connection: AsyncConnection,
+    vpd: str,
+    targets: Sequence[Target],
+    states: Mapping[str, str],
+    people: Sequence[PostHolder],
+) -> Review:
+    """Compare a restriction's values with all of a trust's people. Before it has any, nothing can be said."""
+    return review_targets(targets if people else (), states, people, await _load_units(connection, vpd))
+
+
+def _describe(person_id: str, standing: Standing, facts: Sequence[Fact], places: OrgUnits, day: date) -> PostHolder:
     """ESR may leave a leaver's assignment open, so a post is current only if its holder is."""
-    state = row.state
+    state = standing.state
     if state == "out_of_scope":
-        state = derive_person(row.person_id, facts, day, places, _STATE_IN_ESR).person.state
+        state = derive_person(person_id, facts, day, places, _STATE_IN_ESR).person.state
     assignments = parse_facts(facts, "assignment", AssignmentSlice)
     live = current_assignments(assignments, day) if state in ("applicant", "employee") else []
     return PostHolder(
-        row.person_id,
+        person_id,
         posts=[build_post(item, places) for item in live if item.employs or item.in_scope_application],
         former_posts=[build_post(item, places) for item in assignments],
-        is_in_scope=row.state in IN_SCOPE,
-        change=row.scope_change,
+        is_in_scope=standing.state in IN_SCOPE,
+        change=standing.change,
     )
 
 

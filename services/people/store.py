@@ -149,13 +149,6 @@ async def get_person(connection: AsyncConnection, vpd: str, person_id: str) -> d
     return dict(stored) if stored else None
 
 
-async def page_states(connection: AsyncConnection, vpd: str, after: str, limit: int) -> dict[PersonKey, str]:
-    """Return the states of the next page of a trust's people, ordered by person ID."""
-    query = select(PEOPLE.c.person_id, PEOPLE.c.state).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id > after)
-    rows = await connection.execute(query.order_by(PEOPLE.c.person_id).limit(limit))
-    return {(vpd, row.person_id): row.state for row in rows}
-
-
 def key_columns(keys: Iterable[PersonKey]) -> dict[str, list[Any]]:
     """Split keys into two parallel arrays, sorted so that rows are always locked in the same order."""
     ordered = sorted(set(keys))

@@ -35,6 +35,9 @@ AUDIENCE_FIELDS: Final = (
 )  # fmt: skip
 """The lists of a rule that say who it applies to."""
 
+TRAINING_FIELDS: Final = ("subject", "level", "topic", "competence", "competence_id")
+"""The fields of a rule that say what it requires."""
+
 
 class _Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)

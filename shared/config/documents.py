@@ -1,7 +1,8 @@
 """Reads and writes settings that are edited apart from ``bridge.yaml``: mappings and requirements."""
 
+import re
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 import yaml
 from pydantic import BaseModel, ValidationError
@@ -11,6 +12,20 @@ from shared.errors import DecisionError
 from shared.formats.parsing.yaml_reader import InvalidYamlError, read_yaml
 
 Model = TypeVar("Model", bound=BaseModel)
+
+_BASE_COMMENT: Final = "# Based on {}. Only your changes are saved. Without this line, the file replaces everything.\n"
+_BASE: Final = re.compile(r"^# Based on ([0-9a-f]{16}(?:-active)?)\.", re.MULTILINE)
+
+
+def note_base(text: str, checksum: str | None) -> str:
+    """Return YAML with a comment that names what it shows, so that its edits can later be told from others'."""
+    return _BASE_COMMENT.format(checksum) + text if checksum else text
+
+
+def find_base(text: str) -> str | None:
+    """Return the checksum that ``note_base`` wrote."""
+    match = _BASE.search(text)
+    return match[1] if match else None
 
 
 def write_yaml(document: dict[str, Any]) -> str:

@@ -55,8 +55,8 @@ class AcceptanceRule(Acceptance):
 
 PERIOD: Final = r"^[1-9][0-9]{0,3} (day|week|month|year)s?$"
 
-ExpirySource = Literal["lms", "esr", "local"]
-"""The source of the expiry sent to ESR: the LMS, the period of ESR's definition, or the mapping's period."""
+ExpirySource = Literal["lms", "esr", "local", "never"]
+"""The source of the expiry sent to ESR: the LMS, the period of ESR's definition, the mapping's period, or none."""
 
 
 class DateRules(_Section):
@@ -155,7 +155,7 @@ class MappingRow(_Section):
     expiry: ExpirySource = "lms"
     """Which expiry is sent to ESR."""
     period: str = Field(default="", pattern=rf"{PERIOD}|^$")
-    """The trust's own renewal period. If it is empty and ``expiry`` is ``local``, the training never expires."""
+    """The trust's own renewal period, which ``expiry: local`` needs."""
     confirmed: bool = False
     """The mapping is intended, although the two names show different subjects, levels or topics.
 
@@ -176,7 +176,14 @@ class MappingRow(_Section):
             raise ValueError("'until' is before 'from'")
         if self.period and self.expiry != "local":
             raise ValueError("'period' needs 'expiry: local'")
+        if self.expiry == "local" and not self.period:
+            raise ValueError("'expiry: local' needs a 'period'. For training that never expires, use 'expiry: never'")
         return self
+
+    @property
+    def has_own_period(self) -> bool:
+        """Whether the mapping itself says how long training lasts. An empty ``period`` then means for ever."""
+        return self.expiry in ("local", "never")
 
     @property
     def competence_reference(self) -> str:
@@ -206,12 +213,10 @@ class MappingRow(_Section):
         )
         kept: dict[str, object] = {"accept": earlier.accept, "combined": earlier.combined}
         kept |= {"settled": earlier.settled and is_same, "replaces": earlier.replaces if is_same else ()}
-        return self.model_copy(update=kept)
-
-    def is_confirmed_by(self, earlier: Self) -> bool:
-        """Whether an edit keeps the confirmation of the ``earlier`` mapping, because it joins the same training."""
+        # A confirmation lasts while the row joins the same training.
         fields = {"competence", "competence_id", "certification", "direction", "starts", "until"}
-        return earlier.confirmed and self.model_dump(include=fields) == earlier.model_dump(include=fields)
+        kept["confirmed"] = earlier.confirmed and self.model_dump(include=fields) == earlier.model_dump(include=fields)
+        return self.model_copy(update=kept)
 
     def is_open_on(self, day: date) -> bool:
         """Whether the row had not ended before ``day``."""
@@ -311,6 +316,11 @@ class MappingCode(Code):
             "Choose one from the list, or give it this ID number in the LMS. Totara's certifications and Moodle's "
             "courses can be mapped, but not Totara's programmes or courses: put those in a certification."
         ),
+    )
+    ME07 = (
+        "ME07",
+        "a mapping has the ID of one competence and the name of another",
+        "Remove the one that you do not mean.",
     )
     MW01 = (
         "MW01",

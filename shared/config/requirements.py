@@ -1,9 +1,35 @@
-"""Requirements as a document of their own, and the codes of the warnings about them."""
+"""Requirements as a document of their own, their words, and the codes of the warnings about them."""
+
+from collections.abc import Mapping
+from typing import Final
 
 from shared.codes import Code
-from shared.config.compliance import RequirementSet
+from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, RequirementSet
 from shared.config.documents import parse_json, parse_yaml
 from shared.errors import DecisionError
+
+SOURCES: Final = {
+    "lms": "The LMS's assignments",
+    "esr": "ESR's requirements",
+    "rules": "Your own rules, with or without ESR's requirements",
+    "all": "The LMS's assignments and your own rules, with or without ESR's requirements",
+}
+"""``esr`` is not a source of its own, but stands for ``rules`` with ``esr_requirements: only``."""
+ESR_MODES: Final = {
+    "added": "The rules are added to what ESR requires",
+    "first": "The rules apply only to people of whom ESR requires nothing",
+    "ignored": "Only the rules apply",
+    "only": "Only what ESR requires applies",
+}
+
+AUDIENCE_LABELS: Final = {
+    "staff_groups": "Staff groups",
+    "job_roles": "Job roles",
+    "organisations": "Organisations",
+    "positions": "Positions",
+    "assignment_categories": "Assignment categories",
+    "non_staff": "People who are not staff",
+}
 
 
 class RequirementCode(Code):
@@ -69,3 +95,11 @@ def requirements_from_yaml(text: str) -> RequirementSet:
 def requirements_from_json(data: object) -> RequirementSet:
     """Parse requirements from JSON. Raises DecisionError naming each invalid key."""
     return parse_json(RequirementSet, data, "requirements")
+
+
+def describe_audience(rule: ComplianceRule, organisations: Mapping[str, str]) -> list[str]:
+    """Return a phrase for each of a rule's lists of people. ``organisations`` has their names by ID."""
+    lists = {field: getattr(rule, field) for field in AUDIENCE_FIELDS}
+    lists["organisations"] = [organisations.get(key, key) for key in rule.organisations]
+    described = [f"{AUDIENCE_LABELS[field]}: {', '.join(values)}" for field, values in lists.items() if values]
+    return described or ["Every employee"]

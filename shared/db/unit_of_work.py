@@ -152,6 +152,12 @@ class UnitOfWorkFactory:
         self._update_metrics(uow.messages)
         await self.outbox.publish(pending)
 
+    @asynccontextmanager
+    async def trial(self) -> AsyncIterator[UnitOfWork]:
+        """Open a transaction for a preview. It is rolled back, and its messages are never published."""
+        async with self.engine.connect() as connection:
+            yield UnitOfWork(connection, int(self.clock.now().timestamp()))
+
     async def dead_letter(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter a message that failed permanently. Consumers call this as their last resort."""
         async with self.unit() as uow:

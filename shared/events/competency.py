@@ -101,6 +101,8 @@ class AchievementEvent(Event, frozen=True, kw_only=True):
     """Explains the expiry date, or why the achievement is recorded only as evidence."""
     replaces: tuple[TrainingCopy, ...] = ()
     """Copies from earlier revisions that must no longer be in the LMS."""
+    approved: bool = False
+    """Whether an approver has seen this revision in a preview. It then needs no other approval."""
 
 
 class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
@@ -109,8 +111,6 @@ class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
     certification: str
     due_on: str = ""
     """The previous expiry date of a certification that has lapsed in the LMS. Totara calculates the next from it."""
-    approved: bool = False
-    """Whether the approved answer to a change of the catalogue caused this revision. It needs no other approval."""
 
 
 class EvidenceRecorded(AchievementEvent, frozen=True, kw_only=True):
@@ -131,7 +131,7 @@ class CompetenceWithdrawn(Event, frozen=True, kw_only=True):
     copies: tuple[TrainingCopy, ...] = ()
     """Every copy of the achievement that was published, in any revision."""
     approved: bool = False
-    """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
+    """Whether an approved recall or change of the mappings caused this revision. It needs no other approval."""
     original_expiry: str = ""
     """If it was ended early, the ISO day until which it was first published as valid. 9999-12-31 means for ever."""
 
@@ -210,7 +210,7 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     kept_back: bool = False
     """Whether the trust has since chosen not to send completions with its basis. What was sent stays."""
     approved: bool = False
-    """Whether a recall, its undo or a settled change of the catalogue caused this revision, with its own approval."""
+    """Whether an approved recall or change of the mappings caused this revision. It passes the limit on surges."""
 
 
 class CertificationWithdrawn(Event, frozen=True, kw_only=True):
@@ -221,7 +221,7 @@ class CertificationWithdrawn(Event, frozen=True, kw_only=True):
     revision: int
     reason: str = ""
     approved: bool = False
-    """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
+    """Whether an approved recall or change of the mappings caused this revision. It needs no other approval."""
 
 
 class AchievementMissing(Event, frozen=True, kw_only=True):

@@ -9,6 +9,8 @@ class PersonEvent(Event, frozen=True, kw_only=True):
     """Base class for person events. Each carries the person's current state."""
 
     person: Person
+    approved: bool = False
+    """Whether an approver saw, in the preview of a restriction, that this takes the person out of scope."""
 
 
 class ApplicantOffered(PersonEvent, frozen=True, kw_only=True):

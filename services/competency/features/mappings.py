@@ -72,14 +72,18 @@ async def _find_doubtful_names(connection: AsyncConnection, trust: TrustConfig, 
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
-    from services.competency.reporting.draft_holds import add_hold_routes
+    from services.competency.reporting.draft_holds import DraftKind, add_hold_routes
     from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
+    from services.competency.training.mappings.preview import MappingPreviewer
+    from shared.platform.service.peers import create_peer_client
 
     handlers = context.share(build_handlers)
     commands = handlers.mapping_commands
+    previewer = MappingPreviewer(context.work, commands, handlers.deriver, context.share(create_peer_client))
+    requirements = handlers.requirement_commands
     add_mapping_routes(router, context.reader, commands)
-    add_draft_routes(router, commands)
-    add_hold_routes(router, commands, handlers.requirement_commands)
+    add_draft_routes(router, commands, previewer)
+    add_hold_routes(router, DraftKind(commands, previewer.preview), DraftKind(requirements, requirements.preview))
 
 
 FEATURE: Final = Feature(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from services.competency.features.translation import build_handlers
 from services.competency.schema import RECALLED_RECORDS
 from services.competency.training import issue_store
 from shared.contracts.attention.issues import IssueKind
@@ -21,7 +22,8 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     from services.competency.training.recalls.api import make_recall_router
     from shared.platform.service.peers import create_peer_client
 
-    router.include_router(make_recall_router(context, create_peer_client(context), recount_since))
+    deriver, client = context.share(build_handlers).deriver, context.share(create_peer_client)
+    router.include_router(make_recall_router(context, deriver, client, recount_since))
 
 
 FEATURE: Final = Feature(

@@ -1,36 +1,59 @@
 """The commands that mappings and requirements share: draft, discard, apply and undo. Each change is audited.
 
 A command may be given the checksum that its user saw. It is compared while the trust's row is locked, so of two people
-who start from the same state only one succeeds.
+who start from the same state only one succeeds. An edit instead names its base, and is merged with what others did.
 """
 
 from __future__ import annotations
 
-import hashlib
 from abc import ABC, abstractmethod
+from collections.abc import Collection
 from datetime import date
-from typing import TYPE_CHECKING, ClassVar, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, ClassVar, Final, Generic, NamedTuple, TypeVar
 
-import msgspec
-
-from services.competency.versioning.store import SCHEDULED_FOR, ActiveVersion, VersionRow, VersionStore
+from services.competency.versioning.edits import Layout, RuleKey
+from services.competency.versioning.state import (
+    PendingVersion,
+    VersionState,
+    Wording,
+    describe_edit,
+    describe_rules,
+)
+from services.competency.versioning.store import SCHEDULED_FOR, VersionStore
 from shared.common.json_types import Json
 from shared.errors import DecisionError
 
 if TYPE_CHECKING:
-    from shared.contracts.training.mappings import (
+    from shared.contracts.training.versions import (
         AppliedVersion,
         DiscardedDraft,
-        Draft,
         MappingQuestion,
-        Mappings,
         UndoneVersion,
+        VersionPreview,
+        Versions,
     )
     from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 SYSTEM_ACTOR: Final = "the bridge"
+MAX_CONFLICTS_NAMED: Final = 3
 
 Content = TypeVar("Content")
+
+
+class ProposedVersion(NamedTuple, Generic[Content]):
+    """What a preview compares."""
+
+    preview: VersionPreview
+    before: Content
+    after: Content
+
+
+class StoredDraft(NamedTuple, Generic[Content]):
+    """The draft after a change, and how many rules that has changed."""
+
+    version: int
+    content: Content
+    edits: int
 
 
 class VersionCommands(ABC, Generic[Content]):
@@ -45,19 +68,37 @@ class VersionCommands(ABC, Generic[Content]):
 
     @abstractmethod
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> Content:
-        """Return the content of a version. Raises DecisionError if it does not exist."""
+        """Return the stored content of a version. Raises DecisionError if it does not exist."""
 
     @abstractmethod
     def _to_json(self, content: Content) -> Json:
         """Return the content as it is stored."""
 
     @abstractmethod
-    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
-        """Return the version that undoing the draft would restore. Raises DecisionError if the draft has errors."""
+    def _from_json(self, document: Json) -> Content:
+        """Return stored content."""
+
+    @abstractmethod
+    def _get_layout(self, vpd: str) -> Layout:
+        """Return how the content divides into rules."""
+
+    @abstractmethod
+    async def _load_wording(self, uow: UnitOfWork, vpd: str) -> Wording:
+        """Return what puts the trust's rules into words."""
 
     @abstractmethod
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: Content, after: Content) -> int:
         """Act on a change of the active version. Return the number of people affected."""
+
+    async def _require_valid(self, uow: UnitOfWork, vpd: str, document: Json, name: str) -> None:
+        """Raise DecisionError if some content has errors. ``name`` is what the message calls it."""
+
+    async def _keep_active(self, uow: UnitOfWork, vpd: str, number: int) -> int:
+        """Return the version that undoing the next one would restore."""
+        return number
+
+    async def _approve_shown(self, uow: UnitOfWork, vpd: str, number: int) -> None:
+        """Let what a version's preview showed pass the limits."""
 
     async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
         """Raise DecisionError if version ``new`` may replace ``old`` only when the user confirms it."""
@@ -65,55 +106,119 @@ class VersionCommands(ABC, Generic[Content]):
     async def _record_confirmation(self, uow: UnitOfWork, vpd: str, number: int, who: str, why: str) -> None:
         """Remember that the user has confirmed a version."""
 
-    async def _draft_confirmation(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, who: str, why: str) -> None:
-        """Copy the active version into a draft, if there is no draft and that version waits to be confirmed."""
+    async def _draft_confirmation(self, uow: UnitOfWork, vpd: str, state: VersionState, who: str, why: str) -> None:
+        """Start an empty draft, if the active version waits to be confirmed."""
 
     async def _list_questions(self, uow: UnitOfWork, vpd: str) -> list[MappingQuestion]:
         """Return the open questions about earlier changes."""
         return []
 
-    async def show(self, vpd: str) -> Mappings:
-        """Return the active content, the scheduled version and the draft."""
-        from shared.contracts.training.mappings import Mappings, ScheduledVersion  # noqa: PLC0415
+    async def show_versions(self, vpd: str) -> Versions:
+        """Return the active content, the scheduled versions and the draft. Its checksum can be an edit's base."""
+        from shared.contracts.training.versions import Draft, ScheduledEdits, Versions  # noqa: PLC0415
 
         async with self._work.unit() as uow:
-            status = await self.versions.get_active(uow.connection, vpd)
-            content = await self._load(uow, vpd, status.version)
-            draft = await self.versions.get_draft(uow.connection, vpd)
-            questions = await self._list_questions(uow, vpd)
-        scheduled = {"version": status.next_version, "from": status.next_on}  # "from" cannot be a keyword argument
-        return Mappings(
-            version=status.version,
-            in_force=self._to_json(content),
-            later=ScheduledVersion.model_validate(scheduled) if status.next_version else None,
-            draft=_describe_draft(draft) if draft else None,
-            checksum=_compute_checksum(status, self._to_json(content), draft),
-            questions=questions,
+            state = await self._load_state(uow, vpd)
+            words = await self._load_wording(uow, vpd)
+        scheduled = []
+        for item in state.scheduled:
+            edits = [describe_edit(edit, words) for edit in state.list_edits(item)]
+            values = {"version": item.version, "from": item.starts_on, "edits": edits}
+            scheduled.append(ScheduledEdits.model_validate(values))
+        draft = None
+        if pending := state.draft:
+            at, edits = pending.at.replace(microsecond=0), state.describe_draft(words)
+            draft = Draft(
+                version=pending.version, who=pending.who, why=pending.why, at=at, content=state.editable, edits=edits
+            )
+        shown = Versions(
+            version=state.version,
+            in_force=state.active,
+            later=next(iter(scheduled), None),
+            scheduled=scheduled,
+            draft=draft,
+            checksum=state.checksum,
         )
+        async with self._work.engine.begin() as connection:
+            await self.versions.save_bases(
+                connection, vpd, {shown.active_base: state.active, shown.checksum: state.editable}
+            )
+        return shown
 
     async def get_version(self, vpd: str, number: int) -> Json:
         """Return a version's content. Version 0 is ``bridge.yaml``. Raises DecisionError."""
         async with self._work.unit() as uow:
-            return self._to_json(await self._load(uow, vpd, number))
+            content, _ = await self._load_shown(uow, vpd, number)
+        return self._to_json(content)
 
-    async def store_draft(self, vpd: str, content: Content, who: str, why: str, checksum: str | None = None) -> int:
-        """Create a draft or replace its content, and return its number. Nothing changes until it is applied."""
+    async def get_base(self, vpd: str, checksum: str) -> Json:
+        """Return what could be edited when a checksum was shown. Raises DecisionError."""
+        async with self._work.reading() as connection:
+            base = await self.versions.load_base(connection, vpd, checksum)
+        if base is None:
+            raise DecisionError(f"this trust's {self.noun} have had no such checksum. Open them again")
+        return base
+
+    async def load_proposed(self, uow: UnitOfWork, vpd: str, *, is_undo: bool) -> ProposedVersion[Content]:
+        """Return what applying the draft, or rolling back, would change. Raises DecisionError if there is nothing."""
+        from shared.contracts.training.versions import VersionPreview  # noqa: PLC0415
+
+        state = await self._load_state(uow, vpd)
+        words = await self._load_wording(uow, vpd)
+        if is_undo:
+            number = await self._require_previous(uow, vpd, state)
+            after = await self._load(uow, vpd, number)
+            edits = [describe_edit(edit, words) for edit in state.layout.list_edits(state.active, self._to_json(after))]
+        else:
+            number = self._require_draft(state).version
+            after = self._from_json(state.editable)
+            edits = state.describe_draft(words)
+        preview = VersionPreview(
+            version=number,
+            in_place_of=state.version,
+            edits=edits,
+            checksum=state.checksum,
+            action="undo" if is_undo else "apply",
+        )
+        return ProposedVersion(preview, await self._load(uow, vpd, state.version), after)
+
+    async def store_draft(
+        self, vpd: str, content: Content, who: str, why: str, checksum: str | None = None, based_on: str | None = None
+    ) -> StoredDraft[Content]:
+        """Make some content the draft or, with ``based_on``, add its edits. Without any, nothing is stored.
+
+        A base that the trust has never had is another trust's, so the content is then a copy and not an edit.
+        """
         _require_reason(who, why)
         async with self._work.unit() as uow:
-            status = await self._lock_unchanged(uow, vpd, checksum)
-            return await self._write_draft(uow, vpd, status, content, who, why)
+            state = await self._lock_unchanged(uow, vpd, checksum)
+            base = await self.versions.load_base(uow.connection, vpd, based_on) if based_on else None
+            if base is not None:
+                await self._refuse_conflicts(uow, vpd, state, base, self._to_json(content))
+                content = self._from_json(state.layout.merge(base, self._to_json(content), state.editable))
+            edits = len(state.layout.list_edits(state.editable, self._to_json(content)))
+            if base is not None and self._to_json(content) == state.editable:
+                return StoredDraft((state.draft or state).version, content, edits)
+            return StoredDraft(await self._write_draft(uow, vpd, state, content, who, why), content, edits)
 
-    async def discard(self, vpd: str, who: str, why: str, checksum: str | None = None) -> DiscardedDraft:
-        """Discard the draft. Raises DecisionError if there is none."""
-        from shared.contracts.training.mappings import DiscardedDraft  # noqa: PLC0415
+    async def discard(
+        self, vpd: str, who: str, why: str, checksum: str | None = None, *, only_conflicts: bool = False
+    ) -> DiscardedDraft:
+        """Discard the draft, or its conflicting edits. Raises DecisionError if there is no such thing."""
+        from shared.contracts.training.versions import DiscardedDraft  # noqa: PLC0415
 
         _require_reason(who, why)
         async with self._work.unit() as uow:
-            await self._lock_unchanged(uow, vpd, checksum)
-            draft = await self._require_draft(uow, vpd)
-            await self.versions.update_version(uow.connection, vpd, draft.version, state="discarded")
-            await self._audit(uow, vpd, "discard", draft.version, who, why)
-        return DiscardedDraft(discarded=draft.version)
+            state = await self._lock_unchanged(uow, vpd, checksum)
+            number = self._require_draft(state).version
+            if not only_conflicts:
+                await self.versions.update_version(uow.connection, vpd, number, state="discarded", shown=[])
+                await self._audit(uow, vpd, "discard", number, who, why)
+            elif state.conflicts:
+                await self._write_draft(uow, vpd, state, self._from_json(state.drop_conflicts()), who, why)
+            else:
+                raise DecisionError("the draft has no conflicts")
+        return DiscardedDraft(discarded=number)
 
     async def apply(
         self,
@@ -124,135 +229,222 @@ class VersionCommands(ABC, Generic[Content]):
         checksum: str | None = None,
         *,
         confirmed: bool = False,
+        overrule: bool = False,
     ) -> AppliedVersion:
-        """Activate the draft today or on a later ``day``.
+        """Make the draft's edits today or on a later ``day``.
 
-        Raises DecisionError if there is no draft, or it is based on another version, has errors or needs confirmation.
+        Raises DecisionError if there is no draft, or it has conflicts or errors, or needs confirmation.
         """
-        from shared.contracts.training.mappings import AppliedVersion  # noqa: PLC0415
+        from shared.contracts.training.versions import AppliedVersion  # noqa: PLC0415
 
         _require_reason(who, why)
-        clock = self._work.clock
+        today = self._work.clock.today()
+        if day is not None and day < today:
+            raise DecisionError("the start date is in the past. Give today or a later day")
+        starts_on = None if day == today else day
         async with self._work.unit() as uow:
-            status = await self._lock_unchanged(uow, vpd, checksum)
-            if confirmed:
-                await self._draft_confirmation(uow, vpd, status, who, why)
-            draft = await self._require_draft(uow, vpd)
-            if draft.base != status.version or status.next_version is not None:
-                raise DecisionError(
-                    "another version has been applied since this draft was started. Create the draft again"
-                )
-            before = await self._prepare_apply(uow, vpd, status, draft.content)
-            if confirmed:
-                await self._record_confirmation(uow, vpd, draft.version, who, why)
-            else:
-                await self._require_confirmation(uow, vpd, before, draft.version)
-            await self.versions.update_version(
-                uow.connection, vpd, draft.version, state="applied", before=before, who=who, why=why, at=clock.now()
-            )
-            await self._audit(uow, vpd, "apply", draft.version, who, why)
-            if day is not None and day > clock.today():
-                await self.versions.set_active(uow.connection, vpd, ActiveVersion(before, draft.version, day))
-                return AppliedVersion.model_validate({"version": draft.version, "from": day, "people": 0})
-            people = await self._activate(uow, vpd, before, draft.version)
+            state = await self._lock_unchanged(uow, vpd, checksum)
+            if confirmed and state.draft is None:
+                await self._draft_confirmation(uow, vpd, state, who, why)
+                state = await self._load_state(uow, vpd)
+            number = self._require_draft(state).version
+            if state.conflicts and not overrule:
+                raise DecisionError(_describe_overruling(self.noun, len(state.conflicts)))
+            await self._require_valid(uow, vpd, state.editable, "the draft")
+            before = await self._keep_active(uow, vpd, state.version)
+            values: Json = {"state": "scheduled" if starts_on else "applied", "starts_on": starts_on, "before": before}
+            values |= {"content": state.editable, "base_content": state.active}
+            values |= {"who": who, "why": why, "at": self._work.clock.now()}
+            await self.versions.update_version(uow.connection, vpd, number, **values)
+            await self._confirm(uow, vpd, before, number, who, why, is_confirmed=confirmed)
+            await self._audit(uow, vpd, "apply", number, who, why)
+            people = 0 if starts_on else await self._activate(uow, vpd, before, number)
+            overruled = {key for conflict in state.conflicts if conflict.scheduled for key in conflict.edit.keys}
+            await self._rebase_scheduled(uow, vpd, overruled, winner=number)
+            await self._require_valid_schedule(uow, vpd)
             questions = await self._list_questions(uow, vpd)
-        applied = {"version": draft.version, "from": clock.today(), "people": people, "questions": questions}
+        applied = {"version": number, "from": starts_on or today, "people": people, "questions": questions}
         return AppliedVersion.model_validate(applied)
 
     async def undo(
-        self, vpd: str, who: str, why: str, checksum: str | None = None, *, confirmed: bool = False
+        self,
+        vpd: str,
+        who: str,
+        why: str,
+        checksum: str | None = None,
+        version: int | None = None,
+        *,
+        confirmed: bool = False,
     ) -> UndoneVersion:
-        """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
-        from shared.contracts.training.mappings import UndoneVersion  # noqa: PLC0415
+        """Roll back the active version or cancel a scheduled one: by default the last applied. Raises DecisionError."""
+        from shared.contracts.training.versions import UndoneVersion  # noqa: PLC0415
 
         _require_reason(who, why)
         async with self._work.unit() as uow:
-            status = await self._lock_unchanged(uow, vpd, checksum)
-            undone, people = status.next_version or status.version, 0
-            if status.next_version is not None:
-                await self.versions.set_active(uow.connection, vpd, ActiveVersion(status.version))
-                await self.versions.update_version(uow.connection, vpd, status.next_version, state="discarded")
-                restored = status.version
+            state = await self._lock_unchanged(uow, vpd, checksum)
+            undone = await self._choose_undone(uow, vpd, state, version)
+            restored, people = state.version, 0
+            if undone == state.version:
+                restored = await self._require_previous(uow, vpd, state)
+                await self._confirm(uow, vpd, undone, restored, who, why, is_confirmed=confirmed)
+                people = await self._activate(uow, vpd, undone, restored)
             else:
-                row = await self.versions.get_version(uow.connection, vpd, status.version)
-                if row is None or row.before is None:
-                    raise DecisionError("there is no previous version")
-                restored = row.before
-                if confirmed:
-                    await self._record_confirmation(uow, vpd, restored, who, why)
-                else:
-                    await self._require_confirmation(uow, vpd, status.version, restored)
-                people = await self._activate(uow, vpd, status.version, restored)
+                await self.versions.update_version(uow.connection, vpd, undone, state="discarded", shown=[])
+            if dependent := await self._rebase_scheduled(uow, vpd):
+                raise DecisionError(f"version {dependent[0]} is scheduled to change the same rule. Cancel it first")
             await self._audit(uow, vpd, "undo", undone, who, why)
             questions = await self._list_questions(uow, vpd)
         return UndoneVersion(undone=undone, version=restored, people=people, questions=questions)
 
     async def activate_scheduled(self, vpd: str) -> None:
-        """Activate the scheduled version if it is due."""
+        """Activate the scheduled versions that are due. Another replica may have done so."""
         async with self._work.unit() as uow:
-            status = await self.versions.lock_exclusive(uow.connection, vpd)
-            number = status.select_version(self._work.clock.today())
-            if number == status.version:
-                return  # another replica already activated it
-            await self._activate(uow, vpd, status.version, number)
-            await self._audit(uow, vpd, "begin", number, SYSTEM_ACTOR, f"{SCHEDULED_FOR}{status.next_on}")
+            active = (await self.versions.lock_exclusive(uow.connection, vpd)).version
+            await self._rebase_scheduled(uow, vpd)  # bridge.yaml may have changed
+            for item in (await self._load_state(uow, vpd)).scheduled:
+                if item.starts_on and item.starts_on <= self._work.clock.today():
+                    await self.versions.update_version(
+                        uow.connection, vpd, item.version, state="applied", before=active
+                    )
+                    await self._activate(uow, vpd, active, item.version)
+                    await self._audit(uow, vpd, "begin", item.version, SYSTEM_ACTOR, f"{SCHEDULED_FOR}{item.starts_on}")
+                    active = item.version
 
-    async def _lock_unchanged(self, uow: UnitOfWork, vpd: str, checksum: str | None) -> ActiveVersion:
+    async def _load_state(self, uow: UnitOfWork, vpd: str) -> VersionState:
+        number = (await self.versions.get_active(uow.connection, vpd)).version
+        active = self._to_json(await self._load(uow, vpd, number))
+        pending = []
+        for row in await self.versions.list_pending(uow.connection, vpd):
+            base = row.base_content
+            if base is None:
+                base = self._to_json(await self._load(uow, vpd, row.base))
+            pending.append(PendingVersion(row.version, base, row.content, row.starts_on, row.who, row.why, row.at))
+        draft = next((item for item in pending if item.starts_on is None), None)
+        return VersionState(self._get_layout(vpd), number, active, [item for item in pending if item.starts_on], draft)
+
+    async def _load_shown(self, uow: UnitOfWork, vpd: str, number: int | None = None) -> tuple[Content, int]:
+        """Return a version's content and number: by default the draft's, or else the active one's."""
+        state = await self._load_state(uow, vpd)
+        if state.draft and number in (None, state.draft.version):
+            return self._from_json(state.editable), state.draft.version
+        number = state.version if number is None else number
+        return await self._load(uow, vpd, number), number
+
+    async def _lock_unchanged(self, uow: UnitOfWork, vpd: str, checksum: str | None) -> VersionState:
         """Lock the trust's versions. Raises DecisionError if a checksum is given and they no longer have it."""
-        status = await self.versions.lock_exclusive(uow.connection, vpd)
-        if checksum is not None and checksum != await self._read_checksum(uow, vpd):
+        await self.versions.lock_exclusive(uow.connection, vpd)
+        state = await self._load_state(uow, vpd)
+        if checksum not in (None, state.checksum):
             raise DecisionError(f"someone else has changed the {self.noun}. Check them, then try again")
-        return status
+        return state
 
-    async def _read_checksum(self, uow: UnitOfWork, vpd: str) -> str:
-        """Return the current checksum. A preview reads it first, so that a change made meanwhile is not covered."""
-        status = await self.versions.get_active(uow.connection, vpd)
-        active = self._to_json(await self._load(uow, vpd, status.version))
-        return _compute_checksum(status, active, await self.versions.get_draft(uow.connection, vpd))
+    async def _refuse_conflicts(self, uow: UnitOfWork, vpd: str, state: VersionState, base: Json, edited: Json) -> None:
+        conflicts = state.layout.list_conflicts(state.layout.list_edits(base, edited), state.editable)
+        if not conflicts:
+            return
+        words, rules = await self._load_wording(uow, vpd), state.layout.split(state.editable)
+        sentences = []
+        for edit in conflicts[:MAX_CONFLICTS_NAMED]:
+            theirs = describe_rules(edit.select(rules), words)
+            conflict = f"it is now '{theirs}'" if theirs else "it has been removed or replaced"
+            sentences.append(describe_edit(edit, words, conflict).describe())
+        if len(conflicts) > MAX_CONFLICTS_NAMED:
+            sentences.append(f"There are {len(conflicts):,} conflicts in all.")
+        raise DecisionError(
+            f"nothing was saved, because someone else has changed the same rule since you opened or downloaded it. "
+            f"{' '.join(sentences)} Leave out these edits, or start again from the present {self.noun}"
+        )
 
     async def _write_draft(
-        self, uow: UnitOfWork, vpd: str, status: ActiveVersion, content: Content, who: str, why: str
+        self, uow: UnitOfWork, vpd: str, state: VersionState, content: Content, who: str, why: str
     ) -> int:
-        at = self._work.clock.now()
-        values = {"content": self._to_json(content), "base": status.version, "who": who, "why": why, "at": at}
-        draft = await self.versions.get_draft(uow.connection, vpd)
-        if draft is None:
+        document = self._to_json(content)
+        values = {"content": document, "base": state.version, "base_content": state.find_base(document)}
+        values |= {"who": who, "why": why, "at": self._work.clock.now()}
+        if state.draft is None:
             number = await self.versions.add_version(uow.connection, vpd, state="draft", **values)
         else:
-            number = draft.version
+            number = state.draft.version
             await self.versions.update_version(uow.connection, vpd, number, **values)
         await self._audit(uow, vpd, "draft", number, who, why)
         return number
 
-    async def _draft_or_active(self, uow: UnitOfWork, vpd: str) -> tuple[Content, int]:
-        row = await self.versions.get_draft(uow.connection, vpd) or await self.versions.get_active(uow.connection, vpd)
-        return await self._load(uow, vpd, row.version), row.version
-
-    async def _require_draft(self, uow: UnitOfWork, vpd: str) -> VersionRow:
-        draft = await self.versions.get_draft(uow.connection, vpd)
-        if draft is None:
+    def _require_draft(self, state: VersionState) -> PendingVersion:
+        if state.draft is None:
             raise DecisionError(f"there are no draft {self.noun}")
-        return draft
+        return state.draft
+
+    async def _find_previous(self, uow: UnitOfWork, vpd: str, state: VersionState) -> int | None:
+        row = await self.versions.get_version(uow.connection, vpd, state.version)
+        return row.before if row else None
+
+    async def _require_previous(self, uow: UnitOfWork, vpd: str, state: VersionState) -> int:
+        previous = await self._find_previous(uow, vpd, state)
+        if previous is None:
+            raise DecisionError("there is no previous version")
+        return previous
+
+    async def _choose_undone(self, uow: UnitOfWork, vpd: str, state: VersionState, version: int | None) -> int:
+        numbers = [item.version for item in state.scheduled]
+        if not numbers or version is not None or await self._find_previous(uow, vpd, state) is not None:
+            numbers.append(state.version)
+        if version not in (None, *numbers):
+            raise DecisionError(f"version {version} is neither active nor scheduled")
+        return max(numbers) if version is None else version
+
+    async def _confirm(
+        self, uow: UnitOfWork, vpd: str, old: int, new: int, who: str, why: str, *, is_confirmed: bool
+    ) -> None:
+        if is_confirmed:
+            await self._record_confirmation(uow, vpd, new, who, why)
+        else:
+            await self._require_confirmation(uow, vpd, old, new)
+
+    async def _rebase_scheduled(
+        self, uow: UnitOfWork, vpd: str, overruled: Collection[RuleKey] = (), winner: int | None = None
+    ) -> list[int]:
+        """Make each scheduled version's edits in the version before it. Return those that had conflicts with that.
+
+        The versions that begin after ``winner`` lose their edits of the ``overruled`` rules.
+        """
+        state = await self._load_state(uow, vpd)
+        previous, conflicting = state.active, []
+        is_after_winner = winner == state.version
+        for item in state.scheduled:
+            edits = state.list_edits(item)
+            kept = [edit for edit in edits if not (is_after_winner and set(edit.keys) & set(overruled))]
+            if state.layout.list_conflicts(kept, previous):
+                conflicting.append(item.version)
+            content = item.content
+            if (previous, kept) != (item.base, edits):
+                content = state.layout.make_edits(kept, previous, item.content)
+            await self.versions.update_version(
+                uow.connection, vpd, item.version, content=content, base_content=previous
+            )
+            previous = content
+            is_after_winner |= item.version == winner
+        await self.versions.set_active(uow.connection, vpd, state.version)
+        return conflicting
+
+    async def _require_valid_schedule(self, uow: UnitOfWork, vpd: str) -> None:
+        for item in (await self._load_state(uow, vpd)).scheduled:
+            await self._require_valid(uow, vpd, item.content, f"with the draft, scheduled version {item.version}")
 
     async def _activate(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> int:
         before, after = await self._load(uow, vpd, old), await self._load(uow, vpd, new)
-        await self.versions.set_active(uow.connection, vpd, ActiveVersion(new))
+        await self.versions.set_active(uow.connection, vpd, new)
+        await self._approve_shown(uow, vpd, new)
         return await self._on_activated(uow, vpd, before, after)
 
     async def _audit(self, uow: UnitOfWork, vpd: str, action: str, number: int, who: str, why: str) -> None:
         await self.versions.record_action(uow.connection, vpd, action, number, who, why, self._work.clock.now())
 
 
-def _compute_checksum(status: ActiveVersion, active: Json, draft: VersionRow | None) -> str:
-    # The active content is included because version 0 is bridge.yaml, which changes without a new number.
-    state = (status, active, (draft.version, draft.content) if draft else None)
-    return hashlib.sha256(msgspec.json.encode(state, order="sorted")).hexdigest()[:16]
-
-
-def _describe_draft(row: VersionRow) -> Draft:
-    from shared.contracts.training.mappings import Draft  # noqa: PLC0415
-
-    return Draft(version=row.version, who=row.who, why=row.why, at=row.at.replace(microsecond=0), content=row.content)
+def _describe_overruling(noun: str, conflicts: int) -> str:
+    return (
+        f"the draft has conflicts with other versions ({conflicts}), which its preview lists. Overrule those versions "
+        f"('esrbridge {noun} apply --overrule'), or discard the conflicting edits ('{noun} discard --conflicts')"
+    )
 
 
 def _require_reason(who: str, why: str) -> None:

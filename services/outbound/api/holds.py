@@ -179,8 +179,8 @@ def _describe(hold: Hold) -> contract.Hold:
         count=len(hold.changes),
         rejected=sum(change.state == "rejected" for change in hold.changes),
         since=min((change.since for change in hold.undecided or hold.changes if change.since), default=None),
-        on_approval=hold.kind.on_approval,
-        on_rejection=hold.kind.on_rejection,
+        on_approval=hold.describe("approve"),
+        on_rejection=hold.describe("reject"),
     )
 
 

@@ -22,6 +22,7 @@ async def _count_questions(request: StatusRequest) -> Json:
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
+    from services.outbound.api.effects import make_effects_router
     from services.outbound.api.holds import make_holds_router
     from services.outbound.api.limits import make_limits_router
     from services.outbound.api.plans import make_plan_router
@@ -29,6 +30,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
     get_trust = partial(require_trust, context.config)
     router.routes += make_holds_router(context.work, get_trust).routes
+    router.routes += make_effects_router(context.work, get_trust).routes
     router.routes += make_limits_router(context.work, get_trust).routes
     router.routes += make_plan_router(context.work, context.reader, get_trust).routes
 

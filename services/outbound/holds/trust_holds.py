@@ -1,6 +1,7 @@
 """Applies a trust's limits, lists the changes on hold, and applies an operator's decisions. Each is one transaction."""
 
 from collections.abc import Collection, Iterable, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import date
 from typing import Final, NamedTuple
@@ -34,12 +35,18 @@ class DecisionCounts(NamedTuple):
 
 
 class TrustHolds:
-    """The holds of one trust. With ``is_preview``, no limit releases or holds anything."""
+    """The holds of one trust. With ``is_preview``, no limit releases or holds anything.
 
-    def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, *, is_preview: bool = False) -> None:
+    With a ``trial``, ``find_waiting`` sees what has been stored there.
+    """
+
+    def __init__(
+        self, work: UnitOfWorkFactory, trust: TrustConfig, *, is_preview: bool = False, trial: UnitOfWork | None = None
+    ) -> None:
         self._work = work
         self._trust = trust
         self._is_preview = is_preview
+        self._trial = trial
 
     async def apply_limits(
         self, kind: HoldKind, proposed: Iterable[HeldChange] | None = None, limit: int | None = None
@@ -52,7 +59,7 @@ class TrustHolds:
 
     async def find_waiting(self, kind: HoldKind, changes: Sequence[HeldChange]) -> set[str]:
         """Return the keys of those of these changes that may not be made. A new one is judged with all of its kind."""
-        async with self._work.unit() as uow:
+        async with nullcontext(self._trial) if self._trial else self._work.unit() as uow:
             source = self._get_source(uow, kind)
             states = await source.find_unreleased(changes)
             if self._is_preview:

@@ -1,6 +1,7 @@
 """Changes that are limited per day or always need approval, and the lists in which they wait."""
 
 import hashlib
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
@@ -8,6 +9,7 @@ from enum import StrEnum
 from typing import Final, Literal, NamedTuple
 
 from shared.common.clock import LONDON, format_day
+from shared.common.counts import format_count
 
 HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled", "withheld"]
 """A change is proposed as ``new`` (the limit decides), ``held`` (it needs approval whatever the limit), ``upcoming``
@@ -23,8 +25,12 @@ ALL_GROUPS: Final = ""
 SUSPENDED: Final = "suspended"
 
 
+TrainingAction = Literal["add", "correct", "uncertify"]
+"""What a change of training does. ``uncertify`` replaces a certification with evidence."""
+
+
 class HoldKind(StrEnum):
-    """A kind of hold, with what each decision does."""
+    """A kind of hold, with what each decision does. ``{actions}`` stands for what depends on its changes."""
 
     on_approval: str
     on_rejection: str
@@ -53,19 +59,15 @@ class HoldKind(StrEnum):
     ESR_COMPLETIONS = (
         "esr-completions",
         (
-            "The completions go to ESR with the next file. To decide once about a course's unexplained dates or prior "
+            "{actions} To decide once about a course's unexplained dates or prior "
             "learning, add it to 'basis.courses' in the mappings (docs/reference/prior-learning.md)."
         ),
         (
-            "They are not sent, and do not count for compliance. Prior learning is taken out of the LMS overnight. "
-            "The LMS shows the others until they are removed there."
+            "{actions} Rejected prior learning is taken out of the LMS overnight. The LMS shows the others until they "
+            "are removed there."
         ),
     )
-    LMS_COMPLETIONS = (
-        "lms-completions",
-        "The training is written to the LMS.",
-        "The LMS stays as it is, and the training does not count for compliance.",
-    )
+    LMS_COMPLETIONS = ("lms-completions", "{actions}", "{actions}")
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (
         "esr-withdrawals",
@@ -95,6 +97,29 @@ _TITLES: Final = {
 }
 """The other kinds are called by their IDs."""
 
+_ACTIONS: Final[Mapping[tuple[HoldKind, TrainingAction], Mapping[Verdict, str]]] = {
+    (HoldKind.LMS_COMPLETIONS, "add"): {
+        "approve": "Training is written to the LMS ({records}).",
+        "reject": "New training is not written, and does not count for compliance.",
+    },
+    (HoldKind.LMS_COMPLETIONS, "correct"): {
+        "approve": "Training that the LMS has is corrected ({records}).",
+        "reject": "The LMS keeps the earlier dates, and the version that ends sooner counts for compliance.",
+    },
+    (HoldKind.LMS_COMPLETIONS, "uncertify"): {
+        "approve": "Certifications are taken out of the LMS, and become evidence ({records}).",
+        "reject": "The people whose certifications would be taken out stay certified in the LMS.",
+    },
+    (HoldKind.ESR_COMPLETIONS, "add"): {
+        "approve": "Completions go to ESR with the next file ({records}).",
+        "reject": "New completions are not sent, and do not count for compliance.",
+    },
+    (HoldKind.ESR_COMPLETIONS, "correct"): {
+        "approve": "Records that ESR has are corrected with the next file ({records}).",
+        "reject": "ESR keeps the earlier dates, and the version that ends sooner counts for compliance.",
+    },
+}
+
 UPDATE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES)
 SURGE_KINDS: Final = (*UPDATE_KINDS, HoldKind.ESR_COMPLETIONS, HoldKind.LMS_COMPLETIONS)
 
@@ -116,6 +141,7 @@ class HeldChange:
     is_counted: bool = field(default=True, compare=False)
     """If not, it uses up no limit, but still waits with its group."""
     revision: int = field(default=0, compare=False)
+    action: TrainingAction = field(default="add", compare=False)
 
     @property
     def own_key(self) -> str:
@@ -169,6 +195,17 @@ class Hold:
     def undecided(self) -> list[HeldChange]:
         """The changes that have not been rejected."""
         return [change for change in self.changes if change.state != "rejected"]
+
+    def describe(self, verdict: Verdict) -> str:
+        """Return what a decision would do to these changes."""
+        counts = Counter(change.action for change in self.undecided or self.changes) or {"add": 0}
+        actions = [
+            words[verdict].format(records=format_count(counts[action], "record"))
+            for (kind, action), words in _ACTIONS.items()
+            if kind is self.kind and action in counts
+        ]
+        sentence = self.kind.on_approval if verdict == "approve" else self.kind.on_rejection
+        return sentence.format(actions=" ".join(actions))
 
     @property
     def checksum(self) -> str:

@@ -48,8 +48,8 @@ async def upsert_people(
     for key, event in {(event.vpd, event.person.person_id): event for event in ordered}.items():
         person, cause = event.person, event.cause
         closes_on = suspension_date(person, policies[event.vpd]) if event.vpd in policies else None
-        rows[key] = (person.revision, cause.file_no, cause.stream or "feed", to_json(person), closes_on)
-    names = ("vpd", "person_id", "revision", "file_no", "stream", "person", "closes_on")
+        rows[key] = (person.revision, cause.file_no, cause.stream or "feed", to_json(person), closes_on, event.approved)
+    names = ("vpd", "person_id", "revision", "file_no", "stream", "person", "closes_on", "released")
     await execute_in_key_order(connection, _ACCOUNTS, names, rows)
 
 
@@ -257,11 +257,13 @@ _LOSES_ADDRESS: Final = f"""{_OWN}->>'email' <> '' AND lower({_OWN}->>'email') <
 A first office address only outranks the home address. ESR removes a leaver's without its having been wrong.
 """
 
+_ACCOUNT_TYPES: Final = {"revision": "bigint", "file_no": "bigint", "closes_on": "date", "released": "boolean"}
+
 _ACCOUNTS: Final = text(f"""
 INSERT INTO outbound.accounts AS held (vpd, person_id, revision, file_no, stream, person, closes_on, look_on, dirty,
-    jobs_dirty)
-SELECT vpd, person_id, revision, file_no, stream, CAST(person AS jsonb), closes_on, closes_on, true, true
-FROM {build_unnest("vpd", "person_id", "stream", "person", revision="bigint", file_no="bigint", closes_on="date")}
+    jobs_dirty, released)
+SELECT vpd, person_id, revision, file_no, stream, CAST(person AS jsonb), closes_on, closes_on, true, true, released
+FROM {build_unnest("vpd", "person_id", "stream", "person", **_ACCOUNT_TYPES)}
 ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1, excluded.revision),
     own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
     stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
@@ -271,7 +273,7 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1
     last_ward = CASE WHEN excluded.person->>'state' IN ('employee', 'leaver')
         AND excluded.person->'organisation_id' IS NULL
         THEN COALESCE(held.person->>'organisation_name', held.person->>'organisation_id', held.last_ward) END,
-    released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
+    released = excluded.released OR held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
     directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
         THEN '' ELSE held.directory_name END,
     matched = CASE WHEN held.matched = 'asked' OR held.matched = 'new' AND held.seen IS NULL AND held.not_before IS NULL

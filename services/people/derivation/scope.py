@@ -7,7 +7,7 @@ therefore keeps their standing until the file is complete, and the restriction h
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import structs
 
@@ -27,6 +27,13 @@ VACANT: Final = "vacant"
 ASKED: Final = "asked"
 
 _MIN_SIMILARITY: Final = 0.8
+
+
+class Standing(NamedTuple):
+    """A person's state, and the change of scope that waits, if any."""
+
+    state: str
+    change: str
 
 
 @dataclass(frozen=True, slots=True)

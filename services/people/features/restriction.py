@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.people import issue_store
-from services.people.features.records import build_commands
+from services.people.features.records import build_handlers
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery
 from shared.platform.service.component import Context
@@ -31,8 +31,11 @@ async def _find_causes(connection: AsyncConnection, trust: TrustConfig, now: dat
 
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.people.api import add_restriction_routes
+    from services.people.restriction_commands import RestrictionCommands
+    from shared.platform.service.peers import create_peer_client
 
-    add_restriction_routes(router, context.share(build_commands))
+    deriver, client = context.share(build_handlers).deriver, context.share(create_peer_client)
+    add_restriction_routes(router, RestrictionCommands(context.work, deriver, client))
 
 
 FEATURE: Final = Feature(

@@ -71,6 +71,7 @@ def _write_out_defaults(written: dict[str, Any]) -> Converted:
     if version in _VERSIONS_OF_DEFAULTS:
         section.pop("defaults", None)
     _convert_alerts(section)
+    _name_endless_periods(section.get("mappings"))
     match section:
         case {"lms": {"plugin": {"assign": None}}}:
             _remove_key(section, "lms.plugin.assign")
@@ -85,6 +86,13 @@ def _write_out_defaults(written: dict[str, Any]) -> Converted:
     for setting in ignored:
         _remove_key(section, setting.key)
     return Converted(section, ignored)
+
+
+def _name_endless_periods(mappings: object) -> None:
+    """An own period that was left out meant that the training never expires."""
+    for row in mappings if isinstance(mappings, list) else ():
+        if isinstance(row, dict) and row.get("expiry") == "local" and not row.get("period"):
+            row["expiry"] = "never"
 
 
 def convert_console(written: object) -> Converted:

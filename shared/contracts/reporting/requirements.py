@@ -1,51 +1,39 @@
 """HTTP contract of ``competency`` for a trust's training requirements. Versions work as they do for mappings."""
 
 from collections.abc import Iterator
-from typing import Annotated, Any, Final
+from typing import Any, Final
 
 from pydantic import AwareDatetime, Field
 
 from shared.common.counts import format_count
 from shared.contracts.attention.issues import IssueKind
-from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, Reason, RequestModel, ResponseModel
+from shared.contracts.base import TRUST, NoParameters, Reason, ResponseModel
 from shared.contracts.command import Command, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.reporting.requirement_source import SourceStatus
 from shared.contracts.rights import Right
-from shared.contracts.training.mappings import (
+from shared.contracts.training.versions import (
     APPLIED_TEXT,
     DISCARDED_TEXT,
     HISTORY_TEXT,
+    START_OPTION,
     UNDONE_TEXT,
     AppliedVersion,
     ApplyRequest,
+    CheckQuery,
     DiscardedDraft,
-    Draft,
+    DiscardRequest,
+    DraftRequest,
     MappingAction,
-    ScheduledVersion,
-    StateChecksum,
+    SavedEdits,
     UndoneVersion,
-    VersionRequest,
+    UndoQuery,
+    UndoRequest,
+    VersionPreview,
+    Versions,
+    describe_next_step,
 )
 from shared.formats.cstf import format_competence_name
-
-_Document = Annotated[
-    dict[str, Any], Field(description="Requirements, as described in docs/reference/requirements.md.")
-]
-
-
-class RequirementsDraftRequest(VersionRequest):
-    """A request to replace the draft's entire content."""
-
-    content: _Document
-
-
-class CheckQuery(RequestModel):
-    """The version to check."""
-
-    version: int | None = Field(
-        default=None, ge=0, le=MAX_BIGINT, description="Defaults to the draft, or else the active version."
-    )
 
 
 class AcceptChangesRequest(Reason):
@@ -59,28 +47,6 @@ class AcceptedChanges(ResponseModel):
     """How many changes were accepted."""
 
     accepted: int
-
-
-class RequirementsDraft(Draft):
-    """The draft, and who last changed it."""
-
-    content: _Document
-
-
-class RequirementVersions(ResponseModel):
-    """The active requirements, the scheduled version and the draft. Version 0 is ``bridge.yaml``."""
-
-    version: int
-    in_force: _Document
-    later: ScheduledVersion | None
-    draft: RequirementsDraft | None
-    checksum: StateChecksum = ""
-
-
-class SavedRequirements(ResponseModel):
-    """The draft's version number."""
-
-    version: int
 
 
 class RuleEffect(ResponseModel):
@@ -171,24 +137,33 @@ class RequirementChange(ResponseModel):
     now_lacking: int
 
 
-class RequirementPreview(ResponseModel):
+class RequirementPreview(VersionPreview):
     """The changes that applying the draft would make today. ``people`` counts those affected."""
 
-    version: int
-    in_place_of: int
     people: int
     before: RequirementTotals
     after: RequirementTotals
     changes: list[RequirementChange]
     notes: list[str] = Field(default_factory=list, description="Why either total cannot be relied on.")
-    checksum: StateChecksum = ""
+
+    def describe(self) -> list[str]:
+        """Return the effects as sentences."""
+        sentences = [
+            f"{format_competence_name(change.requirement)}: {change.added:,} newly need it, {change.removed:,} no "
+            f"longer do, {change.now_valid:,} now meet it and {change.now_lacking:,} no longer meet it."
+            for change in self.changes
+        ]
+        return [*(sentences or ["It changes nothing for today's staff."]), *self.notes]
 
 
 _PATH: Final = f"{TRUST}/requirements"
 
-GET_REQUIREMENTS: Final = Operation("competency", "GET", _PATH, NoParameters, RequirementVersions, right=Right.SEE)
+GET_REQUIREMENTS: Final = Operation("competency", "GET", _PATH, NoParameters, Versions, right=Right.SEE)
 GET_VERSION: Final = Operation(
     "competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, dict[str, Any], right=Right.SEE
+)
+GET_BASE: Final = Operation(
+    "competency", "GET", f"{_PATH}/bases/{{checksum}}", NoParameters, dict[str, Any], right=Right.SEE
 )
 LIST_HISTORY: Final = Operation(
     "competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction], right=Right.SEE
@@ -198,7 +173,7 @@ LIST_CHOICES: Final = Operation(
     "competency", "GET", f"{_PATH}/choices", NoParameters, RequirementChoices, right=Right.SEE
 )
 PREVIEW_DRAFT: Final = Operation(
-    "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
+    "competency", "GET", f"{_PATH}/preview", UndoQuery, RequirementPreview, slow=True, right=Right.SEE
 )
 ACCEPT_CHANGES: Final = Operation(
     "competency",
@@ -213,8 +188,8 @@ SAVE_DRAFT: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/draft",
-    RequirementsDraftRequest,
-    SavedRequirements,
+    DraftRequest,
+    SavedEdits,
     Audit("requirements: draft", "draft"),
     right=Right.DRAFT,
 )
@@ -222,7 +197,7 @@ DISCARD_DRAFT: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/discard",
-    VersionRequest,
+    DiscardRequest,
     DiscardedDraft,
     Audit("requirements: discard", "draft"),
     right=Right.DRAFT,
@@ -240,7 +215,7 @@ UNDO_VERSION: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/undo",
-    VersionRequest,
+    UndoRequest,
     UndoneVersion,
     Audit("requirements: undo", "requirements"),
     right=Right.APPLY,
@@ -268,8 +243,9 @@ def _describe_totals(response: dict[str, Any]) -> Iterator[str]:
     people = format_count(preview.people, "person", "people")
     effect = f"affects {people}" if preview.after.is_known else "can be applied, but its effect is not known yet"
     yield f"Version {preview.version} in place of version {preview.in_place_of} {effect}."
+    yield from preview.describe_edits()
     yield f"Requirements met: {preview.before.describe()}{' now' if preview.before.is_known else ''}."
-    yield f"With the draft: {preview.after.describe()}."
+    yield f"Afterwards: {preview.after.describe()}."
 
 
 COMMANDS: Final = (
@@ -289,11 +265,13 @@ COMMANDS: Final = (
         "List the changes to the requirements, newest first, with who and why.",
         text=HISTORY_TEXT,
     ),
-    Command("requirements discard", DISCARD_DRAFT, "Discard the draft.", text=DISCARDED_TEXT),
+    Command(
+        "requirements discard", DISCARD_DRAFT, "Discard the draft, or only its conflicting edits.", text=DISCARDED_TEXT
+    ),
     Command(
         "requirements preview",
         PREVIEW_DRAFT,
-        "Show how applying the draft would change what people need. Nothing is applied.",
+        "Show the rules that the draft changes, and how that changes what people need. Nothing is applied.",
         text=(
             _describe_totals,
             lambda preview: preview.get("notes", ()),
@@ -308,14 +286,14 @@ COMMANDS: Final = (
                 },
                 of="changes",
             ),
-            "[next: esrbridge requirements apply {target} --checksum {checksum} --why REASON]",
+            describe_next_step("requirements"),
         ),
     ),
     Command(
         "requirements apply",
         APPLY_DRAFT,
         "Make the draft active, today or on a later day.",
-        (Option("day", "Day on which it becomes active.", name="--from"),),
+        (START_OPTION,),
         text=APPLIED_TEXT,
     ),
     Command(

@@ -344,6 +344,7 @@ class Restriction(ResponseModel):
     unmatched: RestrictionSettings | None = None
     """The values of the active restriction that match nobody, and have not been accepted."""
     effect: dict[str, RestrictionEffect]
+    notes: list[str] = Field(default_factory=list, description="What the LMS would then receive.")
     history: list[RestrictionChange]
 
 
@@ -559,6 +560,7 @@ COMMANDS: Final = (
                 of="effect",
                 empty="No pending change affects anybody.",
             ),
+            lambda restriction: restriction.get("notes", ()),
             Table({"When": "{at}", "Action": "{action}", "Who": "{who}", "Why": "{why}"}, of="history"),
         ),
     ),

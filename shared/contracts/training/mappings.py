@@ -1,6 +1,6 @@
 """HTTP contract of ``competency`` for mappings between competences and certifications."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import Annotated, Any, Final, Literal
 
@@ -8,58 +8,47 @@ from pydantic import Field
 
 from shared.contracts.base import (
     TRUST,
-    Attributed,
     Counts,
     Identifier,
     NoParameters,
     Reason,
-    RequestModel,
     ResponseModel,
     SampleLimit,
-    Timestamp,
 )
 from shared.contracts.command import Argument, Command, Each, Option, Table
+from shared.contracts.lms.effects import Effects
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
 from shared.contracts.training.catalogue import CatalogueChange, EntryAnswer
 from shared.contracts.training.competency import SampleQuery, TrainingDecision
+from shared.contracts.training.versions import (
+    APPLIED_TEXT,
+    DISCARDED_TEXT,
+    HISTORY_TEXT,
+    START_OPTION,
+    UNDONE_TEXT,
+    AppliedVersion,
+    ApplyRequest,
+    CheckQuery,
+    DiscardedDraft,
+    DiscardRequest,
+    DraftRequest,
+    MappingAction,
+    Questions,
+    SavedEdits,
+    UndoneVersion,
+    UndoQuery,
+    UndoRequest,
+    VersionPreview,
+    VersionRequest,
+    Versions,
+    describe_edits,
+    describe_next_step,
+)
 
 MappingDocument = dict[str, Any]
 """A set of mappings. ``shared.config.mappings`` defines and validates the format; see docs/reference/mapping.md."""
-
-_Document = Annotated[
-    MappingDocument, Field(description="A set of mappings, as described in docs/reference/mapping.md.")
-]
-
-
-StateChecksum = Annotated[
-    str, Field(description="Changes with the active version, the scheduled version and the draft.")
-]
-
-
-class VersionRequest(Reason):
-    """A request to change the draft or the active version. With a checksum, it is refused if they have changed."""
-
-    checksum: Annotated[
-        Identifier | None,
-        Field(
-            description="The checksum that was shown. Nothing is done if anything has changed since.",
-        ),
-    ] = None
-
-
-class DraftRequest(VersionRequest):
-    """A request to replace the draft's entire content."""
-
-    content: _Document
-
-
-class ApplyRequest(VersionRequest):
-    """A request to apply the draft. ``day`` is the effective date and defaults to today."""
-
-    day: date | None = None
-
 
 _SubjectsConfirmed = Annotated[
     bool,
@@ -75,11 +64,16 @@ class ApplyMappingsRequest(ApplyRequest):
     confirmed: _SubjectsConfirmed = False
 
 
-class UndoMappingsRequest(VersionRequest):
+class UndoMappingsRequest(UndoRequest):
     """A request to restore the previous mappings, or to cancel a scheduled version."""
 
     confirmed: _SubjectsConfirmed = False
 
+
+Directions = Annotated[
+    Sequence[str],
+    Field(description="Where training really goes for each mapping: both, to-lms, to-esr or, if nowhere, empty."),
+]
 
 Answer = Literal["ended", "wrong"]
 
@@ -114,65 +108,21 @@ class AnsweredQuestion(ResponseModel):
     recall: int | None
 
 
-class MappingQuestion(ResponseModel):
-    """A replaced mapping that may have been wrong, with the records copied each way that no mapping covers now."""
-
-    number: int
-    competence_id: str
-    competence: str
-    certification: str
-    to_esr: int
-    to_lms: int
-    at: Timestamp
-
-
-_Questions = Annotated[Sequence[MappingQuestion], Field(description="Replaced mappings that need an answer, if any.")]
-
-
-class PreviewQuery(RequestModel):
-    """Limits the number of person IDs listed for each change."""
+class PreviewQuery(UndoQuery):
+    """Chooses what to preview, and how many person IDs to list for each change."""
 
     limit: SampleLimit = 10
 
 
-class ScheduledVersion(ResponseModel):
-    """A version that takes effect on a later day."""
+class Mappings(Versions):
+    """The active mappings, the scheduled versions and the draft."""
 
-    version: int
-    from_: date = Field(alias="from")
-
-
-class Draft(ResponseModel):
-    """The draft, and who last changed it."""
-
-    version: int
-    who: str
-    why: str
-    at: Timestamp
-    content: _Document
-
-
-class Mappings(ResponseModel):
-    """The active mappings, the scheduled version and the draft."""
-
-    version: int
-    in_force: _Document
-    later: ScheduledVersion | None
-    draft: Draft | None
-    checksum: StateChecksum = ""
-    questions: _Questions = ()
+    directions: Directions = ()
+    questions: Questions = ()
     changes: Annotated[
         Sequence[CatalogueChange],
         Field(description="The changes of the LMS's catalogue that need an answer, if any."),
     ] = ()
-
-
-class MappingAction(Attributed):
-    """An entry in the history of the mappings."""
-
-    at: Timestamp
-    action: str
-    version: int
 
 
 class UnmappedTraining(ResponseModel):
@@ -263,17 +213,10 @@ class CompetenceDefinition(ResponseModel):
     period: str | None
 
 
-class SavedDraft(ResponseModel):
-    """The draft's version, and its number of mappings."""
+class SavedDraft(SavedEdits):
+    """What was saved, and the draft's number of mappings."""
 
-    version: int
     mappings: int
-
-
-class DiscardedDraft(ResponseModel):
-    """The version that was discarded."""
-
-    discarded: int
 
 
 class MappingFinding(ResponseModel):
@@ -292,62 +235,21 @@ class MappingCheck(ResponseModel):
     version: int
     errors: int
     findings: list[MappingFinding]
+    directions: Directions = ()
 
 
-class AffectedPeople(ResponseModel):
-    """A count of affected people, with examples."""
+class Preview(Effects, VersionPreview):
+    """The rules that would change, and what the LMS and ESR would then receive."""
 
-    people: int
-    person_ids: Annotated[list[str], PERSONAL] = Field(default_factory=list)
-
-
-class PreviewTotals(ResponseModel):
-    """The number of people who gain or lose training in one direction."""
-
-    gain: int
-    lose: int
-
-
-class PreviewChange(ResponseModel):
-    """The people who gain or lose training because of one mapping."""
-
-    direction: str
-    competence_id: str
-    competence: str
-    certification: str
-    gain: AffectedPeople
-    lose: AffectedPeople
-
-
-class Preview(ResponseModel):
-    """The changes that applying the draft would make. ``people`` is keyed by direction."""
-
-    version: int
-    in_place_of: int
     people_looked_at: int
-    people: dict[str, PreviewTotals]
-    changes: list[PreviewChange]
     declined: Annotated[
         Sequence[str],
         Field(description="What the draft newly declines to map, and whom that affects."),
     ] = ()
-    checksum: StateChecksum = ""
 
-
-class AppliedVersion(ScheduledVersion):
-    """The applied version and the number of people to be re-derived."""
-
-    people: int
-    questions: _Questions = ()
-
-
-class UndoneVersion(ResponseModel):
-    """The version that was undone, and the one that is active now."""
-
-    undone: int
-    version: int
-    people: int
-    questions: _Questions = ()
+    def describe(self) -> list[str]:
+        """Return the effects as sentences."""
+        return [*super().describe(), *self.declined]
 
 
 _PATH: Final = f"{TRUST}/mappings"
@@ -355,6 +257,9 @@ _PATH: Final = f"{TRUST}/mappings"
 GET_MAPPINGS: Final = Operation("competency", "GET", _PATH, NoParameters, Mappings, right=Right.SEE)
 GET_VERSION: Final = Operation(
     "competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, MappingDocument, right=Right.SEE
+)
+GET_BASE: Final = Operation(
+    "competency", "GET", f"{_PATH}/bases/{{checksum}}", NoParameters, MappingDocument, right=Right.SEE
 )
 LIST_HISTORY: Final = Operation(
     "competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction], right=Right.SEE
@@ -372,7 +277,7 @@ GET_PROPOSAL: Final = Operation("competency", "GET", f"{_PATH}/proposal", NoPara
 LIST_DEFINITIONS: Final = Operation(
     "competency", "GET", f"{_PATH}/definitions", NoParameters, list[CompetenceDefinition], right=Right.SEE
 )
-CHECK_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/check", NoParameters, MappingCheck, right=Right.SEE)
+CHECK_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/check", CheckQuery, MappingCheck, right=Right.SEE)
 PREVIEW_DRAFT: Final = Operation(
     "competency", "GET", f"{_PATH}/preview", PreviewQuery, Preview, slow=True, right=Right.SEE
 )
@@ -389,7 +294,7 @@ DISCARD_DRAFT: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/discard",
-    VersionRequest,
+    DiscardRequest,
     DiscardedDraft,
     Audit("mappings: discard", "draft"),
     right=Right.DRAFT,
@@ -433,14 +338,6 @@ SETTLE_ENTRY: Final = Operation(
     right=Right.DRAFT,
 )
 
-HISTORY_TEXT: Final = Table(
-    {"When": "{at}", "Action": "{action}", "Version": "{version}", "Who": "{who}", "Why": "{why}"},
-    empty="Nothing has been changed.",
-)
-DISCARDED_TEXT: Final = "Discarded the draft, version {discarded}."
-APPLIED_TEXT: Final = "Version {version} is active from {from}.[ It affects {people:person/people}.]"
-UNDONE_TEXT: Final = "Undid version {undone}. Version {version} is active.[ It affects {people:person/people}.]"
-
 _QUESTIONS_TEXT: Final = (
     Each(
         "Question {number}: did the mapping of {competence!c} to {certification} end, or was it wrong?",
@@ -453,6 +350,28 @@ _MAPPING_TEXT: Final = (
     "  {row}. {certification}: [{competence!c}][ (ID {competence_id})][, only {direction}][, from {from}]"
     "[, until {until}][, expiry {expiry}][ {period}][, accepts {accept}]"
 )
+_LESS_THAN_ASKED: Final = {
+    "": "carries nothing",
+    "to-lms": "sends nothing to ESR",
+    "to-esr": "writes nothing to the LMS",
+}
+
+
+def _describe_directions(response: dict[str, Any]) -> Iterator[str]:
+    rows = zip(response["in_force"].get("mappings", ()), response.get("directions", ()), strict=False)
+    for number, (row, direction) in enumerate(rows, start=1):
+        if direction != row.get("direction", "both"):
+            yield f"Mapping {number} {_LESS_THAN_ASKED[direction]}. 'esrbridge mappings check' says why."
+
+
+def _describe_effects(response: dict[str, Any]) -> Iterator[str]:
+    preview = Preview.model_validate(response)
+    yield from preview.describe_edits()
+    for change in preview.changes:
+        yield from change.describe(with_people=True)
+    yield from (*preview.notes, *preview.declined, "In all:")
+    yield from (f"  {sentence}" for sentence in preview.summarise())
+
 
 _CONFIRM: Final = Option(
     "confirmed", "Go ahead although a mapping joins different subjects, levels or topics.", name="--confirm"
@@ -537,14 +456,17 @@ COMMANDS: Final = (
     Command(
         "mappings show",
         GET_MAPPINGS,
-        "Show the active mappings, any scheduled version, the draft, and the open questions and changes.",
+        "Show the active mappings, the scheduled versions, the draft, and the open questions and changes.",
         text=(
-            "Version {version} is active.[ Version {later.version} follows on {later.from}.]",
+            "Version {version} is active.",
             Each(_MAPPING_TEXT, of="in_force.mappings", empty="Nothing is mapped."),
+            _describe_directions,
             "[Not for ESR: {in_force.not_for_esr}]",
             "[Competences that do not count: {in_force.not_for_lms}]",
+            Each("Version {version} follows on {from}:", describe_edits, of="scheduled"),
             "[The draft is version {draft.version}, changed by {draft.who} on {draft.at}: {draft.why}]",
             Each(_MAPPING_TEXT, of="draft.content.mappings"),
+            lambda response: describe_edits(response.get("draft") or {}),
             "[Checksum: {checksum}]",
             "With the rules for dates and renewals: esrbridge mappings export {target}",
             *_QUESTIONS_TEXT,
@@ -558,7 +480,9 @@ COMMANDS: Final = (
         "List the changes to the mappings, newest first, with who and why.",
         text=HISTORY_TEXT,
     ),
-    Command("mappings discard", DISCARD_DRAFT, "Discard the draft.", text=DISCARDED_TEXT),
+    Command(
+        "mappings discard", DISCARD_DRAFT, "Discard the draft, or only its conflicting edits.", text=DISCARDED_TEXT
+    ),
     Command(
         "mappings check",
         CHECK_DRAFT,
@@ -576,20 +500,15 @@ COMMANDS: Final = (
     Command(
         "mappings preview",
         PREVIEW_DRAFT,
-        "Show who would be affected by applying the draft, and how. Nothing is applied.",
+        """Show the rules that the draft changes, and what the LMS and ESR would then receive. Nothing is applied.
+
+        Applying the draft approves what its last preview showed, so the limits on surges do not hold that.
+        """,
         (Option("limit", "Maximum person IDs to list per change."),),
         text=(
             "Version {version} in place of version {in_place_of}, for {people_looked_at:person/people}:",
-            Each(
-                "{competence!c}[, certification {certification}], {direction}",
-                "[  {gain.people:person gains/people gain} it][, including {gain.person_ids}]",
-                "[  {lose.people:person loses/people lose} it][, including {lose.person_ids}]",
-                of="changes",
-                empty="Nobody's training would change.",
-            ),
-            "[Declined: {declined}]",
-            Each("In all, {key}: {value.gain:,} gain and {value.lose:,} lose training.", of="people"),
-            "[next: esrbridge mappings apply {target} --checksum {checksum} --why REASON]",
+            _describe_effects,
+            describe_next_step("mappings"),
         ),
     ),
     Command(
@@ -599,7 +518,7 @@ COMMANDS: Final = (
 
         The training of the people affected is translated again.
         """,
-        (Option("day", "Business day on which it becomes active.", name="--from"), _CONFIRM),
+        (START_OPTION, _CONFIRM),
         text=(APPLIED_TEXT, *_QUESTIONS_TEXT),
     ),
     Command(

@@ -22,6 +22,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Command, Each
+from shared.contracts.lms.effects import Effects
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.personal import PERSONAL
 from shared.contracts.rights import Right
@@ -92,6 +93,7 @@ class Recall(ResponseModel):
     approved: int
     rejected: int
     undone: int
+    still_recalled: int = Field(default=0, description="The undone records that another recall still covers.")
 
     @property
     def hold_id(self) -> str:
@@ -143,6 +145,7 @@ class RecallDetails(Recall):
     checksum: str
     is_clear: bool
     """Whether it was approved, and neither side has a copy any more."""
+    effects: Effects | None = Field(default=None, description="What approving the records that wait would do.")
     counts: Counts
     rows: Annotated[list[RecallRow], PERSONAL] = Field(default_factory=list)
 
@@ -256,7 +259,8 @@ COMMANDS: Final = (
             "Recall {number}: {description}",
             "  Opened by {who}: {why}",
             "  {people:person/people}[, {waiting:record} waiting][, {approved:record} recalled]"
-            "[, {rejected:,} rejected][, {undone:,} undone]",
+            "[, {rejected:,} rejected][, {undone:,} undone]"
+            "[, of which another recall still covers {still_recalled:,}]",
             empty="No training has been recalled.",
         ),
     ),

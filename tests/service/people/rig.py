@@ -13,6 +13,7 @@ from esrbridge.embedded import as_role
 from services.people import store
 from services.people.commands import PeopleCommands
 from services.people.handlers import PeopleHandlers
+from services.people.restriction_commands import RestrictionCommands
 from shared import records
 from shared.common.clock import FixedClock
 from shared.contracts.lms.approvals import HoldDecision, Verdict
@@ -22,6 +23,7 @@ from shared.events import DuplicatePersonSuspected, Event, HierarchyChanged, Per
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, LMS, RECORDS
+from tests.support.event_trials import RecordingOutbound
 from tests.support.trust_settings import build_bridge_config
 
 VPD = "991"
@@ -43,6 +45,11 @@ class PeopleRig:
     forwarded: list[Message] = field(default_factory=list)
     """Records from bundles that were forwarded for individual handling."""
     file_no: int = 0
+    outbound: RecordingOutbound = field(default_factory=RecordingOutbound)
+
+    @property
+    def restrictions(self) -> RestrictionCommands:
+        return RestrictionCommands(self.work, self.people.deriver, self.outbound)
 
     @property
     def commands(self) -> PeopleCommands:
@@ -68,8 +75,8 @@ class PeopleRig:
 
     async def decide_restriction(self, who: str, why: str, verdict: Verdict = "approve") -> None:
         """Decide the restriction as it stands."""
-        hold = await self.commands.show_restriction_hold(VPD)
-        await self.commands.decide_restriction(VPD, verdict, HoldDecision(who=who, why=why, checksum=hold.checksum))
+        hold = await self.restrictions.show_hold(VPD)
+        await self.restrictions.decide(VPD, verdict, HoldDecision(who=who, why=why, checksum=hold.checksum))
 
     async def process(self, *entries: RawRecord, vpd: str = VPD, file_no: int = 0) -> None:
         """Handle a file and all the work that follows from it."""

@@ -45,7 +45,7 @@ async def test_the_first_restriction_is_applied_at_once(database: str, passwords
         await rig.process(*staff())
         assert await states(rig) == {"1": "employee", "2": "out_of_scope", "3": "out_of_scope", "4": "employee"}
         assert rig.take_events() == ["EmployeeHired 1", "EmployeeHired 4"]
-        status = (await rig.commands.show_restriction(VPD, 10)).to_json()
+        status = (await rig.restrictions.show(VPD, 10)).to_json()
     assert status["applied"]["content"] == {"exclude": {"payrolls": ["Bank"]}}
     assert (status["applied"]["who"], status["waiting"], status["effect"]) == ("bridge.yaml", None, {})
 
@@ -59,7 +59,7 @@ async def test_changed_restriction_is_previewed_then_applied_and_audited(
         rig.file_no = 7
         await rig.process(person("5"), assignment("5", payroll_name="Bank"))
         assert (await states(rig))["5"] == "employee"
-        status = (await rig.commands.show_restriction(VPD, 2)).to_json()
+        status = (await rig.restrictions.show(VPD, 2)).to_json()
         assert (status["applied"]["content"], status["waiting"]) == ({}, {"exclude": {"payrolls": ["Bank"]}})
         assert status["effect"] == {
             "employee to out_of_scope": {"people": 2, "person_ids": ["2", "5"]},
@@ -69,7 +69,7 @@ async def test_changed_restriction_is_previewed_then_applied_and_audited(
         await rig.decide_restriction("sam", "bank staff have their own LMS")
         await rig.run_until_idle()
         assert sorted(rig.take_events()) == ["ApplicantWithdrawn 3", "EmployeeTerminated 2", "EmployeeTerminated 5"]
-        again = (await rig.commands.show_restriction(VPD, 2)).to_json()
+        again = (await rig.restrictions.show(VPD, 2)).to_json()
         assert (again["waiting"], again["applied"]["why"]) == (None, "bank staff have their own LMS")
         assert [(entry["who"], entry["action"]) for entry in again["history"]] == [("sam", "restrict")]
         with pytest.raises(DecisionError):

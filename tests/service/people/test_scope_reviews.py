@@ -35,7 +35,7 @@ async def describe(rig):
     people = "".join(
         person_id for person_id, state in await rig.rows("people", "person_id, state") if state == "employee"
     )
-    return people, (await rig.commands.show_restriction(VPD, 10)).unmatched is not None
+    return people, (await rig.restrictions.show(VPD, 10)).unmatched is not None
 
 
 @pytest.mark.parametrize(

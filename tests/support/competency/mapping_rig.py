@@ -11,6 +11,7 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from services.competency.handlers import CompetencyHandlers
+from services.competency.training.mappings.preview import MappingPreviewer
 from shared import events, records
 from shared.common.clock import FixedClock
 from shared.config.mappings import mappings_from_json
@@ -19,6 +20,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
+from tests.support.event_trials import RecordingOutbound
 from tests.support.trust_settings import build_bridge_config
 
 VPD = "991"
@@ -80,6 +82,10 @@ class MappingRig:
         """Run the tick until no work is left."""
         while await self.competency.tick():
             pass
+
+    def build_previewer(self, outbound=None):
+        commands = self.competency.mapping_commands
+        return MappingPreviewer(self.work, commands, self.competency.deriver, outbound or RecordingOutbound())
 
     async def decisions(self) -> list[str]:
         """Return the current decisions for each person, as short strings."""

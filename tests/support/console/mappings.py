@@ -12,6 +12,7 @@ FIRE = {"competence": "NHS|CSTF|Fire Safety - 2 Years|", "certification": "FIRE"
 SGA = {"competence_id": "3100002", "certification": "SGA1", "direction": "to-lms"}
 ACTIVE = {"mappings": [FIRE], "for_esr": ["3100900"]}
 CONTENT = {"mappings": [FIRE, SGA], "for_esr": ["3100900"]}
+CHECKSUM = "c1" * 8
 DRAFT_VERSION = {
     "version": 4,
     "who": "sam",
@@ -19,7 +20,7 @@ DRAFT_VERSION = {
     "at": "2026-03-03T10:00:00+00:00",
     "content": CONTENT,
 }
-OVERVIEW = {"version": 3, "in_force": ACTIVE, "later": None, "draft": DRAFT_VERSION, "checksum": "c1"}
+OVERVIEW = {"version": 3, "in_force": ACTIVE, "later": None, "draft": DRAFT_VERSION, "checksum": CHECKSUM}
 FINDING = {"code": "ME02", "level": "error", "mappings": [2], "sentence": "Mapped twice. Remove one."}
 CHANGE = {
     "direction": "to-lms", "competence_id": "3100002", "competence": "Safeguarding", "certification": "SGA1",
@@ -47,7 +48,7 @@ MAPPINGS: dict[str, Any] = {
     ],
     "competency/mappings/check": {"version": 4, "errors": 1, "findings": [FINDING]},
     "competency/mappings/preview": {
-        "version": 4, "in_place_of": 3, "people_looked_at": 1214, "changes": [CHANGE],
+        "version": 4, "in_place_of": 3, "checksum": CHECKSUM, "people_looked_at": 1214, "changes": [CHANGE],
         "people": {"to-lms": {"gain": 1214, "lose": 0}, "to-esr": NO_CHANGE, "evidence": {"gain": 0, "lose": 1214}},
     },
     "competency/mappings/definitions": [
@@ -67,9 +68,10 @@ MAPPINGS: dict[str, Any] = {
         ],
         "competences": [SAFE2, CONFLICT],
     },
+    f"competency/mappings/bases/{CHECKSUM}": CONTENT,
     "competency/mappings/versions/3": ACTIVE,
     "competency/mappings/versions/9": "there is no version 9",
-    "POST competency/mappings/draft": {"version": 4, "mappings": 2},
+    "POST competency/mappings/draft": {"version": 4, "mappings": 2, "edits": 1},
     "POST competency/mappings/apply": {"version": 4, "from": "2026-03-04", "people": 1214},
     "POST competency/mappings/discard": {"discarded": 4},
     "POST competency/mappings/undo": {"undone": 3, "version": 2, "people": 0},

@@ -60,8 +60,9 @@ spec:
               {{- include "esrbridge.selector" (dict "root" $ "name" "console") | nindent 14 }}
       ports: [{port: 8000}]
 {{- /* competency asks about the records of a recall, and ingest for what is stored when it reads files again.
+competency and people ask outbound what a preview's events would do.
 Each service asks people whom a name or number means, and confirmations asks outbound where a completion is. */}}
-{{- range $purpose, $calls := dict "recall" (list "competency" "ingest" "outbound" "people") "reread" (list "ingest" "people" "competency") "outbound-lookup" (list "outbound" "people") "confirmations-lookup" (list "confirmations" "outbound" "people") }}
+{{- range $purpose, $calls := dict "recall" (list "competency" "ingest" "outbound" "people") "reread" (list "ingest" "people" "competency") "restriction" (list "people" "outbound") "outbound-lookup" (list "outbound" "people") "confirmations-lookup" (list "confirmations" "outbound" "people") }}
 {{- $asked := dict "matchLabels" $bridge "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (rest $calls))) }}
 ---
 apiVersion: networking.k8s.io/v1

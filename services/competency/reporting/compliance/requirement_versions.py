@@ -20,12 +20,11 @@ async def load_version(connection: Connection, vpd: str, config: BridgeConfig, n
     if row is None:
         raise DecisionError(f"requirements version {number} does not exist")
     content = requirements_from_json(row.content)
-    if content.is_assumed and row.state == "applied":  # whoever applied it chose the default subjects
+    if content.is_assumed and row.state in ("applied", "scheduled"):  # whoever applied it chose the default subjects
         content = content.model_copy(update={"source": "rules"})
     return configured.with_requirements(content)
 
 
 async def load_settings(connection: Connection, vpd: str, config: BridgeConfig, day: date) -> ComplianceSettings:
     """Return the settings for a report on ``day``: the active version, or a scheduled one that begins by then."""
-    status = await REQUIREMENTS.get_active(connection, vpd)
-    return await load_version(connection, vpd, config, status.select_version(day))
+    return await load_version(connection, vpd, config, await REQUIREMENTS.find_coming_version(connection, vpd, day))

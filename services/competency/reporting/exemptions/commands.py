@@ -10,6 +10,8 @@ from services.competency.reporting.exemptions.store import (
     load_exemption_rows,
     shorten_exemption,
 )
+from services.competency.reporting.requirements.personal import ActiveExemption
+from services.competency.reporting.requirements.requirements import Requirements
 from services.competency.reporting.requirements.staff import Individual, index_by_record
 from services.competency.reporting.statistics.figures import list_subject_titles
 from services.competency.training.store import people as store
@@ -23,7 +25,7 @@ from shared.errors import DecisionError
 async def add_exemption(
     connection: Connection, vpd: str, config: BridgeConfig, request: ExemptionRequest, clock: Clock
 ) -> Exemption:
-    """Store an exemption. Raises DecisionError for an unknown person or subject, wrong dates or a repeat."""
+    """Store an exemption. Raises DecisionError for an unknown person, a subject not needed, or wrong dates."""
     today = clock.today()
     starts_on = request.starts_on or today
     if request.ends_on < starts_on:
@@ -38,10 +40,12 @@ async def add_exemption(
     for other in await load_exemption_rows(connection, vpd, person, starts_on):
         if other.subject == subject and other.starts_on <= min(request.ends_on, other.ends_on):
             raise DecisionError(f"exemption {other.number} already covers some of these days. End it, or start later")
+    exemption = ActiveExemption(request.person_id, subject, competences.get(subject, ""), request.ends_on)
+    _require_need(exemption, person, requirements)
     values = request.model_dump() | {
         "vpd": vpd,
         "subject": subject,
-        "competence_id": competences.get(subject, ""),
+        "competence_id": exemption.competence_id,
         "title": titles[subject],
         "starts_on": starts_on,
         "at": clock.now(),
@@ -87,6 +91,15 @@ def _find_subject(text: str, titles: dict[str, str]) -> str:
             return key
     choices = f"Use one of: {', '.join(sorted(titles))}" if titles else "No training is required yet"
     raise DecisionError(f"nobody needs this subject. {choices}")
+
+
+def _require_need(exemption: ActiveExemption, person: Individual, requirements: Requirements) -> None:
+    personal = requirements.for_person(person)
+    needs = (*personal.needs, *personal.exempt)
+    if requirements.is_lms_unread or any(exemption.covers(need.target) for need in needs):
+        return
+    choices = f"They need: {', '.join(sorted({need.level_title for need in needs}))}" if needs else "They need nothing"
+    raise DecisionError(f"this person does not need this subject or level, so it would change nothing. {choices}")
 
 
 def _find_state(starts_on: date, ends_on: date, today: date) -> ExemptionState:

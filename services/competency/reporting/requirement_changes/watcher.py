@@ -52,7 +52,7 @@ class RequirementWatcher:
             state = await store.load_state(connection, vpd)
             if state is None or state.is_loading:
                 return False
-            version = (await REQUIREMENTS.get_active(connection, vpd)).select_version(today)
+            version = await REQUIREMENTS.find_coming_version(connection, vpd, today)
             census = unapproved = await self._count(connection, trust, state, version, today)
             if state.census and state.census.version != version:
                 unapproved = await self._count(connection, trust, state, state.census.version, today)

@@ -7,14 +7,7 @@ from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
 from shared.contracts.reporting import requirements as contract
-from shared.contracts.training.mappings import (
-    AppliedVersion,
-    ApplyRequest,
-    DiscardedDraft,
-    MappingAction,
-    UndoneVersion,
-    VersionRequest,
-)
+from shared.contracts.training import versions
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
@@ -23,29 +16,28 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
     """Add the routes."""
 
     @handle(router, contract.GET_REQUIREMENTS)
-    async def get_requirements(vpd: Vpd) -> contract.RequirementVersions:
-        """Show the active requirements, the scheduled version and the draft."""
-        shown = await commands.show(vpd)
-        draft = None
-        if shown.draft:
-            draft = contract.RequirementsDraft.model_validate(shown.draft, from_attributes=True)
-        return contract.RequirementVersions(
-            version=shown.version, in_force=shown.in_force, later=shown.later, draft=draft, checksum=shown.checksum
-        )
+    async def get_requirements(vpd: Vpd) -> versions.Versions:
+        """Show the active requirements, the scheduled versions and the draft."""
+        return await commands.show_versions(vpd)
 
     @handle(router, contract.GET_VERSION, responses={200: {"model": RequirementSet}})
     async def get_requirements_version(vpd: Vpd, number: int) -> Json:
         """Show the content of a version, as described in docs/reference/requirements.md."""
         return await commands.get_version(vpd, number)
 
+    @handle(router, contract.GET_BASE, responses={200: {"model": RequirementSet}})
+    async def get_requirements_base(vpd: Vpd, checksum: str) -> Json:
+        """Show what could be edited when a checksum was shown: the draft, or else the active requirements."""
+        return await commands.get_base(vpd, checksum)
+
     @handle(router, contract.LIST_HISTORY)
-    async def list_requirements_history(vpd: Vpd) -> list[MappingAction]:
+    async def list_requirements_history(vpd: Vpd) -> list[versions.MappingAction]:
         """List the changes to the requirements, newest first."""
         async with reader.trust(vpd) as connection:
             return await commands.versions.list_history(connection, vpd)
 
     @handle(router, contract.CHECK)
-    async def check_requirements(vpd: Vpd, query: contract.CheckQuery) -> contract.RequirementCheck:
+    async def check_requirements(vpd: Vpd, query: versions.CheckQuery) -> contract.RequirementCheck:
         """Count the people that each rule applies to, and warn of rules and ESR requirements without effect."""
         return await commands.check(vpd, query.version)
 
@@ -64,29 +56,28 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
 
 def _add_draft_routes(router: APIRouter, commands: RequirementCommands) -> None:
     @handle(router, contract.SAVE_DRAFT)
-    async def save_requirements_draft(vpd: Vpd, body: contract.RequirementsDraftRequest) -> contract.SavedRequirements:
-        """Create a draft of the requirements, or replace its content."""
-        number = await commands.store_draft(
-            vpd, requirements_from_json(body.content), body.who, body.why, body.checksum
-        )
-        return contract.SavedRequirements(version=number)
+    async def save_requirements_draft(vpd: Vpd, body: versions.DraftRequest) -> versions.SavedEdits:
+        """Add edits to the draft of the requirements or replace its content, starting one if there is none."""
+        content = requirements_from_json(body.content)
+        stored = await commands.store_draft(vpd, content, body.who, body.why, body.checksum, body.based_on)
+        return versions.SavedEdits(version=stored.version, edits=stored.edits)
 
     @handle(router, contract.DISCARD_DRAFT)
-    async def discard_requirements_draft(vpd: Vpd, body: VersionRequest) -> DiscardedDraft:
-        """Discard the draft of the requirements."""
-        return await commands.discard(vpd, body.who, body.why, body.checksum)
+    async def discard_requirements_draft(vpd: Vpd, body: versions.DiscardRequest) -> versions.DiscardedDraft:
+        """Discard the draft of the requirements, or only its conflicting edits."""
+        return await commands.discard(vpd, body.who, body.why, body.checksum, only_conflicts=body.conflicts)
 
     @handle(router, contract.PREVIEW_DRAFT)
-    async def preview_requirements_draft(vpd: Vpd) -> contract.RequirementPreview:
-        """Show how applying the draft would change what people need."""
-        return await commands.preview(vpd)
+    async def preview_requirements_draft(vpd: Vpd, query: versions.UndoQuery) -> contract.RequirementPreview:
+        """Show how applying the draft, or rolling back, would change what people need."""
+        return await commands.preview(vpd, is_undo=query.undo)
 
     @handle(router, contract.APPLY_DRAFT)
-    async def apply_requirements_draft(vpd: Vpd, body: ApplyRequest) -> AppliedVersion:
+    async def apply_requirements_draft(vpd: Vpd, body: versions.ApplyRequest) -> versions.AppliedVersion:
         """Make the draft of the requirements active, today or on a later day."""
-        return await commands.apply(vpd, body.who, body.why, body.day, body.checksum)
+        return await commands.apply(vpd, body.who, body.why, body.day, body.checksum, overrule=body.overrule)
 
     @handle(router, contract.UNDO_VERSION)
-    async def undo_requirements_version(vpd: Vpd, body: VersionRequest) -> UndoneVersion:
+    async def undo_requirements_version(vpd: Vpd, body: versions.UndoRequest) -> versions.UndoneVersion:
         """Revert to the previous requirements, or cancel a scheduled version."""
-        return await commands.undo(vpd, body.who, body.why, body.checksum)
+        return await commands.undo(vpd, body.who, body.why, body.checksum, body.version)

@@ -2,11 +2,13 @@
 
 import asyncio
 from datetime import date, datetime
+from functools import partial
 from uuid import uuid4
 
-from services.competency.reporting.compliance.loading import build_requirements
+from services.competency.reporting.compliance.loading import build_requirements, load_started
 from services.competency.reporting.compliance.requirement_versions import load_version
-from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
+from services.competency.reporting.compliance.store.individuals import load_expiries, load_individuals
+from services.competency.reporting.compliance.store.staff import load_organisations
 from services.competency.reporting.requirement_changes import store as watch
 from services.competency.reporting.requirement_editing.checks import (
     count_esr_requirements,
@@ -16,24 +18,27 @@ from services.competency.reporting.requirement_editing.checks import (
 from services.competency.reporting.requirement_editing.choices import list_choices
 from services.competency.reporting.requirement_editing.population import Population
 from services.competency.reporting.requirement_editing.preview import RequirementComparison, compare_requirements
-from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirement_editing.rules import build_layout, describe_rule
+from services.competency.reporting.requirements.requirements import Requirements, list_limits
 from services.competency.reporting.requirements.rule_warnings import RuleWarning
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.statistics.notes import describe_source
+from services.competency.training.store.definitions import load_definitions
 from services.competency.versioning.commands import VersionCommands
-from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS, ActiveVersion
+from services.competency.versioning.edits import Layout
+from services.competency.versioning.state import VersionState, Wording
+from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings, RequirementSet
-from shared.config.requirements import RequirementCode
+from shared.config.requirements import RequirementCode, requirements_from_json
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.reporting import requirements as contract
-from shared.contracts.training.mappings import AppliedVersion
+from shared.contracts.training.versions import AppliedVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import AssignmentsRequested
 from shared.events.terms import NO_CAUSE
-from shared.formats.cstf import format_competence_name
 
 
 class RequirementCommands(VersionCommands[RequirementSet]):
@@ -55,28 +60,19 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         checksum: str | None = None,
         *,
         confirmed: bool = False,
+        overrule: bool = False,
     ) -> AppliedVersion:
-        """Activate the draft. A past day is refused, because reports that were made since then would not change."""
-        today = self._work.clock.today()
-        if day is not None and day < today:
-            raise DecisionError("the start date is in the past. Give today or a later day")
-        affected = {"people": (await self.preview(vpd)).people} if day is not None and day > today else {}
-        return (await super().apply(vpd, who, why, day, checksum, confirmed=confirmed)).model_copy(update=affected)
-
-    async def store_draft(
-        self, vpd: str, content: RequirementSet, who: str, why: str, checksum: str | None = None
-    ) -> int:
-        """Save the draft. Raises DecisionError if it names an unknown subject."""
-        if message := self._with_framework(vpd, content).describe_unknown_subject():
-            raise DecisionError(f"the requirements are not valid: {message}")
-        return await super().store_draft(vpd, content, who, why, checksum)
+        """Apply the draft. For a later day, the people affected are those of today."""
+        is_later = day is not None and day > self._work.clock.today()
+        affected = {"people": (await self.preview(vpd)).people} if is_later else {}
+        applied = await super().apply(vpd, who, why, day, checksum, confirmed=confirmed, overrule=overrule)
+        return applied.model_copy(update=affected)
 
     async def check(self, vpd: str, number: int | None = None) -> contract.RequirementCheck:
         """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
         async with self._work.unit() as uow:
-            if number is None:
-                _, number = await self._draft_or_active(uow, vpd)
-            requirements = await self._build(uow, vpd, await self._load(uow, vpd, number))
+            content, number = await self._load_shown(uow, vpd, number)
+            requirements = await self._build(uow, vpd, content)
             individuals = await load_individuals(uow.connection, vpd)
             is_active = number == (await self.versions.get_active(uow.connection, vpd)).version
             configured = await self._load(uow, vpd, BRIDGE_YAML)
@@ -103,32 +99,19 @@ class RequirementCommands(VersionCommands[RequirementSet]):
     async def list_choices(self, vpd: str) -> contract.RequirementChoices:
         """Return the pick lists, with the subjects of the draft or else of the active version."""
         async with self._work.unit() as uow:
-            content, _ = await self._draft_or_active(uow, vpd)
+            content, _ = await self._load_shown(uow, vpd)
             requirements = await self._build(uow, vpd, content)
             individuals = await load_individuals(uow.connection, vpd)
         return await asyncio.to_thread(
             lambda: list_choices(requirements, Population(individuals, requirements.expander))
         )
 
-    async def preview(self, vpd: str) -> contract.RequirementPreview:
-        """Return how applying the draft would change what people need. Raises DecisionError if there is none."""
+    async def preview(self, vpd: str, *, is_undo: bool = False) -> contract.RequirementPreview:
+        """Return how the draft, or rolling back, would change what people need. Raises DecisionError."""
         async with self._work.unit() as uow:
-            checksum = await self._read_checksum(uow, vpd)
-            status = await self.versions.get_active(uow.connection, vpd)
-            draft = await self._require_draft(uow, vpd)
-            before, after = await self._load(uow, vpd, status.version), await self._load(uow, vpd, draft.version)
+            version, before, after = await self.load_proposed(uow, vpd, is_undo=is_undo)
             changes = await self._compare(uow, vpd, before, after)
-        return contract.RequirementPreview(
-            version=draft.version, in_place_of=status.version, **changes._asdict(), checksum=checksum
-        )
-
-    async def describe_effects(self, vpd: str) -> list[str]:
-        """Return the draft's preview in sentences. Raises DecisionError if there is no draft."""
-        lines = []
-        for change in (await self.preview(vpd)).changes:
-            name = format_competence_name(change.requirement)
-            lines.append(f"{name}: {change.added:,} newly need it and {change.removed:,} no longer do.")
-        return lines or ["It changes nothing for today's staff."]
+        return contract.RequirementPreview(**dict(version), **changes._asdict())
 
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> RequirementSet:
         return await load_version(uow.connection, vpd, self._config, number)
@@ -136,20 +119,30 @@ class RequirementCommands(VersionCommands[RequirementSet]):
     def _to_json(self, content: RequirementSet) -> Json:
         return content.to_json()
 
-    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
-        return status.version  # a draft is validated when it is saved, and undo may return to bridge.yaml
+    def _from_json(self, document: Json) -> RequirementSet:
+        return requirements_from_json(document)
+
+    def _get_layout(self, vpd: str) -> Layout:
+        return build_layout(self._with_framework(vpd, RequirementSet()))
+
+    async def _load_wording(self, uow: UnitOfWork, vpd: str) -> Wording:
+        framework = self._with_framework(vpd, (await self._load_shown(uow, vpd))[0]).framework
+        definitions = await load_definitions(uow.connection, vpd, framework)
+        titles = framework.titles | {key: definition.competence_name for key, definition in definitions.items()}
+        tree = await load_organisations(uow.connection, vpd)
+        return partial(describe_rule, titles, {key: tree.name(key) for key in tree.ids})
 
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> int:
         _request_read_if_chosen(uow, vpd, before, after)
         return (await self._compare(uow, vpd, before, after)).people
 
     async def _write_draft(
-        self, uow: UnitOfWork, vpd: str, status: ActiveVersion, content: RequirementSet, who: str, why: str
+        self, uow: UnitOfWork, vpd: str, state: VersionState, content: RequirementSet, who: str, why: str
     ) -> int:
-        if content.uses_lms:
-            before, _ = await self._draft_or_active(uow, vpd)
-            _request_read_if_chosen(uow, vpd, before, content)
-        return await super()._write_draft(uow, vpd, status, content, who, why)
+        if message := self._with_framework(vpd, content).describe_unknown_subject():
+            raise DecisionError(f"the requirements are not valid: {message}")
+        _request_read_if_chosen(uow, vpd, self._from_json(state.editable), content)
+        return await super()._write_draft(uow, vpd, state, content, who, why)
 
     def _with_framework(self, vpd: str, content: RequirementSet) -> ComplianceSettings:
         trust = self._config.trust(vpd)
@@ -163,14 +156,12 @@ class RequirementCommands(VersionCommands[RequirementSet]):
     async def _compare(
         self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet
     ) -> RequirementComparison:
-        return await asyncio.to_thread(
-            compare_requirements,
-            await self._build(uow, vpd, before),
-            await self._build(uow, vpd, after),
-            await load_individuals(uow.connection, vpd),
-            await load_holdings(uow.connection, vpd),
-            self._work.clock.today(),
-        )
+        old, new = await self._build(uow, vpd, before), await self._build(uow, vpd, after)
+        today = self._work.clock.today()
+        people = await load_started(uow.connection, vpd, today, details=False)
+        limits = {*list_limits(old.variants), *list_limits(new.variants)}
+        expiries = await load_expiries(uow.connection, vpd, people, today, limits)
+        return await asyncio.to_thread(compare_requirements, old, new, people, expiries, today)
 
 
 def _request_read_if_chosen(uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> None:

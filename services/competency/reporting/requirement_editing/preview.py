@@ -1,18 +1,17 @@
-"""Compares what people need under two sets of requirements. No I/O."""
+"""Compares what people need under two sets of requirements, by the steps that the reports take. No I/O."""
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Sequence
 from datetime import date
 from typing import NamedTuple
 
-from services.competency.reporting.requirements.requirements import Requirements, list_limits
+from services.competency.reporting.requirements.requirements import Requirement, Requirements
 from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.requirements.versions import limit_holdings
+from services.competency.reporting.requirements.status import STATUS_FILTERS, status_on
+from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.notes import describe_source
-from services.competency.training.translation.holdings import Holding, latest_expiries
+from services.competency.reporting.statistics.scope import ComplianceScope, select_members
 from shared.contracts.reporting.requirements import RequirementChange, RequirementTotals
-
-_CHANGES = ("added", "added_lacking", "removed", "now_valid", "now_lacking")
 
 
 class RequirementComparison(NamedTuple):
@@ -25,59 +24,54 @@ class RequirementComparison(NamedTuple):
     notes: list[str]
 
 
+class _Assessment(NamedTuple):
+    totals: RequirementTotals
+    needed: defaultdict[str, set[str]]
+    """The person IDs of those who need each requirement, by its title."""
+    lacking: defaultdict[str, set[str]]
+
+
 def compare_requirements(
-    before: Requirements,
-    after: Requirements,
-    individuals: Sequence[Individual],
-    holdings: Mapping[str, Sequence[Holding]],
-    day: date,
+    before: Requirements, after: Requirements, individuals: Sequence[Individual], expiries: ExpiryTable, day: date
 ) -> RequirementComparison:
     """Return the totals under each, and for each requirement how many people gain it, lose it or change status."""
-    has_staff = bool(individuals)
-    totals = (
-        RequirementTotals(required=0, valid=0, is_known=has_staff and not before.is_lms_unread),
-        RequirementTotals(required=0, valid=0, is_known=has_staff and not after.is_lms_unread),
-    )
-    changes, people = Counter[tuple[str, str]](), 0
-    for individual in individuals:
-        if not individual.traits:
-            continue
-        own = holdings.get(individual.human, ())
-        old, new = (_assess(requirements, individual, own, day) for requirements in (before, after))
-        for total, assessed in zip(totals, (old, new), strict=True):
-            total.required += len(assessed)
-            total.valid += sum(assessed.values())
-        if old != new and not after.is_lms_unread:  # or everyone would seem to need nothing any more
-            people += 1
-            for title in old | new:
-                for change in _classify(old.get(title), new.get(title)):
-                    changes[title, change] += 1
-    by_requirement = []
-    for title in sorted({title for title, _ in changes}):
-        counts = {change: changes[title, change] for change in _CHANGES}
-        by_requirement.append(RequirementChange(requirement=title, **counts))
-    warnings = {"Now": describe_source(before).warning, "With the draft": describe_source(after).warning}
+    old, new = (_assess(rules, individuals, expiries, day) for rules in (before, after))
+    changes, people = [], set[str]()
+    # While the LMS is unread, everyone would seem to need nothing any more.
+    for title in () if after.is_lms_unread else sorted(old.needed.keys() | new.needed.keys()):
+        added, kept = new.needed[title] - old.needed[title], new.needed[title] & old.needed[title]
+        groups = {
+            "added": added,
+            "added_lacking": added & new.lacking[title],
+            "removed": old.needed[title] - kept,
+            "now_valid": kept & (old.lacking[title] - new.lacking[title]),
+            "now_lacking": kept & (new.lacking[title] - old.lacking[title]),
+        }
+        if any(groups.values()):
+            people.update(*groups.values())
+            changes.append(RequirementChange(requirement=title, **{name: len(ids) for name, ids in groups.items()}))
+    warnings = {"Now": describe_source(before).warning, "Afterwards": describe_source(after).warning}
     notes = [f"{label}: {warning}" for label, warning in warnings.items() if warning]
-    if not has_staff:
+    if not individuals:
         notes.append("The bridge is waiting for ESR's first full file. The requirements apply to its staff then.")
-    return RequirementComparison(people, *totals, by_requirement, notes)
+    return RequirementComparison(len(people), old.totals, new.totals, changes, notes)
 
 
 def _assess(
-    requirements: Requirements, individual: Individual, holdings: Sequence[Holding], day: date
-) -> dict[str, bool]:
-    """Return whether each of a person's requirements is met, by title."""
-    needs = requirements.for_person(individual).needs
-    expiries = latest_expiries(limit_holdings(holdings, list_limits(needs)), day)
-    return {need.title: (need.valid_until(expiries) or date.min) >= day for need in needs}
-
-
-def _classify(was_valid: bool | None, is_valid: bool | None) -> tuple[str, ...]:
-    """Name the changes to one person's requirement. None stands for not required."""
-    if was_valid == is_valid:
-        return ()
-    if was_valid is None:
-        return ("added",) if is_valid else ("added", "added_lacking")
-    if is_valid is None:
-        return ("removed",)
-    return ("now_valid",) if is_valid else ("now_lacking",)
+    requirements: Requirements, individuals: Sequence[Individual], expiries: ExpiryTable, day: date
+) -> _Assessment:
+    by_need: dict[Requirement, list[Individual]] = defaultdict(list)
+    for member in select_members(individuals, requirements, ComplianceScope(day)):
+        for need in () if member.exclusion else member.needs:
+            by_need[need].append(member.individual)
+    totals = RequirementTotals(required=0, valid=0, is_known=bool(individuals) and not requirements.is_lms_unread)
+    assessment = _Assessment(totals, defaultdict(set), defaultdict(set))
+    for need, people in by_need.items():
+        ends = expiries.evaluate(need, expiries.find_rows(people))
+        lapsed = {until for until in set(ends) if status_on(day, until) in STATUS_FILTERS["lacking"]}
+        lacking = [person.person_id for person, until in zip(people, ends, strict=True) if until in lapsed]
+        assessment.needed[need.title].update(person.person_id for person in people)
+        assessment.lacking[need.title].update(lacking)
+        totals.required += len(people)
+        totals.valid += len(people) - len(lacking)
+    return assessment

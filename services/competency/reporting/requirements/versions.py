@@ -127,7 +127,7 @@ class VersionLimits:
         ]
 
     def _find_period(self, row: MappingRow, definition: Definition) -> Period | None:
-        if row.expiry == "local":
+        if row.has_own_period:
             return Period.parse(row.period)
         renewal = self._catalogue.renewal_for(row.certification) if row.expiry == "lms" else None
         return renewal.active if renewal else definition.period

@@ -8,7 +8,7 @@ import msgspec
 
 from services.competency.reporting.requirements.versions import Limit
 from services.competency.training.translation.catalogue import Definition, version_family
-from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.decision import ONLY_FOR_A_COPY, Decision
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
 from services.competency.training.translation.recall_rulings import RECALLED
 from shared.contracts.reporting.starters import INDUCTION_DAYS, RENEWAL_DAYS, TrainingResult
@@ -51,7 +51,7 @@ class TransferReader:
         for decision in decisions:
             if not decision.achieved_on or decision.verdict in _NOT_TRAINING:
                 continue
-            if decision.why in ("taken_back", "no_longer_mapped", RECALLED) or decision.provenance.hold:
+            if decision.why in ("taken_back", *ONLY_FOR_A_COPY, RECALLED) or decision.provenance.hold:
                 continue
             is_local = decision.source == "lms" or decision.verdict == "mirror" or decision.provenance.is_copy
             if decision.achieved_on >= first_day or (is_local and not decision.provenance.shared_from):

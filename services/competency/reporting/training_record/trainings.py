@@ -10,7 +10,7 @@ from services.competency.reporting.training_record.destinations import decide_fo
 from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.acceptance import determine_origin
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
-from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.decision import ONLY_FOR_A_COPY, Decision
 from services.competency.training.translation.holdings import Holding
 from services.competency.training.translation.provenance import Provenance
 from services.competency.training.translation.training_records import Element
@@ -98,7 +98,7 @@ def _drop_bookkeeping(decisions: Sequence[PersonDecision]) -> Iterator[PersonDec
             is_deleted = (item.person_id, decision.key.partition("|")[0]) not in live_elements
             if decision.source == "esr" and decision.achieved_on and is_deleted and not decision.provenance.shared_from:
                 yield item
-        elif decision.verdict != "requirement" and decision.why not in ("unmatched", "no_longer_mapped"):
+        elif decision.verdict != "requirement" and decision.why not in ("unmatched", *ONLY_FOR_A_COPY):
             yield item
 
 

@@ -140,7 +140,7 @@ def _move_to_competence(row: MappingRow, definition: Definition, catalogue: Cata
     """A version with another period counts for the course's or, if the LMS does not say, the mapped competence's."""
     names = {"competence_id": definition.competence_id, "competence": ""}
     mapped = catalogue.definition_for(row)
-    if mapped and mapped.period != definition.period and row.expiry != "local":
+    if mapped and mapped.period != definition.period and not row.has_own_period:
         renewal = catalogue.renewal_for(row.certification) if row.expiry == "lms" else None
         period = str(renewal.active if renewal else mapped.period)
         if re.match(PERIOD, period):

@@ -12,7 +12,7 @@ from services.competency.training.coverage.learning import Assignments, describe
 from services.competency.training.coverage.presumption import Presumption
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue
-from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.decision import ONLY_FOR_A_COPY, Decision
 from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.unsettled import is_entry_key
 from shared.events.fates import FateRule, FormerKey, TrainingCoverage, UncopiedAchievement, UnsentPass
@@ -132,7 +132,7 @@ def _choose_pass_rule(certification: str, decision: Decision | None, catalogue: 
 def _group_achievements(decided: Iterable[Decision]) -> dict[str, list[Decision]]:
     by_element = defaultdict(list)
     for decision in decided:
-        if decision.source == "esr" and decision.achieved_on and decision.why != "no_longer_mapped":
+        if decision.source == "esr" and decision.achieved_on and decision.why not in ONLY_FOR_A_COPY:
             by_element[decision.key.partition("|")[0]].append(decision)
     return by_element
 

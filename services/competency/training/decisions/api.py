@@ -5,10 +5,11 @@ from fastapi import APIRouter
 from services.competency.training.decisions import views
 from services.competency.training.full_file_check import store as comparisons
 from services.competency.training.mappings.commands import MappingCommands
+from services.competency.training.mappings.preview import MappingPreviewer
 from services.competency.training.store import queue, summary
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts.base import Counts
-from shared.contracts.training import competency, mappings
+from shared.contracts.training import competency, mappings, versions
 from shared.db.engine import TrustReader
 from shared.platform.service.person_fields import get_person
 from shared.platform.service.routing import Vpd, handle
@@ -47,7 +48,7 @@ def add_mapping_routes(router: APIRouter, reader: TrustReader, commands: Mapping
 
     @handle(router, mappings.GET_MAPPINGS)
     async def get_mappings(vpd: Vpd) -> mappings.Mappings:
-        """Show the active mappings, the scheduled version and the draft."""
+        """Show the active mappings, the scheduled versions and the draft."""
         return await commands.show(vpd)
 
     @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
@@ -55,8 +56,13 @@ def add_mapping_routes(router: APIRouter, reader: TrustReader, commands: Mapping
         """Show the content of a version, as described in docs/reference/mapping.md."""
         return await commands.get_version(vpd, number)
 
+    @handle(router, mappings.GET_BASE, responses={200: {"model": MappingSet}})
+    async def get_base(vpd: Vpd, checksum: str) -> mappings.MappingDocument:
+        """Show what could be edited when a checksum was shown: the draft, or else the active mappings."""
+        return await commands.get_base(vpd, checksum)
+
     @handle(router, mappings.LIST_HISTORY)
-    async def list_history(vpd: Vpd) -> list[mappings.MappingAction]:
+    async def list_history(vpd: Vpd) -> list[versions.MappingAction]:
         """List the changes to the mappings, newest first."""
         async with reader.trust(vpd) as connection:
             return await commands.versions.list_history(connection, vpd)
@@ -90,13 +96,14 @@ def add_mapping_routes(router: APIRouter, reader: TrustReader, commands: Mapping
             return await views.list_definitions(connection, vpd, commands.get_framework(vpd))
 
 
-def add_draft_routes(router: APIRouter, commands: MappingCommands) -> None:
+def add_draft_routes(router: APIRouter, commands: MappingCommands, previewer: MappingPreviewer) -> None:
     """Add the routes that edit and apply a draft of the mappings."""
 
     @handle(router, mappings.SAVE_DRAFT)
-    async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> mappings.SavedDraft:
-        """Create a draft, or replace the existing draft's content."""
-        return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why, body.checksum)
+    async def save_draft(vpd: Vpd, body: versions.DraftRequest) -> mappings.SavedDraft:
+        """Add edits to the draft or replace its content, starting one if there is none."""
+        content = mappings_from_json(body.content)
+        return await commands.save_draft(vpd, content, body.who, body.why, body.checksum, body.based_on)
 
     @handle(router, mappings.SETTLE_ENTRY)
     async def settle_entry(vpd: Vpd, body: mappings.SettleRequest) -> mappings.SavedDraft:
@@ -104,29 +111,31 @@ def add_draft_routes(router: APIRouter, commands: MappingCommands) -> None:
         return await commands.settle(vpd, body)
 
     @handle(router, mappings.DISCARD_DRAFT)
-    async def discard_draft(vpd: Vpd, body: mappings.VersionRequest) -> mappings.DiscardedDraft:
-        """Discard the draft."""
-        return await commands.discard(vpd, body.who, body.why, body.checksum)
+    async def discard_draft(vpd: Vpd, body: versions.DiscardRequest) -> versions.DiscardedDraft:
+        """Discard the draft, or only its conflicting edits."""
+        return await commands.discard(vpd, body.who, body.why, body.checksum, only_conflicts=body.conflicts)
 
     @handle(router, mappings.CHECK_DRAFT)
-    async def check_draft(vpd: Vpd) -> mappings.MappingCheck:
-        """Validate the draft, or the active mappings if there is no draft."""
-        return await commands.check(vpd)
+    async def check_draft(vpd: Vpd, query: versions.CheckQuery) -> mappings.MappingCheck:
+        """Validate a version: by default the draft, or else the active mappings."""
+        return await commands.check(vpd, query.version)
 
     @handle(router, mappings.PREVIEW_DRAFT)
     async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> mappings.Preview:
-        """Show whose training would change if the draft were applied."""
-        return await commands.preview(vpd, query.limit)
+        """Show what the LMS and ESR would receive. Applying the draft, or rolling back, then approves that."""
+        return await previewer.preview(vpd, query.limit, is_undo=query.undo)
 
     @handle(router, mappings.APPLY_DRAFT)
-    async def apply_draft(vpd: Vpd, body: mappings.ApplyMappingsRequest) -> mappings.AppliedVersion:
+    async def apply_draft(vpd: Vpd, body: mappings.ApplyMappingsRequest) -> versions.AppliedVersion:
         """Apply the draft and re-derive the decisions of affected people."""
-        return await commands.apply(vpd, body.who, body.why, body.day, body.checksum, confirmed=body.confirmed)
+        return await commands.apply(
+            vpd, body.who, body.why, body.day, body.checksum, confirmed=body.confirmed, overrule=body.overrule
+        )
 
     @handle(router, mappings.UNDO_VERSION)
-    async def undo_version(vpd: Vpd, body: mappings.UndoMappingsRequest) -> mappings.UndoneVersion:
-        """Revert to the previous version."""
-        return await commands.undo(vpd, body.who, body.why, body.checksum, confirmed=body.confirmed)
+    async def undo_version(vpd: Vpd, body: mappings.UndoMappingsRequest) -> versions.UndoneVersion:
+        """Revert to the previous version, or cancel a scheduled one."""
+        return await commands.undo(vpd, body.who, body.why, body.checksum, body.version, confirmed=body.confirmed)
 
     @handle(router, mappings.ANSWER_QUESTION)
     async def answer_question(vpd: Vpd, body: mappings.AnswerRequest) -> mappings.AnsweredQuestion:

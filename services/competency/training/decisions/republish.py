@@ -11,7 +11,8 @@ from services.competency.training.derivation.decision_events import (
     publish_ended_mirror,
     publish_history,
 )
-from services.competency.training.derivation.deriver import DecisionDeriver, active_decisions, all_decisions
+from services.competency.training.derivation.deriver import DecisionDeriver
+from services.competency.training.derivation.stored_decisions import active_decisions, all_decisions
 from services.competency.training.mappings.publisher import republish_mapped
 from services.competency.training.store import people as store
 from services.competency.training.translation.decision import Verdict
@@ -36,8 +37,8 @@ def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
 
 async def _publish_decisions(deriver: DecisionDeriver, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of decisions, ordered by person, source and key."""
-    mappings = await deriver.lock_mappings(uow, [vpd])
-    withdraws = mappings[vpd].on_removal == "withdraw"
+    rules = await deriver.lock_mappings(uow, [vpd])
+    withdraws = rules[vpd].mappings.on_removal == "withdraw"
     last_key = after.split(_CURSOR_SEPARATOR) if after else []
     rows = await load_decision_page(uow.connection, vpd, last_key, limit)
     decisions = [(row, msgspec.convert(row.decision, Decision)) for row in rows]

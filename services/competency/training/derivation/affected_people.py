@@ -40,8 +40,8 @@ class AffectedPeople:
             part = {key: affected[key] for key in remaining[:HISTORIES_PER_TRANSACTION]}
             del remaining[:HISTORIES_PER_TRANSACTION]
             async with self._work.unit() as uow:
-                mappings = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in part})
-                await self._deriver.derive_people(uow, mappings, part)
+                rules = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in part})
+                await self._deriver.derive_people(uow, rules, part)
         return {key: affected[key] for key in remaining}
 
     async def note_local_passes(self, learners: Collection[PersonKey]) -> set[PersonKey]:
@@ -51,8 +51,8 @@ class AffectedPeople:
         for start in range(0, len(ordered), PEOPLE_IN_MEMORY):
             part = ordered[start : start + PEOPLE_IN_MEMORY]
             async with self._work.unit() as uow:
-                mappings = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in part})
-                remaining |= await self._deriver.note_local_passes(uow, mappings, part)
+                rules = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in part})
+                remaining |= await self._deriver.note_local_passes(uow, rules, part)
         return remaining
 
     async def find_redefined_holders(self, batch: Batch, stored: Sequence[StoreResult]) -> dict[PersonKey, Cause]:
@@ -70,8 +70,8 @@ class AffectedPeople:
         holders: dict[PersonKey, Cause] = {}
         for vpd, changed in definitions.items():
             async with self._work.unit() as uow:
-                mappings = await self._deriver.lock_mappings(uow, [vpd])
-                catalogue = await self._deriver.load_catalogue(uow, vpd, mappings[vpd])
+                rules = await self._deriver.lock_mappings(uow, [vpd])
+                catalogue = await self._deriver.load_catalogue(uow, vpd, rules[vpd].mappings)
                 holders |= dict.fromkeys(await _find_holders(uow, vpd, changed, catalogue), _cause(changed))
         return holders
 

@@ -19,7 +19,7 @@ _LMS_BOUND_VERDICTS = ("certification", "evidence")
 _EVENTS_WITH_LIMITS = (
     events.CertificationCompleted,
     events.CertificationWithdrawn,
-    events.CompetenceAchieved,
+    events.AchievementEvent,
     events.CompetenceWithdrawn,
 )
 
@@ -43,7 +43,7 @@ def publish_decision(
     """Emit the event for a new, changed or removed (None) decision.
 
     ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes. ``is_approved`` is
-    whether a recall, its undo or a settled change of the catalogue caused it.
+    whether an approved recall or change of the mappings caused it.
     """
     subject = decision or previous
     identity = subject.identity if subject else ()

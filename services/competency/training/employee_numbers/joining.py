@@ -50,7 +50,7 @@ async def join_waiting(work: UnitOfWorkFactory, deriver: DecisionDeriver) -> int
         if not holders:
             return 0
         people = {(vpd, holder) for (vpd, _), holder in holders.items() if holder != numbers.ERASED}
-        mappings = await deriver.lock_mappings(uow, {vpd for vpd, _ in holders})
+        rules = await deriver.lock_mappings(uow, {vpd for vpd, _ in holders})
         await store.lock_people(uow.connection, [*holders, *people])
         joined = []
         stored = await store.load_decisions(uow.connection, holders)
@@ -67,7 +67,7 @@ async def join_waiting(work: UnitOfWorkFactory, deriver: DecisionDeriver) -> int
                     joined.append(_give_to(holder, fact))
         for fact, result in zip(joined, await _FACTS.save(uow.connection, joined), strict=True):
             uow.set_outcome(fact.vpd, fact.version.file, fact.version.line, result.fate)
-        await deriver.derive_people(uow, mappings, dict.fromkeys(people, NO_CAUSE))
+        await deriver.derive_people(uow, rules, dict.fromkeys(people, NO_CAUSE))
     return len(holders)
 
 

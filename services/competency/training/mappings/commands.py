@@ -1,8 +1,9 @@
-"""Operator commands for mappings: check, propose and preview, on top of the commands for versions."""
+"""Operator commands for mappings: check, propose and settle, on top of the commands for versions."""
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -12,7 +13,9 @@ from services.competency.training.mappings import questions
 from services.competency.training.mappings.catalogue_changes import store as catalogue_store
 from services.competency.training.mappings.catalogue_changes.checker import check_catalogue, enqueue_concerned
 from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
-from services.competency.training.mappings.store import CONFIRM_ACTION, load_questions, was_discarded
+from services.competency.training.mappings.directions import list_directions
+from services.competency.training.mappings.rules import LAYOUT, changed_rows, describe_rule, find_concerned
+from services.competency.training.mappings.store import CONFIRM_ACTION, list_ever_mapped, load_questions, was_discarded
 from services.competency.training.mappings.successors import propose_successors
 from services.competency.training.mappings.validation import (
     check_names,
@@ -24,16 +27,16 @@ from services.competency.training.mappings.validation import (
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import queue
 from services.competency.training.store.lms_certifications import load_certifications, load_completed_idnumbers
-from services.competency.training.translation.catalogue import Catalogue, competence_names
+from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.definitions import list_references
 from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommands
-from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
+from services.competency.versioning.edits import Layout
+from services.competency.versioning.state import VersionState, Wording
+from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
-from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.formats.cstf import format_competence_name
 from shared.formats.framework.meanings import Framework
 from shared.identity import ASK_TO_CONFIRM
 
@@ -43,13 +46,12 @@ if TYPE_CHECKING:
         AnsweredQuestion,
         Certification,
         MappingCheck,
-        MappingQuestion,
         Mappings,
-        Preview,
         Proposal,
         SavedDraft,
         SettleRequest,
     )
+    from shared.contracts.training.versions import MappingQuestion
 
 INITIAL_VERSION_AUDIT: Final = (
     "bridge.yaml",
@@ -63,10 +65,9 @@ class MappingCommands(VersionCommands[MappingSet]):
     noun = "mappings"
     versions = MAPPINGS
 
-    def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver, facts: FactStore) -> None:
+    def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver) -> None:
         super().__init__(work)
         self._deriver = deriver
-        self._facts = facts
         self.with_refused_edit: set[str] = set()
         """The trusts whose ``bridge.yaml`` failed the checks. A new name in ESR or the LMS may let it pass."""
 
@@ -75,9 +76,15 @@ class MappingCommands(VersionCommands[MappingSet]):
         return self._deriver.get_framework(vpd)
 
     async def save_draft(
-        self, vpd: str, mappings: MappingSet, who: str, why: str, checksum: str | None = None
+        self,
+        vpd: str,
+        mappings: MappingSet,
+        who: str,
+        why: str,
+        checksum: str | None = None,
+        based_on: str | None = None,
     ) -> SavedDraft:
-        """Create a draft or replace its content. Nothing changes until it is applied."""
+        """Edit the draft, as ``store_draft`` does. Nothing changes until it is applied."""
         from shared.contracts.training.mappings import SavedDraft  # noqa: PLC0415
 
         if message := mappings.describe_unknown_subject(self.get_framework(vpd)):
@@ -86,19 +93,23 @@ class MappingCommands(VersionCommands[MappingSet]):
             mappings = await self._use_first_idnumbers(uow, vpd, mappings)
             active = await self._load_active_catalogue(uow, vpd)
         mappings = confirm_names(active.with_mappings(mappings), active.mapping_set)
-        number = await self.store_draft(vpd, mappings, who, why, checksum)
-        return SavedDraft(version=number, mappings=len(mappings.mappings))
+        stored = await self.store_draft(vpd, mappings, who, why, checksum, based_on)
+        return SavedDraft(version=stored.version, edits=stored.edits, mappings=len(stored.content.mappings))
 
     async def show(self, vpd: str) -> Mappings:
         """Return the versions, with the changes of the catalogue that need an answer."""
         from services.competency.training.mappings.catalogue_changes.views import load_open_changes  # noqa: PLC0415
+        from shared.contracts.training.mappings import Mappings  # noqa: PLC0415
 
-        shown = await super().show(vpd)
+        shown = await self.show_versions(vpd)
         async with self._work.unit() as uow:
-            active = await self._load_active_catalogue(uow, vpd)
+            active = await self._deriver.load_catalogue(uow, vpd, mappings_from_json(shown.in_force))
             changes = await load_open_changes(uow.connection, vpd, active, self._work.clock.today())
-        shown.changes = changes.describe(mappings_from_json(shown.draft.content if shown.draft else {}))
-        return shown
+            asked = await self._list_questions(uow, vpd)
+        draft = mappings_from_json(shown.draft.content if shown.draft else {})
+        return Mappings(
+            **dict(shown), directions=list_directions(active), questions=asked, changes=changes.describe(draft)
+        )
 
     async def settle(self, vpd: str, request: SettleRequest) -> SavedDraft:
         """Add the answer about an entry of the catalogue to the draft. Raises DecisionError."""
@@ -107,17 +118,18 @@ class MappingCommands(VersionCommands[MappingSet]):
 
         today = self._work.clock.today()
         async with self._work.unit() as uow:
-            status = await self._lock_unchanged(uow, vpd, request.checksum)
+            state = await self._lock_unchanged(uow, vpd, request.checksum)
             active = await self._load_active_catalogue(uow, vpd)
-            draft, _ = await self._draft_or_active(uow, vpd)
+            draft = mappings_from_json(state.editable)
             others = await catalogue_store.load_other_idnumbers(uow.connection, vpd)
             reported = await load_completed_idnumbers(uow.connection, vpd)
             entry = answers.find_entry(others.get(request.entry, request.entry), active, today, reported)
             mapped = [others.get(name, name) for name in request.mapped]
             given = answers.Settlement(request.answer, mapped, request.competence)
             settled = answers.settle_entry(entry, given, active, draft, today)
-            number = await self._write_draft(uow, vpd, status, settled, request.who, request.why)
-        return SavedDraft(version=number, mappings=len(settled.mappings))
+            number = await self._write_draft(uow, vpd, state, settled, request.who, request.why)
+        edits = LAYOUT.list_edits(state.editable, mappings_to_json(settled))
+        return SavedDraft(version=number, edits=len(edits), mappings=len(settled.mappings))
 
     async def check_catalogues(self) -> int:
         """Compare the catalogue of each trust for which that is due, and return their number."""
@@ -137,12 +149,12 @@ class MappingCommands(VersionCommands[MappingSet]):
     async def _use_first_idnumbers(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> MappingSet:
         return use_first_idnumbers(mappings, await catalogue_store.load_other_idnumbers(uow.connection, vpd))
 
-    async def check(self, vpd: str) -> MappingCheck:
-        """Validate the draft, or the active mappings if there is no draft."""
+    async def check(self, vpd: str, version: int | None = None) -> MappingCheck:
+        """Validate a version: by default the draft, or else the active mappings."""
         from shared.contracts.training.mappings import MappingCheck  # noqa: PLC0415
 
         async with self._work.unit() as uow:
-            mappings, number = await self._draft_or_active(uow, vpd)
+            mappings, number = await self._load_shown(uow, vpd, version)
             if number == BRIDGE_YAML:  # the file may hold an edit that was refused
                 mappings = await self._use_first_idnumbers(uow, vpd, self._deriver.configured_mappings(vpd))
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
@@ -151,6 +163,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             version=number,
             errors=sum(finding.is_error for finding in findings),
             findings=[finding.describe() for finding in findings],
+            directions=list_directions(catalogue),
         )
 
     async def list_certifications(self, vpd: str) -> list[Certification]:
@@ -158,7 +171,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         from shared.contracts.training.mappings import Certification  # noqa: PLC0415
 
         async with self._work.unit() as uow:
-            mappings, _ = await self._draft_or_active(uow, vpd)
+            mappings, _ = await self._load_shown(uow, vpd)
             certifications = await load_certifications(uow.connection, vpd) or {}
         return [
             Certification(
@@ -173,52 +186,13 @@ class MappingCommands(VersionCommands[MappingSet]):
         from services.competency.training.mappings.proposal import build_proposal  # noqa: PLC0415
 
         async with self._work.unit() as uow:
-            mappings, number = await self._draft_or_active(uow, vpd)
+            mappings, number = await self._load_shown(uow, vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
             known = [] if catalogue.listed is not None else await load_completed_idnumbers(uow.connection, vpd)
             unmapped = await queue.list_unmapped(uow.connection, vpd)
+            earlier = await list_ever_mapped(uow.connection, vpd)
         people = {entry.competence_id: entry.people for entry in unmapped if entry.competence_id}
-        return build_proposal(number, catalogue, known, people, self._work.clock.today())
-
-    async def preview(self, vpd: str, limit: int) -> Preview:
-        """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
-        from services.competency.training.mappings.catalogue_changes import views  # noqa: PLC0415
-        from services.competency.training.mappings.preview import MappingPreviewer  # noqa: PLC0415
-        from shared.contracts.training.mappings import Preview  # noqa: PLC0415
-
-        async with self._work.unit() as uow:
-            checksum = await self._read_checksum(uow, vpd)
-            status = await self.versions.get_active(uow.connection, vpd)
-            now = await self._deriver.load_mappings(uow, vpd, status.version)
-            draft = await self._require_draft(uow, vpd)
-            active = await self._deriver.load_catalogue(uow, vpd, now)
-            open_changes = await views.load_open_changes(uow.connection, vpd, active, self._work.clock.today())
-        proposed = mappings_from_json(draft.content)
-        if proposed == now or find_new_mismatches(active.with_mappings(proposed), now):  # it needs a confirmation
-            proposed = confirm_names(active.with_mappings(proposed))
-        previewer = MappingPreviewer(self._work, self._facts, self.get_framework(vpd))
-        looked_at, totals, changes = await previewer.compare(vpd, now, proposed, limit)
-        return Preview(
-            version=draft.version,
-            in_place_of=status.version,
-            people_looked_at=looked_at,
-            people=totals,
-            changes=changes,
-            declined=open_changes.describe_declined(proposed),
-            checksum=checksum,
-        )
-
-    async def describe_effects(self, vpd: str) -> list[str]:
-        """Return the draft's preview in sentences. Raises DecisionError if there is no draft."""
-        preview = await self.preview(vpd, limit=0)
-        lines = []
-        for change in preview.changes:
-            if change.direction == "evidence":
-                continue
-            names = (format_competence_name(change.competence), change.certification)
-            source, target = names if change.direction == "to-lms" else names[::-1]
-            lines.append(f"{source} to {target}: {change.gain.people:,} gain it and {change.lose.people:,} lose it.")
-        return [*lines, *preview.declined] or ["It changes nobody's certifications or competences today."]
+        return build_proposal(number, catalogue, known, people, earlier, self._work.clock.today())
 
     async def answer(self, vpd: str, number: int, answer: Answer, who: str, why: str) -> AnsweredQuestion:
         """Record that a replaced mapping ended, or open a recall if it was wrong. Raises DecisionError."""
@@ -300,10 +274,10 @@ class MappingCommands(VersionCommands[MappingSet]):
             mappings, why = propose_successors(await self._deriver.load_catalogue(uow, vpd, content))
             if not why:
                 return 0
-            status = await self.versions.lock_exclusive(uow.connection, vpd)
-            if await self.versions.get_draft(uow.connection, vpd) or await was_discarded(uow.connection, vpd, mappings):
+            state = await self._lock_unchanged(uow, vpd, None)
+            if state.draft or state.version != status.version or await was_discarded(uow.connection, vpd, mappings):
                 return 0
-            return await self._write_draft(uow, vpd, status, mappings, SYSTEM_ACTOR, why)
+            return await self._write_draft(uow, vpd, state, mappings, SYSTEM_ACTOR, why)
 
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
         return await self._deriver.load_mappings(uow, vpd, number)
@@ -322,17 +296,23 @@ class MappingCommands(VersionCommands[MappingSet]):
     def _to_json(self, content: MappingSet) -> Json:
         return mappings_to_json(content)
 
-    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
-        await self._require_valid(uow, vpd, mappings_from_json(draft))
-        return await self._snapshot_configured(uow, vpd, status)
+    def _from_json(self, document: Json) -> MappingSet:
+        return mappings_from_json(document)
 
-    async def _require_valid(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> None:
-        findings = validate_mappings(await self._deriver.load_catalogue(uow, vpd, mappings), self._work.clock.today())
-        errors = [finding for finding in findings if finding.is_error]
+    def _get_layout(self, vpd: str) -> Layout:
+        return LAYOUT
+
+    async def _load_wording(self, uow: UnitOfWork, vpd: str) -> Wording:
+        return partial(describe_rule, await self._deriver.load_catalogue(uow, vpd, MappingSet()))
+
+    async def _approve_shown(self, uow: UnitOfWork, vpd: str, number: int) -> None:
+        await versions.approve_shown(uow.connection, vpd, number)
+
+    async def _require_valid(self, uow: UnitOfWork, vpd: str, document: Json, name: str) -> None:
+        catalogue = await self._deriver.load_catalogue(uow, vpd, mappings_from_json(document))
+        errors = [finding for finding in validate_mappings(catalogue, self._work.clock.today()) if finding.is_error]
         if errors:
-            raise DecisionError(
-                f"the draft has errors ({len(errors)}). The first is {errors[0].code} {errors[0].message}"
-            )
+            raise DecisionError(f"{name} has errors ({len(errors)}). The first is {errors[0].code} {errors[0].message}")
 
     async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
         catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, new))
@@ -352,37 +332,31 @@ class MappingCommands(VersionCommands[MappingSet]):
             await self.versions.update_version(uow.connection, vpd, number, content=content)
             await self._audit(uow, vpd, CONFIRM_ACTION, number, who, why)
 
-    async def _draft_confirmation(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, who: str, why: str) -> None:
+    async def _draft_confirmation(self, uow: UnitOfWork, vpd: str, state: VersionState, who: str, why: str) -> None:
         active = await self._load_active_catalogue(uow, vpd)
-        if not active.unconfirmed or await self.versions.get_draft(uow.connection, vpd):
+        if not active.unconfirmed:
             return
-        if status.version == BRIDGE_YAML:  # a version of its own would end the use of that file
+        if state.version == BRIDGE_YAML:  # a version of its own would end the use of that file
             raise DecisionError("the mappings are in the settings. Give this one 'confirmed: true' in bridge.yaml")
-        await self._write_draft(uow, vpd, status, active.mapping_set, who, why)
+        await self._write_draft(uow, vpd, state, active.mapping_set, who, why)
 
-    async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveVersion) -> int:
+    async def _keep_active(self, uow: UnitOfWork, vpd: str, number: int) -> int:
         """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""
-        if status.version != BRIDGE_YAML:
-            return status.version
+        if number != BRIDGE_YAML:
+            return number
         mappings, (who, why) = await self._deriver.load_mappings(uow, vpd, BRIDGE_YAML), INITIAL_VERSION_AUDIT
         values = {"content": mappings_to_json(mappings), "who": who, "why": why, "at": self._work.clock.now()}
         number = await self.versions.add_version(uow.connection, vpd, state="applied", base=BRIDGE_YAML, **values)
         await self._audit(uow, vpd, "apply", number, who, why)
-        await self.versions.set_active(uow.connection, vpd, ActiveVersion(number))
+        await self.versions.set_active(uow.connection, vpd, number)
         return number
 
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: MappingSet, after: MappingSet) -> int:
         """Queue the people affected by a change, and ask about what it leaves behind. Return the queue's length."""
-        from services.competency.training.mappings.preview import changed_rows  # noqa: PLC0415
-
-        rows = changed_rows(before, after)
         catalogue = await self._deriver.load_catalogue(uow, vpd, after)
-        if rows:
+        if changed_rows(before, after):
             await questions.update_questions(uow.connection, vpd, before, catalogue, self._work.clock.now())
-        names = competence_names(rows, catalogue)
-        if before.dates.period != after.dates.period:  # also for competences that are not mapped
-            names += list_references(item for item in catalogue.definitions.values() if item.earlier_periods)
-        people = await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
+        people = await queue.enqueue(uow.connection, vpd, *find_concerned(before, catalogue))
         if before != after:
             await enqueue_concerned(uow.connection, vpd, before, catalogue, self._work.clock.today())
             await self._check_catalogue(uow, vpd, catalogue)

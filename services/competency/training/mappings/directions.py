@@ -14,6 +14,11 @@ def describe_mappings(catalogue: Catalogue) -> list[MappedCompetence]:
     return [_describe(row, catalogue) for row in catalogue.mapping_set.mappings]
 
 
+def list_directions(catalogue: Catalogue) -> list[str]:
+    """Return the direction of each mapping in order."""
+    return [mapped.direction for mapped in describe_mappings(catalogue)]
+
+
 def _describe(row: MappingRow, catalogue: Catalogue) -> MappedCompetence:
     definition = catalogue.definition_for(row)
     to_lms = row.to_lms and (definition is None or row in catalogue.rows_for(definition))

@@ -1,125 +1,89 @@
-"""Previews the effect of different mappings on the stored data, without changing anything."""
+"""Previews the draft of the mappings, or rolling them back, by deriving the people concerned in a trial."""
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from typing import Final
+from collections.abc import Iterator
+from datetime import date
 
-from services.competency.training.derivation.deriver import active_decisions, all_decisions, list_refusals
-from services.competency.training.store import people as store
+from services.competency.training.derivation.deriver import DecisionDeriver
+from services.competency.training.derivation.trial import try_mappings
+from services.competency.training.mappings.catalogue_changes.views import load_open_changes
+from services.competency.training.mappings.commands import MappingCommands
+from services.competency.training.mappings.replaced import list_replaced
+from services.competency.training.mappings.rules import find_concerned
+from services.competency.training.mappings.store import load_copied
+from services.competency.training.mappings.validation import confirm_names, find_new_mismatches, validate_mappings
 from services.competency.training.store import queue
-from services.competency.training.store.definitions import (
-    load_catalogue,
-)
-from services.competency.training.store.people import PersonKey
-from services.competency.training.translation.catalogue import competence_names
-from services.competency.training.translation.domain import Decision, PersonState, decide
-from shared.config.mappings import MappingRow, MappingSet
-from shared.contracts.training.mappings import AffectedPeople, PreviewChange, PreviewTotals
-from shared.db.facts import FactStore
+from services.competency.training.translation.catalogue import Catalogue
+from shared.common.counts import format_count
+from shared.config.mappings import MappingCode
+from shared.contracts.lms.effects import PLAN_NOTE, Effects
+from shared.contracts.training.mappings import Preview
+from shared.db.engine import Connection
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.formats.framework.meanings import Framework
-
-PEOPLE_PER_PAGE: Final = 500
-"""The number of people whose facts are loaded per batch."""
-
-Change = tuple[str, str, str, str]
-"""A (direction, competence ID, competence name, certification) tuple."""
-
-DIRECTIONS: Final = ("to-lms", "to-esr", "evidence")
-
-
-def changed_rows(first: MappingSet, second: MappingSet) -> list[MappingRow]:
-    """Return the mappings that differ between two sets, or all of them if their shared rules differ."""
-    if first.rules != second.rules:
-        return list({*_row_set(first), *_row_set(second)})
-    return [*(_row_set(first) - _row_set(second)), *(_row_set(second) - _row_set(first))]
-
-
-def _row_set(mappings: MappingSet) -> set[MappingRow]:
-    return set(mappings.mappings)
+from shared.formats.cstf import format_competence_name
+from shared.network.service_client import ServiceClient
 
 
 class MappingPreviewer:
-    """Compares current decisions with those under other mappings, for everyone affected."""
+    """Makes previews, and remembers what each has shown, so that applying its version approves that."""
 
-    def __init__(self, work: UnitOfWorkFactory, facts: FactStore, framework: Framework) -> None:
-        self._framework = framework
+    def __init__(
+        self, work: UnitOfWorkFactory, commands: MappingCommands, deriver: DecisionDeriver, client: ServiceClient
+    ) -> None:
         self._work = work
-        self._facts = facts
+        self._commands = commands
+        self._deriver = deriver
+        self._client = client
 
-    async def compare(
-        self, vpd: str, current: MappingSet, proposed: MappingSet, limit: int
-    ) -> tuple[int, dict[str, PreviewTotals], list[PreviewChange]]:
-        """Return how many people were compared, the totals by direction, and the changes with ``limit`` IDs each."""
-        rows, day = changed_rows(current, proposed), self._work.clock.today()
-        people = 0
-        gains: dict[Change, list[str]] = defaultdict(list)
-        losses: dict[Change, list[str]] = defaultdict(list)
-        async with self._work.reading() as connection:
-            catalogue = await load_catalogue(connection, vpd, proposed, self._framework)
-            names, after = competence_names(rows, catalogue), ""
-            certifications = sorted({row.certification for row in rows})
-            while True:
-                keys = await queue.find_affected(connection, vpd, names, certifications, after, PEOPLE_PER_PAGE)
-                known = await store.load_people(connection, keys)
-                facts = await self._facts.load_live(connection, keys)
-                stored = await store.load_decisions(connection, keys)
-                for key in keys:
-                    person_decisions = stored.get(key, {})
-                    before, refusals = all_decisions(person_decisions), list_refusals(person_decisions)
-                    decided = decide(
-                        known.get(key, PersonState()), facts.get(key, ()), catalogue, before, day, refusals
-                    )
-                    _compare(key, active_decisions(person_decisions).values(), decided.values(), gains, losses)
-                people += len(keys)
-                if len(keys) < PEOPLE_PER_PAGE:
-                    break
-                after = keys[-1][1]
-        totals = {
-            direction: PreviewTotals(gain=_count_people(gains, direction), lose=_count_people(losses, direction))
-            for direction in DIRECTIONS
-        }
-        return people, totals, _list_changes(gains, losses, limit)
-
-
-def _compare(
-    key: PersonKey,
-    before: Iterable[Decision],
-    after: Iterable[Decision],
-    gains: dict[Change, list[str]],
-    losses: dict[Change, list[str]],
-) -> None:
-    old_effects, new_effects = _effects(before), _effects(after)
-    for change in new_effects - old_effects:
-        gains[change].append(key[1])
-    for change in old_effects - new_effects:
-        losses[change].append(key[1])
-
-
-def _count_people(changes: Mapping[Change, Iterable[str]], direction: str) -> int:
-    """Count the distinct people with changes in one direction."""
-    return len(set[str]().union(*(ids for change, ids in changes.items() if change[0] == direction)))
-
-
-def _effects(decisions: Iterable[Decision]) -> set[Change]:
-    """Return the effects of a person's decisions. Records that ESR already holds are not gains for ESR."""
-    directions = {"certification": "to-lms", "mirror": "to-lms", "to_esr": "to-esr", "evidence": "evidence"}
-    return {
-        (directions[decision.verdict], decision.competence_id, decision.competence_name, decision.certification)
-        for decision in decisions
-        if decision.verdict in directions
-    }
-
-
-def _list_changes(gains: dict[Change, list[str]], losses: dict[Change, list[str]], limit: int) -> list[PreviewChange]:
-    return [
-        PreviewChange(
-            direction=change[0],
-            competence_id=change[1],
-            competence=change[2],
-            certification=change[3],
-            gain=AffectedPeople(people=len(gains[change]), person_ids=gains[change][:limit]),
-            lose=AffectedPeople(people=len(losses[change]), person_ids=losses[change][:limit]),
+    async def preview(self, vpd: str, limit: int = 0, *, is_undo: bool = False) -> Preview:
+        """Return what would happen, with ``limit`` IDs for each result. Raises DecisionError if nothing would."""
+        today = self._work.clock.today()
+        async with self._work.trial() as trial:
+            version, before, after = await self._commands.load_proposed(trial, vpd, is_undo=is_undo)
+            active = await self._deriver.load_catalogue(trial, vpd, before)
+            proposed = active.with_mappings(after)
+            if after == before or find_new_mismatches(proposed, before):  # it can only be applied with a confirmation
+                proposed = active.with_mappings(confirm_names(proposed))
+            keys = await queue.find_affected(trial.connection, vpd, *find_concerned(before, proposed))
+            open_changes = await load_open_changes(trial.connection, vpd, active, today)
+            notes = await _describe_left_behind(trial.connection, vpd, active, proposed)
+            result = await try_mappings(self._deriver, self._client, trial, vpd, proposed.mapping_set, keys)
+        async with self._work.engine.begin() as connection:
+            await self._commands.versions.update_version(connection, vpd, version.version, shown=result.digests)
+        effects = Effects.count(result.effects, limit)
+        effects.notes += [*notes, *_describe_findings(active, proposed, today)]
+        if self._deriver.is_planning(vpd):
+            effects.notes.append(PLAN_NOTE)
+        return Preview(
+            **dict(version),
+            **dict(effects),
+            people_looked_at=len(keys),
+            declined=open_changes.describe_declined(proposed.mapping_set),
         )
-        for change in sorted({*gains, *losses})
-    ]
+
+
+async def _describe_left_behind(connection: Connection, vpd: str, active: Catalogue, proposed: Catalogue) -> list[str]:
+    replaced = list_replaced(active, proposed)
+    copied = await load_copied(connection, vpd, replaced)
+    notes = []
+    for mapping in replaced:
+        left = mapping.list_left_behind(copied, proposed)
+        if not left:
+            continue
+        competence_id, certification = mapping.key
+        competence = format_competence_name(active.definitions[competence_id].competence_name)
+        in_esr, in_lms = (sum(item.records for item in left if item.source == source) for source in ("lms", "esr"))
+        notes.append(
+            f"{competence}, {certification}: {format_count(in_esr, 'record')} in ESR and {in_lms:,} in the LMS were "
+            "copied under this mapping, and stay. You will be asked whether it ended or was wrong. If it was wrong, "
+            "a recall withdraws them."
+        )
+    return notes
+
+
+def _describe_findings(active: Catalogue, proposed: Catalogue, today: date) -> Iterator[str]:
+    """Name the errors, and the mappings that newly ask for more than they carry, because no effect shows those."""
+    known = {finding.message for finding in validate_mappings(active, today)}
+    for finding in validate_mappings(proposed, today):
+        if finding.is_error or (finding.code == MappingCode.MW03 and finding.message not in known):
+            shown = finding.describe()
+            yield f"Mapping {shown.mappings[0]} has {shown.level} {shown.code}: {shown.sentence}"

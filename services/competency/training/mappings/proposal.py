@@ -1,6 +1,6 @@
 """Lists unmapped competences, each with its best matching certification. No I/O."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import asdict
 from datetime import date
 from typing import Any
@@ -12,7 +12,12 @@ from shared.formats.cstf import format_subject
 
 
 def build_proposal(
-    version: int, catalogue: Catalogue, completed_idnumbers: Iterable[str], people: Mapping[str, int], day: date
+    version: int,
+    catalogue: Catalogue,
+    completed_idnumbers: Iterable[str],
+    people: Mapping[str, int],
+    earlier: Container[tuple[str, str]],
+    day: date,
 ) -> Proposal:
     """Return the certifications to choose from, and each unmapped competence with its best match.
 
@@ -25,8 +30,17 @@ def build_proposal(
         version=version,
         listed=catalogue.listed is not None,
         certifications=[CertificationChoice(**asdict(option)) for option in options],
-        competences=_propose_matches(catalogue, options, people, day),
+        competences=[_doubt_removed(item, earlier) for item in _propose_matches(catalogue, options, people, day)],
     )
+
+
+def _doubt_removed(proposed: ProposedMapping, earlier: Container[tuple[str, str]]) -> ProposedMapping:
+    """A mapping that someone has removed is not certain, however well the names fit."""
+    if not any(
+        (reference, proposed.certification) in earlier for reference in (proposed.competence_id, proposed.competence)
+    ):
+        return proposed
+    return proposed.model_copy(update={"sure": False, "reason": f"This mapping was removed earlier. {proposed.reason}"})
 
 
 def _list_options(catalogue: Catalogue, completed_idnumbers: Iterable[str]) -> list[CertificationOption]:

@@ -20,7 +20,7 @@ from shared.config.mappings import MappingSet, mappings_to_json
 from shared.db.engine import Connection
 
 if TYPE_CHECKING:
-    from shared.contracts.training.mappings import MappingQuestion
+    from shared.contracts.training.versions import MappingQuestion
 
 _LAPSED: Final = "lapsed"
 
@@ -50,7 +50,7 @@ async def describe_questions(
     connection: Connection, vpd: str, questions: Sequence[Question], active: Catalogue
 ) -> list[MappingQuestion]:
     """Return the questions with the numbers of records that they concern."""
-    from shared.contracts.training.mappings import MappingQuestion  # noqa: PLC0415
+    from shared.contracts.training.versions import MappingQuestion  # noqa: PLC0415
 
     copied = await load_copied(connection, vpd, [question.mapping for question in questions])
     described = []

@@ -65,6 +65,11 @@ async def was_discarded(connection: AsyncConnection, vpd: str, mappings: Mapping
     return mappings_to_json(mappings) in list(contents)
 
 
+async def list_ever_mapped(connection: AsyncConnection, vpd: str) -> set[tuple[str, str]]:
+    """Return the competence, by ID or name, and the certification of each mapping that has ever been applied."""
+    return {(row[0], row[1]) for row in await connection.execute(_EVER_MAPPED, {"vpd": vpd})}
+
+
 class MappedList(NamedTuple):
     """A numbered list of a trust's mapped certifications."""
 
@@ -121,6 +126,12 @@ FROM competency.decisions d CROSS JOIN LATERAL (
 WHERE d.vpd = :vpd AND c.certification = ANY(CAST(:certifications AS text[])) GROUP BY 1, 2, 3, 4
 """)
 
+
+_EVER_MAPPED: Final = text("""
+SELECT DISTINCT COALESCE(m ->> 'competence_id', m ->> 'competence'), m ->> 'certification'
+FROM competency.mapping_versions v, jsonb_array_elements(v.content -> 'mappings') m
+WHERE vpd = :vpd AND state = 'applied'
+""")
 
 _ACTIVE: Final = """COALESCE(
     (SELECT v.content FROM competency.mapping_versions v WHERE (v.vpd, v.version) = (s.vpd, s.version)), s.configured

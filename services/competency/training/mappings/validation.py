@@ -123,6 +123,9 @@ def _check_definitions(rows: Sequence[NumberedRow], catalogue: Catalogue) -> Ite
             yield MappingFinding(
                 MappingCode.ME01, f"no definition of '{row.competence_reference}' has been received from ESR", (number,)
             )
+        elif row.competence_id and row.competence not in definition.all_names and catalogue.find("", row.competence):
+            message = f"{row.competence_id} is '{definition.competence_name}', and not '{row.competence}'"
+            yield MappingFinding(MappingCode.ME07, message, (number,))
 
 
 def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:

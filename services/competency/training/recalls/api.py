@@ -5,6 +5,7 @@ from typing import Annotated
 
 from fastapi import APIRouter, Depends, HTTPException, Path
 
+from services.competency.training.derivation.deriver import DecisionDeriver
 from services.competency.training.recalls import store
 from services.competency.training.recalls.commands import RecallCommands, Recount
 from services.competency.training.recalls.views import RecallViews
@@ -20,11 +21,13 @@ from shared.platform.service.routing import Vpd, handle
 Number = Annotated[int, Path(ge=0, le=MAX_BIGINT)]
 
 
-def make_recall_router(context: Context, client: ServiceClient, recount: Recount) -> APIRouter:
+def make_recall_router(
+    context: Context, deriver: DecisionDeriver, client: ServiceClient, recount: Recount
+) -> APIRouter:
     """Return the routes."""
     router = APIRouter(dependencies=[Depends(_report_failed_peer)])
     commands = RecallCommands(context.work, context.config, client, recount)
-    views = RecallViews(context.reader, context.config, context.clock, client)
+    views = RecallViews(context, deriver, client)
 
     @handle(router, contract.LIST_RECALLS)
     async def list_recalls(vpd: Vpd) -> list[contract.Recall]:

@@ -17,6 +17,7 @@ from services.competency.training.store import queue
 from services.competency.training.store.definitions import load_catalogue, load_definitions
 from services.competency.training.store.mapping_versions import load_active_mappings
 from services.competency.versioning.store import MAPPINGS
+from shared.audit.scope import note_people
 from shared.config import BridgeConfig
 from shared.contracts.lms.approvals import DecidedHold, HoldDecision
 from shared.contracts.training import recalls as contract
@@ -53,6 +54,7 @@ class RecallCommands:
         now = self._work.clock.now()
         async with self._work.engine.begin() as connection:
             await self._check_mapping_ended(connection, vpd, request, entries)
+            await _refuse_repeat(connection, vpd, entries)
             number = await save_recall(connection, vpd, request, entries, who=request.who, why=request.why, at=now)
             return await store.require_recall(connection, vpd, number)
 
@@ -69,10 +71,12 @@ class RecallCommands:
                 raise DecisionError("the records that wait have another checksum. Review them again before you decide")
             if verdict == "approve":
                 await self._check_mapping_ended(connection, vpd, Selection.model_validate(recall.selection), chosen)
+                await _refuse_repeat(connection, vpd, chosen)
                 await store.set_state(connection, vpd, number, chosen, "approved")
                 await self._queue_effects(connection, vpd, chosen)
             else:
                 await store.set_state(connection, vpd, number, chosen, "rejected")
+        note_people(entry.person_id for entry in chosen)
         waiting = recall.waiting - len(chosen)
         return DecidedHold(id=recall.hold_id, decision=verdict, decided=len(chosen), waiting=waiting, plan=None)
 
@@ -83,6 +87,7 @@ class RecallCommands:
             await store.require_recall(connection, vpd, number)
             chosen = choose_entries(await store.load_entries(connection, vpd, number), "approved", only)
             await store.set_state(connection, vpd, number, chosen, "undone")
+            note_people(entry.person_id for entry in chosen)
             await self._queue_effects(connection, vpd, chosen)
             return await store.require_recall(connection, vpd, number)
 
@@ -133,6 +138,12 @@ class RecallCommands:
             numbers = await self._client.call(operation, name=name, since=selection.since, until=selection.until)
             criteria = replace(criteria, files={source: set(found) for source, found in numbers.items()})
         return criteria
+
+
+async def _refuse_repeat(connection: Connection, vpd: str, entries: Sequence[RecallEntry]) -> None:
+    approved = await store.load_approved(connection, vpd)
+    if all(any(record.includes(entry.record) for record in approved.get(entry.person_id, ())) for entry in entries):
+        raise DecisionError("another recall has withdrawn all of this training already, so this one would do nothing")
 
 
 def _check_selection(selection: Selection) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
@@ -83,11 +84,18 @@ async def load_entries(connection: AsyncConnection, vpd: str, number: int) -> li
     return [RecallEntry(row.person_id, row.position, _RECORD.decode(row.record), row.state, row.is_due) for row in rows]
 
 
+async def load_approved(connection: AsyncConnection, vpd: str) -> dict[str, list[RecalledRecord]]:
+    """Return the records that any recall covers now, by person."""
+    approved = defaultdict(list)
+    for person_id, record in await connection.execute(_APPROVED, {"vpd": vpd}):
+        approved[person_id].append(_RECORD.decode(record))
+    return approved
+
+
 async def set_state(
     connection: AsyncConnection, vpd: str, number: int, entries: Sequence[RecallEntry], state: RecordState
 ) -> None:
     """Store a decision on some of a recall's records."""
-    note_people(entry.person_id for entry in entries)
     params = {"vpd": vpd, "number": number, "state": state, "is_due": state != "rejected"}
     await connection.execute(_SET_STATE, params | {"positions": [entry.position for entry in entries]})
 
@@ -109,7 +117,11 @@ _ADD_ENTRIES: Final = build_bulk_insert(RECALLED_RECORDS, _ENTRY_COLUMNS)
 _RECALLS: Final = text("""
 SELECT r.number, r.selection, r.who, r.why, r.at, count(DISTINCT e.person_id) AS people,
     count(*) FILTER (WHERE e.state = 'waiting') AS waiting, count(*) FILTER (WHERE e.state = 'approved') AS approved,
-    count(*) FILTER (WHERE e.state = 'rejected') AS rejected, count(*) FILTER (WHERE e.state = 'undone') AS undone
+    count(*) FILTER (WHERE e.state = 'rejected') AS rejected, count(*) FILTER (WHERE e.state = 'undone') AS undone,
+    count(*) FILTER (WHERE e.state = 'undone' AND EXISTS (SELECT FROM competency.recalled_records o
+        WHERE (o.vpd, o.person_id, o.state) = (e.vpd, e.person_id, 'approved')
+        AND (o.record -> 'source', o.record -> 'key', o.record -> 'day')
+            = (e.record -> 'source', e.record -> 'key', e.record -> 'day'))) AS still_recalled
 FROM competency.recalls r LEFT JOIN competency.recalled_records e USING (vpd, number)
 WHERE r.vpd = :vpd AND r.number = COALESCE(CAST(:number AS bigint), r.number)
 GROUP BY r.vpd, r.number ORDER BY r.number DESC
@@ -118,6 +130,10 @@ GROUP BY r.vpd, r.number ORDER BY r.number DESC
 _ENTRIES: Final = text("""
 SELECT person_id, position, CAST(record AS text) AS record, state, is_due FROM competency.recalled_records
 WHERE (vpd, number) = (:vpd, :number) ORDER BY position
+""")
+
+_APPROVED: Final = text("""
+SELECT person_id, CAST(record AS text) FROM competency.recalled_records WHERE vpd = :vpd AND state = 'approved'
 """)
 
 _SET_STATE: Final = text("""

@@ -2,27 +2,30 @@
 
 from collections.abc import Sequence
 
+from services.competency.training.derivation.deriver import DecisionDeriver
+from services.competency.training.derivation.trial import try_mappings
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry, compute_checksum
 from services.competency.training.recalls.opening import PEOPLE_PER_PAGE
 from services.competency.training.recalls.progress import ProgressReader
 from services.competency.training.store.definitions import load_catalogue
 from services.competency.training.store.mapping_versions import load_active_mappings
-from shared.common.clock import Clock
-from shared.config import BridgeConfig
 from shared.contracts.lms.approvals import HeldChange, HoldDetails, HoldQuery
+from shared.contracts.lms.effects import Effects
 from shared.contracts.training.recalls import LIST_COPIES, LIST_LABELS, Recall, RecallDetails, RecallQuery, RecallRow
-from shared.db.engine import TrustReader
 from shared.network.service_client import ServiceClient
+from shared.platform.service.component import Context
 
 
 class RecallViews:
     """Reads recalls. It asks ``outbound`` what each side holds."""
 
-    def __init__(self, reader: TrustReader, config: BridgeConfig, clock: Clock, client: ServiceClient) -> None:
-        self._reader = reader
-        self._config = config
-        self._clock = clock
+    def __init__(self, context: Context, deriver: DecisionDeriver, client: ServiceClient) -> None:
+        self._reader = context.reader
+        self._work = context.work
+        self._config = context.config
+        self._clock = context.clock
+        self._deriver = deriver
         self._client = client
 
     async def show(self, vpd: str, number: int, query: RecallQuery) -> RecallDetails:
@@ -39,6 +42,7 @@ class RecallViews:
             **recall.model_dump(),
             checksum=compute_checksum(number, entries),
             is_clear=bool(recall.approved) and not (recall.waiting or lists["outstanding"]),
+            effects=None if query.offset else await self._preview(vpd, number, entries),
             counts={name: len(members) for name, members in lists.items()},
             rows=lists[query.rows][query.offset :][: query.limit],
         )
@@ -51,6 +55,7 @@ class RecallViews:
         rest = [entry for entry in entries if entry.state == "waiting" and entry.key > query.after]
         rows = await self._describe(vpd, recall, rest[: query.limit], reveal=query.reveal)
         cursor = rows[-1].key if len(rest) > query.limit else ""
+        effects = None if query.after else await self._preview(vpd, number, entries)
         return HoldDetails(
             id=recall.hold_id,
             kind="recall",
@@ -61,11 +66,23 @@ class RecallViews:
             since=recall.at,
             on_approval="The training stops counting, and its copies are withdrawn from ESR and the LMS.",
             on_rejection="The training stays.",
-            notes=[f"Opened by {recall.who}, for {recall.description}."],
+            notes=[f"Opened by {recall.who}, for {recall.description}.", *(effects.describe() if effects else ())],
             page=f"recalls/{number}",
             changes=[_as_change(row) for row in rows],
             next=cursor,
         )
+
+    async def _preview(self, vpd: str, number: int, entries: Sequence[RecallEntry]) -> Effects | None:
+        """Approve the records that wait in a trial, and return what the LMS and ESR would receive."""
+        waiting = [entry for entry in entries if entry.state == "waiting"]
+        if not waiting:
+            return None
+        keys = sorted({(vpd, entry.person_id) for entry in waiting})
+        async with self._work.trial() as trial:
+            await store.set_state(trial.connection, vpd, number, waiting, "approved")
+            mappings = await load_active_mappings(trial.connection, vpd, self._config)
+            result = await try_mappings(self._deriver, self._client, trial, vpd, mappings, keys)
+        return Effects.count(result.effects, limit=0)
 
     async def _describe(
         self, vpd: str, recall: Recall, entries: Sequence[RecallEntry], *, reveal: bool

@@ -1,6 +1,6 @@
 """Queries that only mappings need of their versions: the lock that derivation holds, and the stored ``bridge.yaml``."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 from typing import Any, Final, NamedTuple
 
@@ -11,6 +11,7 @@ from services.competency.schema import MAPPING_STATE
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS
 from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json, mappings_to_json
+from shared.db.conditions import has_rows
 from shared.errors import DecisionError
 
 
@@ -19,6 +20,8 @@ class LockedMappings(NamedTuple):
 
     version: int
     configured: Any
+    approved: Sequence[str]
+    """The digests of the changes that were approved with it."""
 
 
 async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, LockedMappings]:
@@ -31,7 +34,17 @@ async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[
     if len(rows) < len(params["vpds"]):
         await MAPPINGS.ensure_state(connection, params["vpds"])
         rows = (await connection.execute(_LOCK_SHARED, params)).all()
-    return {row.vpd: LockedMappings(row.version, row.configured) for row in rows}
+    return {row.vpd: LockedMappings(row.version, row.configured, row.approved) for row in rows}
+
+
+async def approve_shown(connection: AsyncConnection, vpd: str, number: int) -> None:
+    """Approve what a version's last preview showed. The caller must have locked the trust's row."""
+    await connection.execute(_APPROVE_SHOWN, {"vpd": vpd, "number": number})
+
+
+async def forget_approved(connection: AsyncConnection, vpd: str) -> None:
+    """Forget what was approved, once everyone has been derived with it."""
+    await connection.execute(_FORGET_APPROVED, {"vpd": vpd})
 
 
 class StoredSettings(NamedTuple):
@@ -76,8 +89,21 @@ async def load_mappings(
 
 
 _LOCK_SHARED: Final = text(f"""
-SELECT vpd, version, CASE WHEN version = {BRIDGE_YAML} THEN configured END AS configured
+SELECT vpd, version, CASE WHEN version = {BRIDGE_YAML} THEN configured END AS configured, approved
 FROM competency.mapping_state WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE
+""")
+
+_APPROVE_SHOWN: Final = text("""
+WITH used AS (UPDATE competency.mapping_versions SET shown = '[]' WHERE (vpd, version) = (:vpd, :number))
+UPDATE competency.mapping_state s SET approved = s.approved || v.shown FROM competency.mapping_versions v
+WHERE s.vpd = :vpd AND (v.vpd, v.version) = (:vpd, :number)
+""")
+
+HAS_APPROVED: Final = has_rows("competency.mapping_state", "approved <> '[]'")
+
+_FORGET_APPROVED: Final = text("""
+UPDATE competency.mapping_state SET approved = '[]'
+WHERE vpd = :vpd AND approved <> '[]' AND NOT EXISTS (SELECT FROM competency.again WHERE vpd = :vpd)
 """)
 
 

@@ -20,12 +20,7 @@ PersonKey = tuple[str, str]
 
 
 async def find_affected(
-    connection: AsyncConnection,
-    vpd: str,
-    competences: Sequence[str],
-    certifications: Sequence[str],
-    after: str = "",
-    limit: int | None = None,
+    connection: AsyncConnection, vpd: str, competences: Sequence[str], certifications: Sequence[str]
 ) -> list[PersonKey]:
     """Return the people who hold one of these competences (by ID or name) or certifications, by person ID.
 
@@ -33,7 +28,7 @@ async def find_affected(
     together, whichever is derived later sees the other.
     """
     params = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
-    rows = await connection.execute(_AFFECTED, params | {"after": after, "most": limit})
+    rows = await connection.execute(_AFFECTED, params)
     return [(vpd, row.owner) for row in rows]
 
 
@@ -47,7 +42,7 @@ async def enqueue(
 ) -> int:
     """Queue the affected people for re-derivation. Return the trust's queue length."""
     params = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
-    await connection.execute(_ENQUEUE, params | {"after": "", "most": None})
+    await connection.execute(_ENQUEUE, params)
     return (await connection.execute(select(func.count()).where(REDERIVE_QUEUE.c.vpd == vpd))).scalar_one()
 
 
@@ -103,13 +98,13 @@ def _columns(keys: Iterable[PersonKey]) -> dict[str, list[str]]:
 
 
 _OWNERS: Final = (
-    "SELECT DISTINCT f.owner FROM competency.facts f WHERE f.vpd = :vpd AND f.owner <> '' AND f.owner > :after AND ("
+    "SELECT DISTINCT f.owner FROM competency.facts f WHERE f.vpd = :vpd AND f.owner <> '' AND ("
     "f.entity = 'competency_element' AND (f.data->>'competence_id' = ANY(CAST(:competences AS text[])) "
     "OR f.data->>'competency_name' = ANY(CAST(:competences AS text[]))) "
     "OR f.entity = 'shared_training' OR f.entity IN ('completion', 'certification') "
     "AND lower(f.data->>'certification_idnumber') "
     "= ANY(ARRAY(SELECT lower(name) FROM unnest(CAST(:certifications AS text[])) AS name))) "
-    "ORDER BY 1 LIMIT CAST(:most AS bigint)"
+    "ORDER BY 1"
 )
 
 _AFFECTED: Final = text(_OWNERS)

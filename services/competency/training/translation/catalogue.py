@@ -18,7 +18,7 @@ from services.competency.training.renewal.totara_expiry import RenewalMethod, Re
 from services.competency.training.translation.definitions import Definition as Definition  # noqa: PLC0414
 from services.competency.training.translation.mismatches import Mismatch, NameComparison, find_mismatch
 from services.competency.training.translation.unsettled import UnsettledEntry, is_entry_key
-from shared.config.mappings import Acceptance, AcceptanceRule, MappingRow, MappingSet, mappings_from_config
+from shared.config.mappings import Acceptance, AcceptanceRule, MappingCode, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError
 from shared.events import ListedCertification
 from shared.formats.cstf import CoreSkill
@@ -172,6 +172,19 @@ class Catalogue:
                 matches.setdefault(row.certification, row)
         return list(matches.values())
 
+    def shows_other_level(self, row: MappingRow, definition: Definition) -> bool:
+        """Whether a mapping's certification stands for another level of the subject, such as a lower one."""
+        if row.to_esr or definition.skill is None:
+            return False
+        taught = [self.definition_for(other) for other in self.list_rows(row.certification) if other.to_esr]
+        levels = {
+            item.skill.kind for item in taught if item and item.skill and item.skill.subject == definition.skill.subject
+        }
+        if levels:
+            return definition.skill.kind not in levels
+        mismatch = self.compare_names(row.model_copy(update={"direction": "both"}))
+        return mismatch is not None and mismatch.code == MappingCode.MW11
+
     def build_row(self, definition: Definition, certification: str) -> MappingRow:
         """Return a new mapping that names a competence as its others do. One by ID would hide those by name."""
         rows = self.rows_for(definition)
@@ -292,7 +305,7 @@ class Catalogue:
 
         A missing ``lms_expiry``, as for all Moodle courses, does not mean that the training never expires.
         """
-        if row.expiry == "local":
+        if row.has_own_period:
             return expiry_from_local_period(achieved, Period.parse(row.period), row.certification, self.counting)
         if row.expiry == "lms" and lms_expiry is not None:
             return expiry_from_lms(lms_expiry, row.certification, self.counting.day)

@@ -15,6 +15,12 @@ Verdict = Literal[
 ]  # fmt: skip
 """``older``: the achievement needs no copy in the LMS, usually because a newer record takes precedence."""
 
+OTHER_LEVEL: Final = "other_level"
+"""The ``why`` of evidence that stays beside certifications, because none of them shows the level that was achieved."""
+
+ONLY_FOR_A_COPY: Final = ("no_longer_mapped", OTHER_LEVEL)
+"""The ``why`` of decisions that only look after a copy in the LMS. An achievement's others say whether it counts."""
+
 PARKED_OUTCOMES: Final[dict[str, Fate]] = {
     "parked_person": Fate.PARKED_PERSON_UNKNOWN,
     "parked_competence": Fate.PARKED_COMPETENCE_UNKNOWN,

@@ -32,7 +32,7 @@ def flag_disagreements(
         status = statuses.get(decision.certification)
         if status and status.row and status.is_assigned:
             by_certification[decision.certification].append(decision)
-    with_own_period = {row.certification for item in achievements for row in item.rows if row.expiry == "local"}
+    with_own_period = {row.certification for item in achievements for row in item.rows if row.has_own_period}
     for name, related in by_certification.items():
         in_esr = [decision for decision in related if _counts_in_esr(decision, today)]
         if not in_esr or any(decision.provenance.conflict for decision in related):  # that would name the cause

@@ -23,6 +23,7 @@ import msgspec
 
 from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.decision import ONLY_FOR_A_COPY
 from services.competency.training.translation.domain import Decision
 from services.competency.training.translation.recall_rulings import NO_RULINGS, RECALLED, RecallRulings
 from shared.events import CopyStatus
@@ -30,7 +31,7 @@ from shared.events import CopyStatus
 NEVER_EXPIRES: Final = date.max
 """The expiry date of training that does not expire."""
 
-_NOT_COUNTED: Final = ("not_accepted", "taken_back", "no_longer_mapped", RECALLED)
+_NOT_COUNTED: Final = ("not_accepted", "taken_back", *ONLY_FOR_A_COPY, RECALLED)
 
 
 class Holding(msgspec.Struct, frozen=True, order=True, gc=False):

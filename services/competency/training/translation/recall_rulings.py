@@ -32,6 +32,12 @@ class RecalledRecord(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """If so, it may rightly stay in the LMS, where it exempts the person."""
     copies: tuple[RecalledCopy, ...] = ()
 
+    def includes(self, other: "RecalledRecord") -> bool:
+        """Whether recalling another record as well would take nothing more away."""
+        is_same = (self.source, self.key, self.day) == (other.source, other.key, other.day)
+        is_same_mapping = other.is_mapping and self.certification == other.certification
+        return is_same and (is_same_mapping or not self.is_mapping)
+
     def is_of_element(self, element_id: str, competence_id: str) -> bool:
         """Whether it is this achievement in ESR."""
         return (self.source, self.key.partition("|")[0], self.competence_id) == ("esr", element_id, competence_id)

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
-from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.decision import ONLY_FOR_A_COPY, Decision
 from services.competency.training.translation.lms_records import LmsRecord
 from services.competency.training.translation.recall_rulings import NO_RULINGS, RECALLED, RecallRulings
 from services.competency.training.translation.shared_training import SharedTraining
@@ -21,7 +21,7 @@ from shared.config.mappings import MappingRow
 from shared.events import RecordLink
 from shared.formats.framework.meanings import load_built_in
 
-_NO_LONGER_TRUE: Final = ("taken_back", "no_longer_mapped", RECALLED)
+_NO_LONGER_TRUE: Final = ("taken_back", *ONLY_FOR_A_COPY, RECALLED)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from services.competency.training.renewal.renewal_warnings import RenewalCode
 from services.competency.training.translation.achievements import Achievement, PersonContext
 from services.competency.training.translation.certification_status import NO_STATUS, CertificationStatus
 from services.competency.training.translation.copies import record_provenance
-from services.competency.training.translation.decision import Decision, Verdict
+from services.competency.training.translation.decision import OTHER_LEVEL, Decision, Verdict
 from services.competency.training.translation.prediction import expiry_mismatch_warnings, predict_upload
 from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.validity import determine_validity, find_expiry_warnings
@@ -33,7 +33,10 @@ class CertificationContext:
 
 
 def decide_achievement(achieved: Achievement, context: PersonContext, others: CertificationContext) -> list[Decision]:
-    """Return one decision for each certification that accepts an achievement, or else one for its evidence."""
+    """Return one decision for each certification that accepts an achievement, or else one for its evidence.
+
+    If its certifications all stand for another level, it has both.
+    """
     element_id = achieved.element.competency_element_id
     base = Decision(
         "esr",
@@ -47,14 +50,24 @@ def decide_achievement(achieved: Achievement, context: PersonContext, others: Ce
         reason=achieved.expiry.reason,
     )
     decided: list[Decision] = []
-    keys = _certification_keys(element_id, [row.certification for row, _ in achieved.accepted], achieved.previous)
+    keeps_evidence = _needs_own_evidence(achieved, context)
+    names = [row.certification for row, _ in achieved.accepted]
+    keys = _certification_keys(element_id, names, achieved.previous, is_reserved=keeps_evidence)
     for row, validity in achieved.accepted:
         decision = replace(base, key=keys[row.certification], certification=row.certification, reason=validity.reason)
         decision = _decide_certification(decision, achieved, validity, context, others)
+        if keeps_evidence and decision.verdict == "evidence":
+            decision = replace(decision, verdict="older")
         decided.append(_finish(decision, achieved, row, validity, context))
-    if not decided:
+    if keeps_evidence or not decided:
         validity = determine_validity(achieved.day, achieved.expiry, achieved.definition, None, context.catalogue)
-        decision = _decide_unmapped(replace(base, reason=validity.reason), achieved, context)
+        if keeps_evidence:
+            key = f"{element_id}|" if element_id in keys.values() else element_id
+            decision = replace(
+                base, key=key, why=OTHER_LEVEL, reason=f"no certification shows its level; {validity.reason}"
+            )
+        else:
+            decision = _decide_unmapped(replace(base, reason=validity.reason), achieved, context)
         decided.append(_finish(decision, achieved, None, validity, context))
     for key, earlier in achieved.previous.items():
         # A copy that has lost its mapping stays in the LMS, and corrections must still reach it.
@@ -62,6 +75,13 @@ def decide_achievement(achieved: Achievement, context: PersonContext, others: Ce
             unmapped = replace(base, key=key, verdict="older", why="no_longer_mapped", reason="its mapping has ended")
             decided.append(record_provenance(unmapped, achieved, achieved.expiry, context))
     return decided
+
+
+def _needs_own_evidence(achieved: Achievement, context: PersonContext) -> bool:
+    """ESR's copy of a completion needs none, because the LMS has the original."""
+    if achieved.is_copy or not achieved.accepted:
+        return False
+    return all(context.catalogue.shows_other_level(row, achieved.definition) for row, _ in achieved.accepted)
 
 
 def _finish(
@@ -82,11 +102,12 @@ def _finish(
 
 
 def _certification_keys(
-    element: str, certifications: Sequence[str], previous: Mapping[str, Decision]
+    element: str, certifications: Sequence[str], previous: Mapping[str, Decision], *, is_reserved: bool
 ) -> dict[str, str]:
     """Return the existing or new decision key for each of an achievement's certifications.
 
-    The first uses the element's own ID if that is free, so one-to-one mappings keep their keys.
+    The first uses the element's own ID if that is free and not reserved for evidence, so one-to-one mappings keep
+    their keys.
     """
     keys = {
         decision.certification: key for key, decision in previous.items() if decision.certification in certifications
@@ -94,7 +115,8 @@ def _certification_keys(
     for certification in certifications:
         if certification not in keys:
             own_key = f"{element}|{certification}"
-            keys[certification] = own_key if element in keys.values() or own_key in previous else element
+            is_taken = is_reserved or element in keys.values()
+            keys[certification] = own_key if is_taken or own_key in previous else element
     return keys
 
 

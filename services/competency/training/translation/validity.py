@@ -29,7 +29,7 @@ def determine_validity(
     if row is None:
         return _correct_expiry(day, shown, definition, None, catalogue)
     limit = _trust_period(day, row, catalogue)
-    local = limit if row.expiry == "local" else None
+    local = limit if row.has_own_period else None
     validity = _correct_expiry(day, shown, definition, local, catalogue)
     if limit is None or limit.day is None:
         return validity
@@ -50,7 +50,7 @@ def _correct_expiry(
 
 def _find_allowance(row: MappingRow, catalogue: Catalogue) -> int:
     """Return the days by which training may outlast the trust's period, because the LMS keeps anniversaries."""
-    if row.expiry == "local":
+    if row.has_own_period:
         return 0
     renewal = catalogue.renewal_for(row.certification)
     if renewal is None or renewal.method is RenewalMethod.COMPLETION:
@@ -65,7 +65,7 @@ def find_expiry_warnings(
     if shown.day is not None and shown.day < day:
         return (f"{RenewalCode.ENDS_BEFORE_START} It was achieved on {day}, but {shown.reason}. It does not count.",)
     own_period = None
-    if row is not None and (from_lms or row.expiry == "local"):
+    if row is not None and (from_lms or row.has_own_period):
         own_period = _trust_period(day, row, catalogue)
     period = find_contradiction(day, shown, definition, own_period, catalogue)
     if period is None:
@@ -103,7 +103,7 @@ def find_contradiction(
 
 def _trust_period(day: date, row: MappingRow, catalogue: Catalogue) -> Expiry | None:
     """Return the end of the period that a mapping's ``expiry`` selects, or None if it is ESR's or is not known."""
-    if row.expiry == "local":
+    if row.has_own_period:
         period = Period.parse(row.period)
     elif row.expiry == "lms" and (renewal := catalogue.renewal_for(row.certification)) is not None:
         period = renewal.active

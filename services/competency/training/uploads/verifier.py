@@ -66,7 +66,7 @@ class UploadVerifier:
             keys = await store.list_people_due(uow.connection, PEOPLE_PER_BATCH)
             if not keys:
                 return 0
-            mappings = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in keys})
+            rules = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in keys})
             await people.lock_people(uow.connection, keys)
             facts = await self._facts.load_live(uow.connection, keys)
             decisions = await people.load_decisions(uow.connection, keys)
@@ -79,7 +79,9 @@ class UploadVerifier:
                 stored = decisions.get(key, {}).get(("esr", row.key))
                 if stored is None or (stored.decision.verdict, stored.revision) != ("certification", row.revision):
                     finished.append((*key, row.key))  # the decision has changed since
-                elif is_shown_in_lms(facts.get(key, ()), stored.decision, mappings[row.vpd].dates.same_within_days):
+                elif is_shown_in_lms(
+                    facts.get(key, ()), stored.decision, rules[row.vpd].mappings.dates.same_within_days
+                ):
                     finished.append((*key, row.key))
                     changed += _set_warning(key, stored, warn=False)
                 elif row.times < MAX_WRITE_ATTEMPTS:

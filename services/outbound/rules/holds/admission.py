@@ -140,7 +140,7 @@ def _list_group_names(change: HeldChange) -> set[str]:
 def _carry_over(change: HeldChange, stored: HeldChange | None) -> HeldChange | None:
     """Apply what is stored about a change. It leaves the hold only by a decision, or when it is no longer due."""
     if change.state == "unsettled":
-        return stored and replace(stored, group=change.group)
+        return stored and replace(stored, group=change.group, action=change.action)
     if stored is None or stored.fingerprint != change.fingerprint:
         return _start_afresh(change, stored)
     if change.state == "upcoming":

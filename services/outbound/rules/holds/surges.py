@@ -42,7 +42,8 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
         after += f" ({doubt})"
         group = case.doubtful_basis or _DOUBTFUL
     before = describe_record_in_esr(case) or "not sent"
-    if case.items and case.items[-1].is_load:
+    is_correction = bool(case.items) and case.items[-1].is_load
+    if is_correction:
         sent = case.items[-1].content
         before = format_dates(sent.achieved_on, sent.expires_on)
     return HeldChange(
@@ -56,6 +57,7 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
         group=group,
         is_counted=not doubt and not _is_induction(case, today),
         revision=case.revision,
+        action="correct" if is_correction else "add",
     )
 
 

@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification, Tally, UsedMapping
 from services.outbound.model.completions import CompletionHistory
-from services.outbound.model.holds import HeldChange, HoldKind, HoldState
+from services.outbound.model.holds import HeldChange, HoldKind, HoldState, TrainingAction
 from services.outbound.rules.holds.batches import WEEK
 from services.outbound.rules.holds.surges import HISTORY_PERIOD, INDUCTION_PERIOD, format_dates
 from services.outbound.store import counter_store
@@ -118,6 +118,7 @@ def _list_revisions(changes: Sequence[HeldChange]) -> list[tuple[str, str, int]]
 def _to_pending(row: Row[Any]) -> PendingCertification:
     target = row.certification if row.kind == "certification" else "evidence"
     copies = [f"{copy['completed_on']}, as {copy['certification'] or 'evidence'}" for copy in row.written]
+    action: TrainingAction = "correct" if any(copy["certification"] for copy in row.written) else "add"
     change = HeldChange(
         key=f"{row.person_id}/{row.key}",
         person_id=row.person_id,
@@ -129,6 +130,7 @@ def _to_pending(row: Row[Any]) -> PendingCertification:
         group=row.certification or target,
         is_counted=not row.is_transferred,
         revision=row.revision,
+        action=action if row.kind == "certification" else "uncertify",
     )
     return PendingCertification(change, UsedMapping(row.name, row.certification), date.fromisoformat(row.achieved_on))
 

@@ -2,9 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
-from datetime import datetime
+from datetime import date, datetime
 from operator import attrgetter
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from msgspec.structs import replace
 from sqlalchemy import Row, text
@@ -225,6 +225,14 @@ async def _load_written_certifications(
     return written
 
 
+async def load_account_uses(
+    connection: AsyncConnection, vpd: str, people: Collection[str], today: date
+) -> dict[str, Literal["own", "merged"]]:
+    """Return those of these people who have an account or are due to get one, and whether they still use it."""
+    rows = await connection.execute(_ACCOUNT_USES, {"vpd": vpd, "owners": sorted(people), "day": today})
+    return {row.person_id: "merged" if row.same_as else "own" for row in rows}
+
+
 async def list_managed_accounts(connection: AsyncConnection, trust: TrustConfig) -> frozenset[str]:
     """Return the keys of the accounts to which training may be written."""
     return frozenset(await connection.scalars(_MANAGED, {"vpd": trust.vpd, "is_planning": trust.is_planning}))
@@ -329,6 +337,12 @@ _PEOPLE: Final = "unnest(CAST(:owners AS text[])) AS p(person_id)"
 _LMS_COMPLETIONS: Final = text(f"""
 SELECT p.person_id, h.completions FROM {_PEOPLE} CROSS JOIN LATERAL (
     SELECT completions FROM outbound.training_history WHERE (vpd, person_id) = (:vpd, p.person_id) LIMIT 1) h
+""")
+
+_ACCOUNT_USES: Final = text(f"""
+SELECT p.person_id, a.same_as FROM {_PEOPLE} CROSS JOIN LATERAL (
+    SELECT person->>'same_as' AS same_as FROM outbound.accounts WHERE (vpd, person_id) = (:vpd, p.person_id)
+        AND (seen IS NOT NULL OR matched = 'linked' OR COALESCE(closes_on > :day, true)) OFFSET 0) a
 """)
 
 _ACCOUNT_DELIVERIES: Final = text(f"""

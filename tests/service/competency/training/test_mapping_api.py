@@ -28,9 +28,13 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
             return response.json()
 
         empty = {"version": 0, "in_force": {}, "later": None, "draft": None, "checksum": ANY}
-        empty |= {"questions": [], "changes": []}
+        empty |= {"questions": [], "changes": [], "scheduled": [], "directions": []}
         assert await call("GET", "") == empty
-        assert await call("POST", "/draft", json={**REASON, "content": CONTENT}) == {"version": 1, "mappings": 1}
+        assert await call("POST", "/draft", json={**REASON, "content": CONTENT}) == {
+            "version": 1,
+            "mappings": 1,
+            "edits": 1,
+        }
         assert (await call("GET", ""))["draft"]["content"] == CONTENT
         check_result = await call("GET", "/check")
         assert [(entry["code"], entry["level"]) for entry in check_result["findings"]] == [("MW17", "warning")]

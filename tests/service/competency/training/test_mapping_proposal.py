@@ -7,7 +7,7 @@ from shared import events
 from shared.config.mappings import mappings_from_json
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
-from tests.support.competency.mapping_rig import BOTH, COOKING, FIRE, SAFE, VPD, MappingRig, achieved, running_rig
+from tests.support.competency.mapping_rig import COOKING, FIRE, SAFE, VPD, MappingRig, achieved, running_rig
 
 
 async def deliver_certification_list(rig: MappingRig, *names: str) -> None:
@@ -72,12 +72,12 @@ async def test_mapping_to_a_certification_missing_from_the_lms_is_an_error(
         assert ("ME06", [1]) in [(entry["code"], entry["mappings"]) for entry in check_result["findings"]]
 
 
-async def test_a_preview_counts_each_person_once(database: str, passwords: Mapping[str, str]) -> None:
+async def test_a_removed_mapping_is_not_proposed_as_certain(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig:
-        await rig.competency.mapping_commands.save_draft(VPD, BOTH, "sam", "a test")
-        preview = (await rig.competency.mapping_commands.preview(VPD, 0)).to_json()
-        assert preview["people"] == {
-            "to-lms": {"gain": 1, "lose": 0},
-            "to-esr": {"gain": 1, "lose": 0},
-            "evidence": {"gain": 0, "lose": 1},
-        }
+        commands = rig.competency.mapping_commands
+        await deliver_certification_list(rig, "Fire safety", "Safeguarding Adults L1")
+        for rows in ([{"competence_id": SAFE, "certification": "SAF"}], []):
+            await commands.save_draft(VPD, mappings_from_json({"mappings": rows}), "sam", "a test")
+            await commands.apply(VPD, "sam", "a test")
+        proposed = {entry.competence_id: entry for entry in (await commands.get_proposal(VPD)).competences}
+        assert (proposed[SAFE].certification, proposed[SAFE].sure) == ("SAF", False)

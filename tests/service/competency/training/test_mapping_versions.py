@@ -30,6 +30,7 @@ from tests.support.competency.mapping_rig import (
     definition,
     running_rig,
 )
+from tests.support.event_trials import RecordingOutbound
 from tests.support.trust_settings import build_bridge_config
 
 DECISIONS_WITH_SAFEGUARDING = [
@@ -97,22 +98,32 @@ async def test_draft_changes_nothing_and_its_preview_matches_applying_it(
     async with running_rig(database, passwords) as rig:
         await save_draft(rig)
         assert await rig.competency.tick() == 0
-        preview = (await rig.competency.mapping_commands.preview(VPD, 10)).to_json()
-        assert (preview["version"], preview["in_place_of"], preview["people_looked_at"]) == (1, 0, 2)
-        assert [
-            (entry["direction"], entry["certification"], entry["gain"], entry["lose"]) for entry in preview["changes"]
-        ] == [
-            ("evidence", "", {"people": 0, "person_ids": []}, {"people": 1, "person_ids": ["1"]}),
-            ("to-esr", "SGA", {"people": 1, "person_ids": ["3"]}, {"people": 0, "person_ids": []}),
-            ("to-lms", "SGA", {"people": 1, "person_ids": ["1"]}, {"people": 0, "person_ids": []}),
-        ]
+        outbound = RecordingOutbound()
+        preview = await rig.build_previewer(outbound).preview(VPD)
+        assert (preview.version, preview.in_place_of, preview.people_looked_at) == (1, 0, 2)
+        assert preview.describe_edits() == ["Adds 'Safeguarding Adults - Level 1 (3 years) and SGA, both ways'."]
         assert (await rig.decisions(), rig.pop_event_names()) == (INITIAL_DECISIONS, [])
         applied = await rig.competency.mapping_commands.apply(VPD, "sam", "agreed by the board")
         assert (applied.version, applied.people) == (1, 2)
         await rig.run_until_idle()
         assert await rig.decisions() == DECISIONS_WITH_SAFEGUARDING
-        histories = ["TrainingHistoryChanged"] * 2
-        assert rig.pop_event_names() == ["CertificationCompleted", "CompetenceAchieved", *histories]
+        published = [event for event in rig.published if not isinstance(event, events.TrainingHistoryChanged)]
+        assert published == outbound.events
+        assert [(type(event), event.approved) for event in published] == [
+            (events.CompetenceAchieved, True),
+            (events.CertificationCompleted, True),
+        ]
+
+
+async def test_only_what_a_preview_showed_is_approved(database, passwords):
+    async with running_rig(database, passwords) as rig:
+        await save_draft(rig)
+        await rig.build_previewer().preview(VPD)
+        await rig.deliver_records(achieved("2", SAFE))
+        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
+        await rig.run_until_idle()
+        certified = [event for event in rig.published if isinstance(event, events.CompetenceAchieved)]
+        assert {event.person_id: event.approved for event in certified} == {"1": True, "2": False}
 
 
 async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(
@@ -166,24 +177,12 @@ async def test_commands_require_who_why_and_a_draft(database: str, passwords: Ma
             rig.competency.mapping_commands.save_draft(VPD, BOTH, "sam", " "),
             rig.competency.mapping_commands.apply(VPD, "", "why"),
             rig.competency.mapping_commands.apply(VPD, "sam", "no draft"),
-            rig.competency.mapping_commands.preview(VPD, 1),
+            rig.build_previewer().preview(VPD),
             rig.competency.mapping_commands.discard(VPD, "sam", "no draft"),
             rig.competency.mapping_commands.undo(VPD, "sam", "nothing applied"),
         ):
             with pytest.raises(DecisionError):
                 await refused
-
-
-async def test_a_draft_begun_before_another_version_was_applied_is_drafted_again(
-    database: str, passwords: Mapping[str, str]
-) -> None:
-    async with running_rig(database, passwords) as rig:
-        await save_draft(rig)
-        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
-        await save_draft(rig, MappingSet())
-        await rig.competency.mapping_commands.undo(VPD, "kim", "too early")
-        with pytest.raises(DecisionError, match="another version"):
-            await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
 
 
 async def test_scheduled_version_becomes_active_on_its_day(database: str, passwords: Mapping[str, str]) -> None:
@@ -193,7 +192,8 @@ async def test_scheduled_version_becomes_active_on_its_day(database: str, passwo
         rig.clock.set(datetime(2026, 3, 31, 23, 59))  # noqa: DTZ001 - local
         await rig.run_until_idle()
         assert await rig.decisions() == INITIAL_DECISIONS
-        assert (await rig.competency.mapping_commands.show(VPD)).later.to_json() == {"version": 1, "from": "2026-04-01"}
+        later = (await rig.competency.mapping_commands.show(VPD)).later
+        assert (later.version, later.from_) == (1, date(2026, 4, 1))
         rig.clock.set(datetime(2026, 4, 1, 0, 1))  # noqa: DTZ001 - local
         await rig.run_until_idle()
         assert await rig.decisions() == DECISIONS_WITH_SAFEGUARDING

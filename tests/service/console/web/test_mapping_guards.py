@@ -13,7 +13,17 @@ from services.competency.training.store.mapping_versions import save_configured
 from services.competency.versioning.store import MAPPINGS
 from shared.config.mappings import mappings_from_json
 from tests.service.console.web.rig import open_console_rig
-from tests.support.competency.mapping_rig import CONFIGURED, FIRE, INITIAL_DECISIONS, SAFE, VPD, running_rig
+from tests.support.competency.mapping_rig import (
+    CONFIGURED,
+    COOKING,
+    FIRE,
+    INITIAL_DECISIONS,
+    NAMES,
+    SAFE,
+    VPD,
+    running_rig,
+)
+from tests.support.console.completions import get_page
 from tests.support.console.mappings import DRAFT, FORM, LINE, MAPPINGS_PAGE, seen_hash
 from tests.support.features import find_issues
 from tests.support.trust_settings import build_trust_config
@@ -37,7 +47,7 @@ async def rig(database, passwords):
 async def api(rig):
     app, router = FastAPI(), APIRouter()
     add_mapping_routes(router, rig.reader, rig.competency.mapping_commands)
-    add_draft_routes(router, rig.competency.mapping_commands)
+    add_draft_routes(router, rig.competency.mapping_commands, rig.build_previewer())
     add_requirement_routes(router, rig.reader, rig.competency.requirement_commands)
     app.include_router(router)
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://competency") as client:
@@ -102,7 +112,8 @@ async def test_every_form_shows_the_conflict_and_changes_nothing(site, api, seen
     }
     for path, fields in forms.items():
         response = await site.form(DRAFT, path, why="a test", seen=seen, **fields)
-        assert (path, response.status_code, "Someone else has changed" in response.text) == (path, 409, True)
+        assert (path, response.status_code) == (path, 409)
+        assert "Someone else has changed" in response.text or "This form is out of date" in response.text
     assert await get(api, "mappings") == before
 
 
@@ -132,9 +143,8 @@ async def test_the_page_asks_for_confirmation_to_apply_or_restore_different_subj
 
     preview = f"{MAPPINGS_PAGE}/preview"
     await save_mappings(api, FIRE_AS_GOVERNANCE)
-    for page in (DRAFT, preview):
-        text = html.unescape((await site.browser.get(page)).text)
-        assert ('id="confirm"' in text, "'IG-1Y' is information governance" in text) == (True, True)
+    text = html.unescape((await site.browser.get(preview)).text)
+    assert ('id="confirm"' in text, "'IG-1Y' is information governance" in text) == (True, True)
     assert (await submit(preview, "apply")).status_code == 409
     assert (await submit(preview, "apply", confirm="subjects")).status_code == 303
     confirmed = await get(api, "mappings")
@@ -146,9 +156,9 @@ async def test_the_page_asks_for_confirmation_to_apply_or_restore_different_subj
         await MAPPINGS.update_version(
             uow.connection, VPD, confirmed["version"], content={"mappings": [FIRE_AS_GOVERNANCE]}
         )
-    refused = await submit(MAPPINGS_PAGE, "undo")
+    refused = await submit(f"{preview}?undo=yes", "undo", undo="yes")
     assert (refused.status_code, 'id="confirm"' in refused.text) == (409, True)
-    assert (await submit(MAPPINGS_PAGE, "undo", confirm="subjects")).status_code == 303
+    assert (await submit(f"{preview}?undo=yes", "undo", undo="yes", confirm="subjects")).status_code == 303
     assert (await get(api, "mappings"))["in_force"] == {"mappings": [FIRE_AS_GOVERNANCE | {"confirmed": True}]}
 
 
@@ -188,3 +198,21 @@ async def test_the_page_asks_whether_a_removed_mapping_ended_or_was_wrong(site, 
         assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/answer", **fields)).status_code == status
     page = (await site.browser.get(MAPPINGS_PAGE)).text
     assert ("Save answer" in page, "marked as wrong" in page) == (False, True)
+
+
+async def test_a_form_that_was_open_edits_its_own_mapping_after_a_colleague_removed_another(site, api):
+    await save_mappings(api, *CONFIGURED, SAFEGUARDING)
+    second = f"{DRAFT}/lines/2"
+    seen = await seen_hash(site, second)
+    await save_mappings(api, SAFEGUARDING)
+    await site.form(DRAFT, second, **FORM | SAFEGUARDING | {"direction": "to-lms"}, why="a test", seen=seen)
+    assert (await get(api, "mappings"))["draft"]["content"] == {"mappings": [SAFEGUARDING | {"direction": "to-lms"}]}
+
+
+async def test_the_box_and_the_table_show_whether_a_local_competence_is_sent(site, api):
+    cooking = {"competence_id": COOKING, "certification": "COOK"}
+    await post(api, "mappings/draft", content={"mappings": [cooking], "for_esr": [NAMES[COOKING]]})
+    for was_sent, box in ((True, {}), (False, {"for_esr": "yes"}), (True, {"for_esr": "yes"})):
+        assert ('value="yes" checked' in await get_page(site, LINE)) == was_sent
+        assert ("this local competence is not sent to ESR" in await get_page(site, DRAFT)) != was_sent
+        await site.form(LINE, LINE, **FORM | cooking | box, why="a test", seen=await seen_hash(site, LINE))

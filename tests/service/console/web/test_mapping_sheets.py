@@ -12,12 +12,21 @@ from hypothesis import strategies as st
 from openpyxl import Workbook, load_workbook
 
 from services.console.web.pages.mappings.naming import DisplayNames
-from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, to_rows
-from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_json
+from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read_with_warnings, to_rows
+from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_json, mappings_to_json
 from shared.contracts.training.mappings import CertificationChoice
 from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
-from tests.support.console.mappings import CONTENT, FIRE, MAPPINGS, MAPPINGS_PAGE, SGA, posted_draft, seen_hash
+from tests.support.console.mappings import (
+    CHECKSUM,
+    CONTENT,
+    FIRE,
+    MAPPINGS,
+    MAPPINGS_PAGE,
+    SGA,
+    posted_draft,
+    seen_hash,
+)
 
 PAGE = f"{MAPPINGS_PAGE}/spreadsheet"
 NAMES = DisplayNames(
@@ -28,6 +37,10 @@ NAMES = DisplayNames(
         "B": CertificationChoice(idnumber="B", name="The same", period=""),
     },
 )
+
+
+def read(content, existing, names):
+    return read_with_warnings(content, existing, names)[0]
 
 
 @pytest.fixture
@@ -43,17 +56,20 @@ async def upload(site: ConsoleRig, file: bytes, **overrides: str) -> httpx2.Resp
     return await site.browser.post(PAGE, data=data, files={"file": ("mappings.xlsx", file)})
 
 
-async def test_download_includes_the_proposal_and_uploads_as_the_draft(site: ConsoleRig) -> None:
+async def test_a_suggestion_in_the_download_is_mapped_only_with_a_yes(site: ConsoleRig) -> None:
     workbook = (await site.browser.get(f"{PAGE}/download")).content
     book = load_workbook(io.BytesIO(workbook))
     assert (book.sheetnames, book["Certifications"].max_row) == (["Mappings", "Certifications"], 6)
     csv_response = await site.browser.get(f"{PAGE}/download?format=csv")
     assert csv_response.content.startswith(b"\xef\xbb\xbfCompetence ID,Competence in ESR,Certification in the LMS")
     for file in (workbook, csv_response.content):
-        response = await upload(site, file)
-        assert (response.status_code, response.headers.get("location")) == (303, f"{MAPPINGS_PAGE}/preview")
-        new = {"competence_id": "3100003", "certification": "SGA2"}
-        assert posted_draft(site) == CONTENT | {"mappings": [FIRE, SGA, new]}
+        await upload(site, file)
+        assert (posted_draft(site), site.posted[-1][1]["based_on"]) == (CONTENT, CHECKSUM)
+    response = await upload(site, csv_response.content.replace(b',,"The same', b',YES,"The same'))
+    assert (response.status_code, response.headers.get("location")) == (303, f"{MAPPINGS_PAGE}/preview")
+    assert posted_draft(site) == CONTENT | {
+        "mappings": [FIRE, SGA, {"competence_id": "3100003", "certification": "SGA2"}]
+    }
 
 
 async def test_errors_give_row_and_column_and_change_nothing(site: ConsoleRig) -> None:
@@ -125,7 +141,7 @@ mapping_rows = st.builds(
     direction=st.sampled_from(["both", "to-lms", "to-esr"]),
     starts=st.none() | st.dates(),
     accept=st.none() | st.just(Acceptance(max_age_months=3)),
-    expiry=st.sampled_from(["lms", "esr", "local"]),
+    expiry=st.sampled_from(["lms", "esr", "never"]),
 )
 
 
@@ -138,8 +154,54 @@ mapping_rows = st.builds(
 )
 def test_mappings_round_trip_through_csv(rows: list[MappingRow]) -> None:
     existing = mappings_from_json({"for_esr": ["3100900"]}).model_copy(update={"mappings": tuple(rows)})
-    written = write_csv([HEADINGS, *to_rows(existing, NAMES)]).decode("utf-8-sig")
+    written = write_csv([HEADINGS, *to_rows(existing, NAMES, CHECKSUM)]).decode("utf-8-sig")
     assert read(written.encode(), existing, NAMES) == existing
+
+
+RULED = {"competence_id": "100", "certification": "FIRE", "accept": {"max_age_months": 3}, "until": "2027-01-31"}
+BY_NAME = {"competence": "Safeguarding", "certification": "A", "expiry": "local", "period": "1 year"}
+
+
+def edit_download(changes, without=(), names=NAMES):
+    """Change cells of the first row of a download, reverse the rows, and leave out some columns."""
+    existing = mappings_from_json({"mappings": [RULED, BY_NAME]})
+    rows = [dict(zip(HEADINGS, row, strict=True)) for row in to_rows(existing, NAMES, CHECKSUM)]
+    rows[0] |= changes
+    headings = [heading for heading in HEADINGS if heading not in without]
+    content = write_csv([headings, *([row[heading] for heading in headings] for row in reversed(rows))])
+    return mappings_to_json(read(content, existing, names))["mappings"]
+
+
+@pytest.mark.parametrize("without", [(), ("Reference",), ("Last day", "Expiry sent to ESR", "Own period")])
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [({}, {}), ({"Direction": "to esr"}, {"direction": "to-esr"}), ({"First day": "1/2/26"}, {"from": "2026-02-01"})],
+)
+def test_only_the_edited_cell_changes(changes, expected, without):
+    assert edit_download(changes, without) == [RULED | expected, BY_NAME]
+
+
+def test_names_that_changed_since_the_download_are_no_edit():
+    renamed = DisplayNames(
+        {"100": "Fire 2", "300": "Fire"}, {"FIRE": CertificationChoice(idnumber="FIRE", name="New", period="")}
+    )
+    assert edit_download({}, names=renamed) == [RULED, BY_NAME]
+
+
+@pytest.mark.parametrize("without", [(), ("Reference",)])
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"Competence in ESR": "Safeguarding"}, "row 3: 'Safeguarding' is not the name of competence 100"),
+        ({"Competence in ESR": "Safegarding"}, "row 3: 'Safegarding' is not the name of competence 100"),
+        ({"Competence ID": "200"}, "row 3: 'Fire' is not the name of competence 200"),
+        ({"Expiry sent to ESR": "Own period"}, "row 3, Own period: enter a period"),
+        ({"Certification in the LMS": "", "Use the suggestion": "yes"}, "row 3, Use the suggestion: there is no"),
+    ],
+)
+def test_a_row_that_contradicts_itself_is_refused(changes, message, without):
+    with pytest.raises(SheetError, match=message):
+        edit_download(changes, without)
 
 
 def read_last_days(*rows: str, heading: str = "Last day") -> list[date | None]:
@@ -173,7 +235,7 @@ def test_ambiguous_or_damaged_values_are_rejected(rows: list[str], message: str)
 async def test_the_draft_names_the_columns_that_were_ignored(site: ConsoleRig) -> None:
     response = await upload(site, b"Competence ID,Certification in the LMS,Review\n3100003,SGA2,31/03/2026\n")
     assert response.status_code == 303
-    assert "by sheet (these columns are ignored: C ('Review'))" in str(site.posted).replace("\\", "")
+    assert "replaces all the mappings; these columns are ignored: C ('Review'))" in str(site.posted).replace("\\", "")
 
 
 async def test_a_sheet_with_only_headings_leads_to_a_warning(site: ConsoleRig) -> None:

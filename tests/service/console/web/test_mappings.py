@@ -1,6 +1,7 @@
 """Mapping pages: viewing the active version, and editing, checking, previewing, applying and undoing a draft."""
 
 import asyncio
+import re
 import tempfile
 from collections.abc import AsyncIterator, Mapping
 
@@ -9,16 +10,15 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.console.web.pages.mappings.effects import describe_effects
 from services.console.web.pages.mappings.lines import FIELDS, form_values, read_form, with_row
 from services.console.web.uploads import Upload, parse_form
-from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml, mappings_to_json
-from shared.contracts.training.mappings import PreviewTotals
+from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.console.completions import get_page, use_real_services
 from tests.support.console.mappings import (
     ACTIVE,
+    CHECKSUM,
     CONTENT,
     DRAFT,
     DRAFT_VERSION,
@@ -34,9 +34,6 @@ from tests.support.console.mappings import (
     posted_draft,
     seen_hash,
 )
-from tests.support.responses import build_model
-
-DIRECTIONS = ("to-lms", "to-esr", "evidence")
 
 
 @pytest.fixture
@@ -121,39 +118,17 @@ async def test_preview_starts_with_effects_then_gives_counts_and_samples(site: C
         "1,214 people were checked",
         "would replace version 3",
         "9000001, 9000002 and others",
-        "In the LMS",
+        "Certifications in the LMS",
     ):
         assert expected in body
-    first = body.index("1,214 people get an LMS certification for training recorded in ESR.")
+    first = body.index("The LMS gets a certification for 1,214 people.")
     assert first < body.index("9000001")
-    assert ("It cannot be applied" in body, 'id="apply-why"' in body) == (True, False)
+    assert ("The draft cannot be applied" in body, 'id="apply-why"' in body) == (True, False)
     site.responses["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
     assert 'id="apply-why"' in await get_page(site, f"{MAPPINGS_PAGE}/preview")
     nothing = {"changes": [], "people": dict.fromkeys(("to-lms", "to-esr", "evidence"), NO_CHANGE)}
     site.responses["competency/mappings/preview"] = MAPPINGS["competency/mappings/preview"] | nothing
-    assert "No one is affected today." in await get_page(site, f"{MAPPINGS_PAGE}/preview")
-
-
-@pytest.mark.parametrize(
-    ("people", "said"),
-    [
-        ({"to-lms": (1, 0)}, "1 person gets an LMS certification for training recorded in ESR."),
-        (
-            {"to-lms": (2000, 3), "to-esr": (1, 0)},
-            (
-                "2,000 people get an LMS certification for training recorded in ESR; training that 1 person has "
-                "completed in the LMS is sent to ESR, and training for 3 people no longer counts towards its current "
-                "certification."
-            ),
-        ),
-        ({"evidence": (2, 1)}, "Only LMS evidence changes, for 2 people."),
-    ],
-)
-def test_effects_are_described_in_one_sentence(people: dict[str, tuple[int, int]], said: str) -> None:
-    effects = {
-        direction: dict(zip(("gain", "lose"), people.get(direction, (0, 0)), strict=True)) for direction in DIRECTIONS
-    }
-    assert describe_effects(build_model(dict[str, PreviewTotals], effects)) == said
+    assert "Nothing changes in the LMS or in ESR today." in await get_page(site, f"{MAPPINGS_PAGE}/preview")
 
 
 async def test_downloaded_yaml_can_be_read_back(site: ConsoleRig) -> None:
@@ -199,6 +174,7 @@ async def test_adding_editing_or_removing_a_mapping_keeps_the_others(site: Conso
         ({"from": "2026-03-04", "until": "03/03/2026"}, "until"),
         ({"period": "2 years"}, "period"),
         ({"expiry": "local", "period": "two years"}, "period"),
+        ({"expiry": "local"}, "period"),
         ({"direction": "up"}, "direction"),
         ({"certification": "a\u0085b"}, "certification"),
         ({"why": " "}, "line-why"),
@@ -210,7 +186,7 @@ async def test_invalid_mapping_shows_a_field_error_and_keeps_the_input(
     form_data = FORM | {"why": "agreed", "seen": await seen_hash(site, LINE)} | wrong
     response = await site.form(LINE, LINE, **form_data)
     assert (response.status_code, f'href="#{place}"' in response.text) == (422, True)
-    assert 'value="SGA2" selected' in response.text or "certification" in wrong
+    assert re.search('value="SGA2"[^>]* selected', response.text) or "certification" in wrong
     assert site.posted == []
 
 
@@ -327,7 +303,7 @@ async def test_viewed_draft_is_applied_today_or_on_a_given_date(site: ConsoleRig
     for day, expected_day in (("", None), ("2026-04-01", "2026-04-01"), ("1/4/2026", "2026-04-01")):
         response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why="agreed", seen=seen, day=day)
         assert response.headers["location"] == MAPPINGS_PAGE
-        payload = {"who": "person-1", "why": "agreed", "day": expected_day, "checksum": "c1"}
+        payload = {"who": "person-1", "why": "agreed", "day": expected_day, "checksum": CHECKSUM, "overrule": False}
         assert site.posted[-1] == ("competency/mappings/apply", payload)
     post_count = len(site.posted)
     for wrong, status in (({"why": ""}, 422), ({"day": "soon"}, 422)):
@@ -342,7 +318,7 @@ async def test_an_error_stays_on_the_preview_and_at_its_own_field(site: ConsoleR
         "DECISION: the levels differ, so confirm that you have checked it"
     )
     for why, field in (("", "apply-why"), ("agreed", "confirm")):
-        response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why=why, seen="c1", shown_on="preview")
+        response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why=why, seen=CHECKSUM)
         assert "<title>Error: Preview" in response.text
         assert f'id="{field}-error"' in response.text
 
@@ -352,8 +328,10 @@ async def test_undo_needs_a_reason_and_can_cancel_a_scheduled_version(site: Cons
         "location"
     ] == MAPPINGS_PAGE
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="", seen="3")).status_code == 422
-    assert site.posted == [("competency/mappings/undo", {"who": "person-1", "why": "wrong", "checksum": "3"})]
-    site.responses["competency/mappings"] = OVERVIEW | {"later": {"version": 4, "from": "2026-04-01"}}
+    assert site.posted == [
+        ("competency/mappings/undo", {"who": "person-1", "why": "wrong", "checksum": "3", "version": None})
+    ]
+    site.responses["competency/mappings"] = OVERVIEW | {"scheduled": [{"version": 4, "from": "2026-04-01"}]}
     body = await get_page(site, MAPPINGS_PAGE)
     assert ("Cancel version 4" in body, "will become active on 1 April 2026" in body) == (True, True)
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="not ready", seen="4")).status_code == 303
@@ -377,14 +355,15 @@ async def test_refusals_show_the_message_from_the_service(site: ConsoleRig) -> N
 
 
 async def test_drafting_and_applying_need_different_roles(site: ConsoleRig) -> None:
+    site.responses["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
     site.browser.cookies.clear()
     await site.sign_in("learning manager")
-    body = await get_page(site, DRAFT)
+    body = await get_page(site, DRAFT) + await get_page(site, f"{MAPPINGS_PAGE}/preview")
     assert ('id="apply-why"' in body, 'id="discard-why"' in body) == (False, True)
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/apply", why="a test")).status_code == 403
     site.browser.cookies.clear()
     await site.sign_in("approver")
-    body = await get_page(site, DRAFT)
+    body = await get_page(site, DRAFT) + await get_page(site, f"{MAPPINGS_PAGE}/preview")
     assert ('id="apply-why"' in body, 'id="discard-why"' in body) == (True, False)
     assert (await site.form(MAPPINGS_PAGE, LINE, **FORM, why="a test")).status_code == 403
     assert site.posted == []
@@ -403,7 +382,7 @@ async def test_draft_lifecycle_against_the_real_service(serve: Serve, site: Cons
         assert "wait for its first full file" in await get_page(site, DRAFT)
         await site.form(MAPPINGS_PAGE, f"{DRAFT}/lines/new", **FORM, why="a slip", seen=await seen_hash(site, DRAFT))
         assert "ME02, error:" in await get_page(site, DRAFT)
-        assert "No one is affected today." in await get_page(site, f"{MAPPINGS_PAGE}/preview")
+        assert "Nothing changes in the LMS or in ESR today." in await get_page(site, f"{MAPPINGS_PAGE}/preview")
         seen = await seen_hash(site, DRAFT)
         refused = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why="agreed", seen=seen)
         assert (refused.status_code, "The draft has errors (1)" in refused.text) == (409, True)
@@ -414,7 +393,10 @@ async def test_draft_lifecycle_against_the_real_service(serve: Serve, site: Cons
         assert ("person-1 applied" in body, "Active mappings: version 1" in body) == (True, True)
         await get_page(site, f"{MAPPINGS_PAGE}/versions/1")
         undone = await site.form(
-            MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="a test", seen=await seen_hash(site, MAPPINGS_PAGE)
+            MAPPINGS_PAGE,
+            f"{MAPPINGS_PAGE}/undo",
+            why="a test",
+            seen=await seen_hash(site, f"{MAPPINGS_PAGE}/preview?undo=yes"),
         )
         assert undone.headers["location"] == MAPPINGS_PAGE
         assert "person-1 rolled back" in await get_page(site, MAPPINGS_PAGE)
@@ -430,23 +412,23 @@ rows = st.builds(
     direction=st.sampled_from(["both", "to-lms", "to-esr"]),
     starts=st.none() | st.dates(),
     accept=st.none() | st.just(Acceptance(max_age_months=3)),
-    expiry=st.sampled_from(["lms", "esr", "local"]),
+    expiry=st.sampled_from(["lms", "esr", "never"]),
 )
 
 
 @given(rows)
 def test_mapping_round_trips_through_the_form_with_hidden_rules(row: MappingRow) -> None:
-    assert read_form(form_values(row), row) == (row, None)
+    assert read_form(form_values(row), row) == row
 
 
 @given(st.lists(rows, max_size=4), rows)
 def test_a_change_of_one_mapping_leaves_the_others_as_they_were(held: list[MappingRow], new: MappingRow) -> None:
-    content = mappings_to_json(mappings_from_json(ACTIVE).model_copy(update={"mappings": tuple(held)}))
-    assert mappings_from_json(with_row(content, 0, new)).mappings == (*held, new)
+    content = mappings_from_json(ACTIVE).model_copy(update={"mappings": tuple(held)})
+    assert with_row(content, 0, new).mappings == (*held, new)
     for number in range(1, len(held) + 1):
-        changed = mappings_from_json(with_row(content, number, new)).mappings
+        changed = with_row(content, number, new).mappings
         assert changed == (*held[: number - 1], new, *held[number:])
-        assert len(mappings_from_json(with_row(content, number, None)).mappings) == len(held) - 1
+        assert len(with_row(content, number, None).mappings) == len(held) - 1
 
 
 TEXTS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"))

@@ -66,7 +66,7 @@ async def test_rule_takes_effect_when_applied_follows_a_reorganisation_and_is_ro
     await deliver_organisations(rig, ("E", "Estates", "", 2))  # overtaken on the way
     assert await needs(rig, "3") == [NAMES[LIFTING], "Safeguarding adults"]
 
-    await submit(site, PAGE, f"{PAGE}/undo", why="too soon")
+    await submit(site, f"{PAGE}/preview?undo=yes", f"{PAGE}/undo", why="too soon")
     assert await needs(rig, "1") == [ESR_FIRE]
     _, text = await submit(site, f"{PAGE}/versions/1")
     assert "Organisations: Medicine" in text
@@ -101,7 +101,7 @@ async def test_own_subject_can_be_added_renamed_and_removed_once_no_rule_needs_i
     assert (status, "Rule 2 requires this subject" in text) == (422, True)
     await submit(site, f"{DRAFT}/rules/2", action="remove")
     await submit(site, f"{DRAFT}/levels/1", action="remove")
-    assert (await rig.competency.requirement_commands.show(VPD)).draft.content == SETTINGS
+    assert (await rig.competency.requirement_commands.show_versions(VPD)).draft.content == SETTINGS
 
 
 async def test_bad_forms_are_explained_and_change_nothing(site, rig):
@@ -110,13 +110,13 @@ async def test_bad_forms_are_explained_and_change_nothing(site, rig):
         ("rules/new", LIFTING_RULE | {"applies_to": "everyone"}, "Clear the ticks"),
         ("rules/new", LIFTING_RULE | {"organisations.1": ""}, "tick at least one entry"),
         ("rules/new", LIFTING_RULE | {"training": '{"subject": "cooking"}'}, "unknown subject"),
-        ("rules/1", LIFTING_RULE | {"seen": "stale"}, "Someone else has changed"),
+        ("rules/1", LIFTING_RULE | {"seen": "stale"}, "This form is out of date"),
         ("rules/1", {"action": "remove"}, "Keep one rule"),
         ("levels/new", {"title": "Drill"}, "Tick at least one competence"),
     ]:
         status, text = await submit(site, f"{DRAFT}/{page}", **fields)
         assert (message, status in (409, 422), message in text) == (message, True, True)
-    assert (await rig.competency.requirement_commands.show(VPD)).draft is None
+    assert (await rig.competency.requirement_commands.show_versions(VPD)).draft is None
     for path in (f"{DRAFT}/rules/9", f"{PAGE}/preview", f"{PAGE}/versions/7", f"{PAGE}/versions/x"):
         assert (path, (await site.browser.get(path)).status_code) == (path, 404)
 
@@ -128,4 +128,4 @@ async def test_draft_that_changed_after_the_preview_is_not_applied(site, rig):
     status, _ = await submit(site, f"{PAGE}/preview", f"{PAGE}/apply", why="agreed", seen=seen)
     assert (status, await needs(rig, "1")) == (409, [ESR_FIRE])
     await submit(site, DRAFT, f"{PAGE}/discard", why="mistake")
-    assert (await rig.competency.requirement_commands.show(VPD)).draft is None
+    assert (await rig.competency.requirement_commands.show_versions(VPD)).draft is None

@@ -100,7 +100,7 @@ ACCEPTED: dict[str, Any] = {
 @st.composite
 def rows(draw: st.DrawFn) -> MappingRow:
     days = sorted(draw(st.lists(st.dates(), min_size=2, max_size=2)))
-    expiry = draw(st.sampled_from(["lms", "esr", "local"]))
+    expiry = draw(st.sampled_from(["lms", "esr", "local", "never"]))
     fields = {
         "competence": draw(TEXTS),
         "competence_id": draw(st.just("") | TEXTS),
@@ -110,7 +110,7 @@ def rows(draw: st.DrawFn) -> MappingRow:
         "until": draw(st.sampled_from([None, days[1]])),
         "accept": draw(st.none() | st.builds(Acceptance, **ACCEPTED)),
         "expiry": expiry,
-        "period": draw(st.just("") | PERIODS) if expiry == "local" else "",
+        "period": draw(PERIODS) if expiry == "local" else "",
     }
     return MappingRow.model_validate(fields)
 

@@ -9,12 +9,11 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import (
     fetch,
-    form_field,
     form_reason,
     require_reason,
-    show_refusal_at,
 )
-from services.console.web.pages.mappings.draft import fetch_current, save_draft
+from services.console.web.pages.drafts.forms import Edited
+from services.console.web.pages.mappings.draft import FORMS
 from services.console.web.pages.mappings.naming import Choice, choices
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_json
 from shared.contracts.training import mappings
@@ -37,7 +36,7 @@ class ProposalRow:
 async def show(context: PageRequest) -> Response:
     """Show the unmapped competences, with certain matches ticked."""
     proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
-    _, number, checksum = await fetch_current(context)
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
     rows = _build_rows(proposal, context.form)
     return context.page(
         "mappings/proposal.html",
@@ -46,8 +45,7 @@ async def show(context: PageRequest) -> Response:
         certifications=choices(proposal.certifications),
         listed=proposal.listed,
         has_definitions=proposal.has_definitions,
-        number=number,
-        seen=checksum,
+        seen=state.checksum,
         why=form_reason(context) if context.form else DEFAULT_REASON,
     )
 
@@ -55,7 +53,7 @@ async def show(context: PageRequest) -> Response:
 async def accept(context: PageRequest) -> Response:
     """Add the ticked mappings to the draft and redirect to the preview."""
     proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
-    content = (await fetch_current(context)).content
+    content, seen = await FORMS.fetch_edited(context)
     rows = _build_rows(proposal, context.form)
     chosen = [row for row in rows if row.ticked]
     _check_choices(rows)
@@ -72,8 +70,7 @@ async def accept(context: PageRequest) -> Response:
         for row in chosen
     )
     extended = existing.model_copy(update={"mappings": (*existing.mappings, *new)})
-    with show_refusal_at("why"):
-        await save_draft(context, mappings_to_json(extended), why, form_field(context, "seen"))
+    await FORMS.save(context, Edited(mappings_to_json(extended), seen), why, "why")
     return RedirectResponse(context.path("mappings", "preview"), 303)
 
 

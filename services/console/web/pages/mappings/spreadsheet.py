@@ -11,15 +11,14 @@ from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
     MAX_REASON_LENGTH,
     fetch,
-    form_field,
     require_reason,
-    show_refusal_at,
 )
+from services.console.web.pages.drafts.forms import Edited
 from services.console.web.pages.mappings import sheet
-from services.console.web.pages.mappings.draft import fetch_current, save_draft
+from services.console.web.pages.mappings.draft import FORMS
 from services.console.web.pages.mappings.naming import choices, fetch_names
 from shared.config.mappings import mappings_from_json, mappings_to_json
-from shared.contracts.training.mappings import GET_PROPOSAL
+from shared.contracts.training.mappings import GET_MAPPINGS, GET_PROPOSAL
 from shared.formats.spreadsheets import Sheet
 
 MAX_NOTE_CHARACTERS: Final = 500
@@ -27,23 +26,24 @@ MAX_NOTE_CHARACTERS: Final = 500
 
 async def show(context: PageRequest) -> Response:
     """Show the download and upload page."""
-    _, number, checksum = await fetch_current(context)
-    return context.page("mappings/spreadsheet.html", number=number, seen=checksum)
+    state = await fetch(context, GET_MAPPINGS.at(context.vpd))
+    return context.page("mappings/spreadsheet.html", seen=state.checksum)
 
 
 async def download(context: PageRequest) -> Response:
     """Download the draft or active mappings, with proposals for unmapped competences."""
-    content = (await fetch_current(context)).content
+    content, checksum = await FORMS.fetch_edited(context)
     proposal = await fetch(context, GET_PROPOSAL.at(context.vpd))
     display_names = await fetch_names(context)
     certification_rows = [[label] for _, label in choices(proposal.certifications)]
     lists: dict[str, Any] = {
         sheet.DIRECTION: list(sheet.DIRECTIONS.values()),
         sheet.EXPIRY: list(sheet.EXPIRIES.values()),
+        sheet.ACCEPTANCE: list(sheet.ANSWERS.values()),
     }
     if certification_rows:
         lists[sheet.CERTIFICATION] = f"=Certifications!$A$2:$A${len(certification_rows) + 1}"
-    rows = sheet.to_rows(mappings_from_json(content), display_names, proposal.competences)
+    rows = sheet.to_rows(mappings_from_json(content), display_names, checksum, proposal.competences)
     file_format: DownloadFormat = "csv" if context.query_param("format") == "csv" else "xlsx"
     mappings = Sheet("Mappings", sheet.HEADINGS, rows, lists)
     return table_response(
@@ -52,20 +52,29 @@ async def download(context: PageRequest) -> Response:
 
 
 async def upload(context: PageRequest) -> Response:
-    """Save an uploaded spreadsheet as the draft. Redirect to the preview, or to the draft if there are warnings."""
+    """Add a spreadsheet's edits to the draft. Redirect to the preview, or to the draft if there are warnings."""
     file = context.files.get("file", uploads.Upload()).content
-    content = (await fetch_current(context)).content
     if not file.strip():
         raise FormError("file", "Select a spreadsheet")
     why = require_reason(context)
     try:
+        parsed = await asyncio.to_thread(sheet.parse, file)
+        base = await _fetch_base(context, parsed.checksum)
+        names = await fetch_names(context)
         mapping_set, warnings = await asyncio.to_thread(
-            sheet.read_with_warnings, file, mappings_from_json(content), await fetch_names(context)
+            sheet.edit, parsed, mappings_from_json(base.content), base.seen, names
         )
     except sheet.SheetError as error:
         raise FormError("file", f"Nothing was changed: {error}") from None
     note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
     why = why[: MAX_REASON_LENGTH - len(note)] + note
-    with show_refusal_at("file"):
-        await save_draft(context, mappings_to_json(mapping_set), why, form_field(context, "seen"))
+    saved = await FORMS.save(context, Edited(mappings_to_json(mapping_set), base.seen), why, "file")
+    if not saved.edits:
+        return context.done(f"The spreadsheet changes no rule, so nothing was saved{note}.", "mappings")
     return RedirectResponse(context.path("mappings", "draft" if warnings else "preview"), 303)
+
+
+async def _fetch_base(context: PageRequest, checksum: str) -> Edited:
+    """Return what was downloaded. Any other spreadsheet, such as another trust's, replaces what the page showed."""
+    downloaded = await FORMS.fetch_base(context, checksum) if checksum else None
+    return await FORMS.fetch_edited(context) if downloaded is None else Edited(downloaded, checksum)

@@ -12,35 +12,29 @@ from services.console.web.page_helpers import (
     fetch_optional,
     form_field,
     parse_number,
-    read_confirmation,
-    read_optional_day,
-    require_reason,
     send_form,
-    show_refusal_at,
 )
+from services.console.web.pages.drafts.forms import is_undo
 from services.console.web.pages.mappings import changes, proposal, spreadsheet
 from services.console.web.pages.mappings import draft as mapping_edit
-from services.console.web.pages.mappings.draft import fetch_current, save_draft
-from services.console.web.pages.mappings.effects import describe_effects
+from services.console.web.pages.mappings.draft import FORMS
 from services.console.web.pages.mappings.lines import table_rows, without_mappings
 from services.console.web.pages.mappings.naming import fetch_names
 from shared.common.json_types import Json
+from shared.config.documents import note_base
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_yaml
-from shared.contracts.operation import AnyOperation
+from shared.contracts.lms.effects import Result
 from shared.contracts.rights import Right
 from shared.contracts.training import mappings
-from shared.identity import ASK_TO_CONFIRM
 from shared.network.service_client import RefusedError
 
 MAX_UNMAPPED_SHOWN: Final = 20
 PREVIEW_SAMPLE_SIZE: Final = 3
+RESULT_LABELS: Final[dict[Result, str]] = {
+    "gain": "Added", "lose": "Taken out", "corrected": "Corrected", "held": "Held or rejected",
+    "by_hand": "To be changed by hand", "unsent": "Not sent",
+}  # fmt: skip
 SUCCESS_MESSAGES: Final = {
-    "discard": "The draft has been discarded.",
-    "apply": (
-        "The draft has been applied. It is active now, or will be on its start date. The people affected will then be "
-        "updated within minutes."
-    ),
-    "undo": "The previous version is active again, or the scheduled one is cancelled.",
     "ended": "The mapping has ended. The training that was copied under it stays.",
     "wrong": "The mapping was wrong. Any training that is left from it waits in Approvals, as a recall.",
 }
@@ -57,7 +51,7 @@ async def overview(context: PageRequest) -> Response:
     return context.page(
         "mappings/versions.html",
         shown=state,
-        lines=table_rows(state.in_force),
+        lines=table_rows(state.in_force, state.directions),
         rest=mappings_to_yaml(without_mappings(state.in_force)),
         names=display_names,
         fitting=sum(bool(item) for item in display_names.fits.values()),
@@ -99,10 +93,9 @@ def _covers(row: MappingRow, missing: mappings.UnmappedTraining) -> bool:
 
 async def start_draft(context: PageRequest) -> Response:
     """Start a draft from the active mappings. An existing draft is left unchanged."""
-    content, number, checksum = await fetch_current(context)
-    if not number:
-        with show_refusal_at("begin-why"):
-            await save_draft(context, content, require_reason(context, "begin-why"), checksum)
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    if state.draft is None:
+        await send_form(context, mappings.SAVE_DRAFT, "begin-why", content=state.in_force, checksum=state.checksum)
     return RedirectResponse(context.path("mappings", "draft"), 303)
 
 
@@ -118,87 +111,66 @@ async def draft(context: PageRequest) -> Response:
     return context.page(
         "mappings/draft.html",
         draft=state.draft,
-        lines=table_rows(content),
+        lines=table_rows(content, check.directions if check else ()),
         rest=mappings_to_yaml(without_mappings(content)),
         names=display_names,
         check=check,
         seen=state.checksum,
-        today=context.site.clock.today().strftime("%d/%m/%Y"),
     )
 
 
 async def preview(context: PageRequest) -> Response:
-    """Preview how applying the draft would affect each person."""
+    """Show what applying the draft, or rolling back, would do, with the form that does it."""
+    operation = mappings.PREVIEW_DRAFT.at(context.vpd)
     try:
-        result = await fetch(context, mappings.PREVIEW_DRAFT.at(context.vpd), limit=PREVIEW_SAMPLE_SIZE)
+        result = await fetch(context, operation, limit=PREVIEW_SAMPLE_SIZE, undo=is_undo(context))
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    check, display_names = await asyncio.gather(
-        fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
+    check, names = await asyncio.gather(
+        fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd), version=result.version), fetch_names(context)
     )
-    return context.page(
-        "mappings/preview.html",
-        preview=result,
-        effect=describe_effects(result.people),
-        names=display_names,
-        check=check,
-        seen=result.checksum,
-        today=context.site.clock.today().strftime("%d/%m/%Y"),
-    )
+    return context.page("mappings/preview.html", preview=result, names=names, check=check, results=RESULT_LABELS)
 
 
 async def show_version(context: PageRequest) -> Response:
     """Show one version."""
     number = str(context.request.path_params["version"])
-    try:
-        content = await fetch(context, mappings.GET_VERSION.at(context.vpd, number))
-    except RefusedError as error:
-        raise PageError(404, error.sentence) from None
-    rest = mappings_to_yaml(without_mappings(content))
-    variables: Json = {
-        "version": number,
-        "lines": table_rows(content),
-        "rest": rest,
-        "names": await fetch_names(context),
-    }
-    return context.page("mappings/version.html", **variables)
+    content = await _fetch_version(context, number)
+    check = await fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd), version=parse_number(number))
+    return context.page(
+        "mappings/version.html",
+        version=number,
+        lines=table_rows(content, check.directions if check else ()),
+        rest=mappings_to_yaml(without_mappings(content)),
+        names=await fetch_names(context),
+    )
 
 
 async def download(context: PageRequest) -> Response:
-    """Download a version as YAML; by default the draft, or else the active mappings."""
+    """Download a version as YAML; by default the draft, or else the active mappings. Only those can be edited."""
     number = context.query_param("version")
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    content = await _fetch_version(context, number) if number else state.editable
+    base = {"": state.checksum, str(state.version): state.active_base}.get(number)
+    suffix = f"-{number}" if number.isdecimal() else ""
+    headers = {"Content-Disposition": f'attachment; filename="mappings-{context.vpd}{suffix}.yaml"'}
+    text = note_base(mappings_to_yaml(mappings_from_json(content)), base)
+    return Response(text, media_type="application/yaml", headers=headers)
+
+
+async def _fetch_version(context: PageRequest, number: str) -> Json:
     try:
-        if number:
-            content = await fetch(context, mappings.GET_VERSION.at(context.vpd, number))
-        else:
-            content = (await fetch_current(context)).content
+        return await fetch(context, mappings.GET_VERSION.at(context.vpd, number))
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    suffix = f"-{number}" if number.isdecimal() else ""
-    name = f"mappings-{context.vpd}{suffix}.yaml"
-    headers = {"Content-Disposition": f'attachment; filename="{name}"'}
-    return Response(mappings_to_yaml(mappings_from_json(content)), media_type="application/yaml", headers=headers)
 
 
-async def apply(context: PageRequest) -> Response:
-    """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    day = read_optional_day(context, "apply-day")
-    confirmation = read_confirmation(context, "subjects")
-    return await _run_action(context, "apply", mappings.APPLY_DRAFT, day=day, **confirmation)
+async def _show_discard_form(context: PageRequest) -> Response:
+    return await (preview if form_field(context, "conflicts") else draft)(context)
 
 
-async def _show_apply_form(context: PageRequest) -> Response:
-    return await (preview if form_field(context, "shown_on") == "preview" else draft)(context)
-
-
-async def discard(context: PageRequest) -> Response:
-    """Discard the draft, only if it is unchanged since the user saw it."""
-    return await _run_action(context, "discard", mappings.DISCARD_DRAFT)
-
-
-async def undo(context: PageRequest) -> Response:
-    """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
-    return await _run_action(context, "undo", mappings.UNDO_VERSION, **read_confirmation(context, "subjects"))
+async def _show_undo_form(context: PageRequest) -> Response:
+    return await (preview if is_undo(context) else overview)(context)
 
 
 async def answer(context: PageRequest) -> Response:
@@ -211,16 +183,6 @@ async def answer(context: PageRequest) -> Response:
     return context.done(SUCCESS_MESSAGES[choice], "mappings")
 
 
-async def _run_action(context: PageRequest, action: str, operation: AnyOperation, **fields: object) -> Response:
-    try:
-        await send_form(context, operation, f"{action}-why", checksum=form_field(context, "seen"), **fields)
-    except FormError as error:
-        if ASK_TO_CONFIRM in error.sentence:
-            error.field_id = "confirm"
-        raise
-    return context.done(SUCCESS_MESSAGES[action], "mappings")
-
-
 _BASE_PATH: Final = "/trusts/{vpd}/mappings"
 _LINE: Final = f"{_BASE_PATH}/draft/lines/{{line}}"
 PAGES: Final = {
@@ -228,21 +190,21 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/draft"): Page(draft, Right.SEE),
     ("POST", f"{_BASE_PATH}/draft"): Page(start_draft, Right.DRAFT, form_page=overview),
     ("GET", _LINE): Page(mapping_edit.show_line, Right.DRAFT),
-    ("POST", _LINE): Page(mapping_edit.save, Right.DRAFT),
-    ("POST", f"{_LINE}/remove"): Page(mapping_edit.remove, Right.DRAFT),
+    ("POST", _LINE): Page(mapping_edit.save, Right.DRAFT, form_page=mapping_edit.show_line),
+    ("POST", f"{_LINE}/remove"): Page(mapping_edit.remove, Right.DRAFT, form_page=mapping_edit.show_line),
     ("GET", f"{_BASE_PATH}/proposal"): Page(proposal.show, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/proposal"): Page(proposal.accept, Right.DRAFT, form_page=proposal.show),
     ("GET", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.show, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.upload, Right.DRAFT, form_page=spreadsheet.show),
     ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(spreadsheet.download, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/yaml"): Page(mapping_edit.show_yaml, Right.DRAFT),
-    ("POST", f"{_BASE_PATH}/yaml"): Page(mapping_edit.save_yaml, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/yaml"): Page(mapping_edit.save_yaml, Right.DRAFT, form_page=mapping_edit.show_yaml),
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.SEE),
     ("GET", f"{_BASE_PATH}/preview"): Page(preview, Right.SEE),
     ("GET", f"{_BASE_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
-    ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY, form_page=_show_apply_form),
-    ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT, form_page=draft),
-    ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY, form_page=overview),
+    ("POST", f"{_BASE_PATH}/apply"): Page(FORMS.apply, Right.APPLY, form_page=preview),
+    ("POST", f"{_BASE_PATH}/discard"): Page(FORMS.discard, Right.DRAFT, form_page=_show_discard_form),
+    ("POST", f"{_BASE_PATH}/undo"): Page(FORMS.undo, Right.APPLY, form_page=_show_undo_form),
     ("POST", f"{_BASE_PATH}/answer"): Page(answer, Right.APPLY, form_page=overview),
     ("POST", f"{_BASE_PATH}/settle"): Page(changes.save_answers, Right.DRAFT, form_page=overview),
 }

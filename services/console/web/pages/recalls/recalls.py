@@ -84,7 +84,11 @@ async def decide(context: PageRequest) -> Response:
     only = split_people(context.form.get("only", ""))
     refusal_field = "only" if only else "decision"
     if decision == "undo":
-        await send_form(context, contract.UNDO_RECALL.at(number), "why", refusal_field, only=only)
+        why, operation = require_reason(context), contract.UNDO_RECALL.at(context.vpd, number)
+        with show_refusal_at(refusal_field):
+            recall = await call_action(context, operation, who=context.caller.who, why=why, only=only)
+        if recall.still_recalled:
+            return context.done("This recall has been undone.", "recalls", str(number))
     elif decision in _VERDICTS:
         checksum = form_field(context, "checksum")
         await send_form(context, _VERDICTS[decision].at(number), "why", refusal_field, checksum=checksum, only=only)

@@ -1,12 +1,12 @@
 """Loads and saves the draft for the pages that edit it. The first change starts a draft from the active version."""
 
-from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
-from services.console.web.page_helpers import call_action, fetch, form_field, parse_number, show_refusal_at
+from services.console.web.page_helpers import MAX_REASON_LENGTH, parse_number
+from services.console.web.pages.drafts.forms import NO_EDITS, SAVED, Edited, VersionForms
 from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
@@ -14,20 +14,23 @@ from shared.contracts.reporting import requirements as contract
 
 NEW: Final = "new"
 
-SUCCESS_MESSAGE: Final = "The draft has been saved. It has no effect until it is applied."
+
+FORMS: Final = VersionForms(
+    "requirements",
+    contract.GET_REQUIREMENTS,
+    contract.GET_BASE,
+    contract.SAVE_DRAFT,
+    contract.APPLY_DRAFT,
+    contract.DISCARD_DRAFT,
+    contract.UNDO_VERSION,
+)
 
 
-@dataclass(frozen=True, slots=True)
-class EditableRequirements:
-    """The draft, or the active version if there is none."""
+class EditableRequirements(NamedTuple):
+    """What a form shows, with its checksum."""
 
-    state: contract.RequirementVersions
     content: RequirementSet
-
-    @property
-    def version(self) -> int:
-        """The number of the draft, or else of the active version."""
-        return (self.state.draft or self.state).version
+    seen: str
 
     def to_json(self) -> Json:
         """Return a copy to edit."""
@@ -36,28 +39,14 @@ class EditableRequirements:
 
 async def fetch_editable(context: PageRequest) -> EditableRequirements:
     """Return what an edit starts from."""
-    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
-    document = state.draft.content if state.draft else state.in_force
-    content = requirements_from_json(document)
-    return EditableRequirements(state, context.trust.compliance.with_requirements(content))
+    document, seen = await FORMS.fetch_edited(context)
+    return EditableRequirements(context.trust.compliance.with_requirements(requirements_from_json(document)), seen)
 
 
-async def save_draft(context: PageRequest, document: Json, change: str, field: str, **params: str) -> Response:
-    """Save the draft with a description of the change, and redirect to it.
-
-    Raises FormError, for example if the form was shown for other content.
-    """
-    with show_refusal_at(field):
-        operation = contract.SAVE_DRAFT.at(context.vpd)
-        await call_action(
-            context,
-            operation,
-            who=context.caller.who,
-            why=change[:1000],
-            content=document,
-            checksum=form_field(context, "seen"),
-        )
-    return context.done(SUCCESS_MESSAGE, "requirements", "draft", **params)
+async def save_draft(context: PageRequest, edited: Edited, change: str, field: str, **params: str) -> Response:
+    """Add an edit to the draft with its description, and redirect there. Raises FormError, such as for a conflict."""
+    saved = await FORMS.save(context, edited, change[:MAX_REASON_LENGTH], field)
+    return context.done(SAVED if saved.edits else NO_EDITS, "requirements", "draft", **params)
 
 
 def read_item_number(context: PageRequest, count: int) -> int:

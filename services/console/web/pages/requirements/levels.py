@@ -6,6 +6,7 @@ from starlette.responses import Response
 
 from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import fetch, form_field
+from services.console.web.pages.drafts.forms import Edited
 from services.console.web.pages.requirements.draft import (
     NEW,
     EditableRequirements,
@@ -57,7 +58,9 @@ async def save(context: PageRequest) -> Response:
             _validate(level)
             change = _put_level(levels, number, level, editable.content.base_framework.titles)
         _require_unused(editable.content, levels)
-        return await save_draft(context, editable.to_json() | {"subjects": _group_levels(levels)}, change, "title")
+        return await save_draft(
+            context, Edited(editable.to_json() | {"subjects": _group_levels(levels)}, editable.seen), change, "title"
+        )
     except FormError as error:
         context.error = error
         return await _render(context, editable, number, level)
@@ -140,5 +143,5 @@ async def _render(context: PageRequest, editable: EditableRequirements, number: 
         titles=[(title, "") for title in sorted(choices.subjects.values())],
         all_of=_list_options(choices.competences, level["all_of"]),
         any_of=_list_options(choices.competences, level["any_of"]),
-        seen=form_field(context, "seen") if context.error and number else editable.state.checksum,
+        seen=editable.seen,
     )

@@ -1,12 +1,12 @@
 """The form for one rule, with pick lists of the trust's training and people."""
 
 import json
-from typing import Final
 
 from starlette.responses import Response
 
 from services.console.web.context import FormError, PageRequest
 from services.console.web.page_helpers import fetch, form_field
+from services.console.web.pages.drafts.forms import Edited
 from services.console.web.pages.requirements.draft import (
     NEW,
     EditableRequirements,
@@ -16,18 +16,9 @@ from services.console.web.pages.requirements.draft import (
     save_draft,
 )
 from shared.common.json_types import Json
-from shared.config.compliance import AUDIENCE_FIELDS
+from shared.config.compliance import AUDIENCE_FIELDS, TRAINING_FIELDS
+from shared.config.requirements import AUDIENCE_LABELS
 from shared.contracts.reporting import requirements as contract
-
-AUDIENCE_LABELS: Final = {
-    "staff_groups": "Staff groups",
-    "job_roles": "Job roles",
-    "organisations": "Organisations",
-    "positions": "Positions",
-    "assignment_categories": "Assignment categories",
-    "non_staff": "People who are not staff",
-}
-_TRAINING_FIELDS: Final = ("subject", "level", "topic", "competence", "competence_id")
 
 
 async def show(context: PageRequest) -> Response:
@@ -55,7 +46,7 @@ async def save(context: PageRequest) -> Response:
     try:
         if number and form_field(context, "action") == "remove":
             _remove(rules, number, uses_lms=editable.content.uses_lms)
-            return await save_draft(context, document, f"Removed rule {number}", "training")
+            return await save_draft(context, Edited(document, editable.seen), f"Removed rule {number}", "training")
         _validate(training, applies_to, audience)
         match = "all" if applies_to == "all" else "any"
         rule = training | audience | {"match": match}
@@ -65,7 +56,9 @@ async def save(context: PageRequest) -> Response:
         else:
             rules.append(rule)
             change = f"Added rule {len(rules)}"
-        return await save_draft(context, document, change, "training", rule=str(number or len(rules)))
+        return await save_draft(
+            context, Edited(document, editable.seen), change, "training", rule=str(number or len(rules))
+        )
     except FormError as error:
         context.error = error
         return await _render(context, editable, number, training | audience, applies_to)
@@ -89,7 +82,7 @@ def _validate(training: Json, applies_to: str, audience: Json) -> None:
 
 
 def _encode_training(rule: Json) -> str:
-    fields = {name: rule[name] for name in _TRAINING_FIELDS if rule.get(name)}
+    fields = {name: rule[name] for name in TRAINING_FIELDS if rule.get(name)}
     return json.dumps({name: text.casefold() if name in ("level", "topic") else text for name, text in fields.items()})
 
 
@@ -99,7 +92,7 @@ def _parse_training(value: str) -> Json:
     except (ValueError, RecursionError):
         return {}
     items = fields.items() if isinstance(fields, dict) else ()
-    return {name: text for name, text in items if name in _TRAINING_FIELDS and isinstance(text, str)}
+    return {name: text for name, text in items if name in TRAINING_FIELDS and isinstance(text, str)}
 
 
 def _list_options(choices: list[contract.AudienceChoice], ticked: list[str]) -> list[Json]:
@@ -115,7 +108,7 @@ async def _render(
 ) -> Response:
     choices = await fetch(context, contract.LIST_CHOICES.at(context.vpd))
     training = {_encode_training(choice.rule): choice.label for choice in choices.training}
-    chosen = _encode_training(rule) if any(rule.get(name) for name in _TRAINING_FIELDS) else ""
+    chosen = _encode_training(rule) if any(rule.get(name) for name in TRAINING_FIELDS) else ""
     if chosen and chosen not in training:
         name = choices.competences.get(rule.get("competence_id", ""))
         training = {chosen: name or ", ".join(json.loads(chosen).values())} | training
@@ -130,6 +123,5 @@ async def _render(
             (field, label, _list_options(choices.audiences[field], rule.get(field, [])))
             for field, label in AUDIENCE_LABELS.items()
         ],
-        # After a conflict, the rule with this number may be another one, so only a new rule can be sent again.
-        seen=form_field(context, "seen") if context.error and number else editable.state.checksum,
+        seen=editable.seen,
     )

@@ -11,38 +11,17 @@ from services.console.web.page_helpers import (
     fetch_optional,
     form_field,
     parse_number,
-    read_optional_day,
     send_form,
 )
+from services.console.web.pages.drafts.forms import Edited, is_undo
 from services.console.web.pages.requirements import levels, rules
-from services.console.web.pages.requirements.draft import fetch_editable, save_draft
+from services.console.web.pages.requirements.draft import FORMS, fetch_editable, save_draft
 from shared.common.json_types import Json
-from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements, RequirementSet
-from shared.config.requirements import requirements_from_json
-from shared.contracts.operation import AnyOperation
+from shared.config.compliance import EsrRequirements, RequirementSet
+from shared.config.requirements import ESR_MODES, SOURCES, describe_audience, requirements_from_json
 from shared.contracts.reporting import requirements as contract
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
-
-SUCCESS_MESSAGES: Final = {
-    "discard": "The draft has been discarded.",
-    "apply": "The draft has been applied.",
-    "accept": "The changes have been accepted.",
-    "undo": "The previous version is active again, or the scheduled version has been cancelled.",
-}
-SOURCES: Final = {
-    "lms": "The LMS's assignments",
-    "esr": "ESR's requirements",
-    "rules": "Your own rules, with or without ESR's requirements",
-    "all": "The LMS's assignments and your own rules, with or without ESR's requirements",
-}
-"""``esr`` is not a source of its own, but stands for ``rules`` with ``esr_requirements: only``."""
-ESR_MODES: Final = {
-    "added": "The rules are added to what ESR requires",
-    "first": "The rules apply only to people of whom ESR requires nothing",
-    "ignored": "Only the rules apply",
-    "only": "Only what ESR requires applies",
-}
 
 
 async def show_active(context: PageRequest) -> Response:
@@ -55,25 +34,25 @@ async def show_active(context: PageRequest) -> Response:
 
 async def show_draft(context: PageRequest) -> Response:
     """Show the draft with its effect. Without one, show the active version as the starting point for edits."""
-    editable = await fetch_editable(context)
-    state = editable.state
-    variables = await _describe(context, editable.version, editable.content.to_json())
+    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
+    variables = await _describe(context, (state.draft or state).version, state.editable)
     saved = parse_number(context.query_param("rule"))
-    return context.page("requirements/draft.html", state=state, seen=editable.state.checksum, saved=saved, **variables)
+    return context.page("requirements/draft.html", state=state, seen=state.checksum, saved=saved, **variables)
 
 
 async def show_version(context: PageRequest) -> Response:
     """Show any version, with the effect it would have today."""
     number, document = await _fetch_version(context)
-    editable = await fetch_editable(context)
+    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
     variables = await _describe(context, number, document)
-    return context.page("requirements/version.html", state=editable.state, seen=editable.state.checksum, **variables)
+    return context.page("requirements/version.html", state=state, seen=state.checksum, **variables)
 
 
 async def copy_version(context: PageRequest) -> Response:
     """Make a version's content the draft."""
     number, document = await _fetch_version(context)
-    return await save_draft(context, document, f"Copied version {number}", "copy")
+    edited = Edited(document, (await fetch_editable(context)).seen)
+    return await save_draft(context, edited, f"Copied version {number}", "copy")
 
 
 async def _fetch_version(context: PageRequest) -> tuple[int, Json]:
@@ -85,13 +64,13 @@ async def _fetch_version(context: PageRequest) -> tuple[int, Json]:
 
 
 async def show_preview(context: PageRequest) -> Response:
-    """Show what applying the draft would change."""
+    """Show what applying the draft, or rolling back, would change, with the form that does it."""
     try:
-        preview = await fetch(context, contract.PREVIEW_DRAFT.at(context.vpd))
-    except RefusedError:
-        raise PageError(404, "There is no draft. It may have been applied or discarded.") from None
+        preview = await fetch(context, contract.PREVIEW_DRAFT.at(context.vpd), undo=is_undo(context))
+    except RefusedError as error:
+        raise PageError(404, error.sentence) from None
     check = await fetch(context, contract.CHECK.at(context.vpd), version=preview.version)
-    return context.page("requirements/preview.html", preview=preview, check=check, seen=preview.checksum)
+    return context.page("requirements/preview.html", preview=preview, check=check)
 
 
 async def save_source(context: PageRequest) -> Response:
@@ -105,7 +84,7 @@ async def save_source(context: PageRequest) -> Response:
         document |= {"source": "rules", "esr_requirements": "only"}
     elif editable.content.esr_requirements == "only":
         document["esr_requirements"] = "added"
-    return await save_draft(context, document, f"Chose the source: {SOURCES[choice]}", "source")
+    return await save_draft(context, Edited(document, editable.seen), f"Chose the source: {SOURCES[choice]}", "source")
 
 
 def _find_source(content: RequirementSet) -> str:
@@ -123,35 +102,23 @@ async def save_options(context: PageRequest) -> Response:
     if mode not in get_args(EsrRequirements):
         raise FormError("esr_requirements", "Choose how the rules combine with ESR's requirements")
     options = {"esr_requirements": mode, "higher_levels": form_field(context, "higher_levels") == "yes"}
-    return await save_draft(context, editable.to_json() | options, "Changed the options", "esr_requirements")
-
-
-async def apply(context: PageRequest) -> Response:
-    """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    day = read_optional_day(context, "apply-day")
-    if day and day < context.site.clock.today():
-        raise FormError("apply-day", "The start date must be today or later")
-    return await _run_action(context, "apply", contract.APPLY_DRAFT, checksum=form_field(context, "seen"), day=day)
-
-
-async def discard(context: PageRequest) -> Response:
-    """Discard the draft, only if it is unchanged since the user saw it."""
-    return await _run_action(context, "discard", contract.DISCARD_DRAFT, checksum=form_field(context, "seen"))
-
-
-async def undo(context: PageRequest) -> Response:
-    """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
-    return await _run_action(context, "undo", contract.UNDO_VERSION, checksum=form_field(context, "seen"))
+    return await save_draft(
+        context, Edited(editable.to_json() | options, editable.seen), "Changed the options", "esr_requirements"
+    )
 
 
 async def accept(context: PageRequest) -> Response:
     """Accept the changes that had been found when the page was shown."""
-    return await _run_action(context, "accept", contract.ACCEPT_CHANGES, latest=form_field(context, "latest"))
+    await send_form(context, contract.ACCEPT_CHANGES, "accept-why", latest=form_field(context, "latest"))
+    return context.done("The changes have been accepted.", "requirements")
 
 
-async def _run_action(context: PageRequest, action: str, operation: AnyOperation, **fields: object) -> Response:
-    await send_form(context, operation, f"{action}-why", **fields)
-    return context.done(SUCCESS_MESSAGES[action], "requirements")
+async def _show_discard_form(context: PageRequest) -> Response:
+    return await (show_preview if form_field(context, "conflicts") else show_draft)(context)
+
+
+async def _show_undo_form(context: PageRequest) -> Response:
+    return await (show_preview if is_undo(context) else show_active)(context)
 
 
 async def _describe(context: PageRequest, number: int, document: Json) -> Json:
@@ -162,7 +129,7 @@ async def _describe(context: PageRequest, number: int, document: Json) -> Json:
         fetch(context, contract.LIST_CHOICES.at(context.vpd)),
     )
     organisations = {choice.value: choice.label for choice in choices.audiences["organisations"]}
-    audiences = [_describe_audience(rule, organisations) for rule in content.effective_rules]
+    audiences = [describe_audience(rule, organisations) for rule in content.effective_rules]
     return {
         "content": content,
         "check": check,
@@ -173,13 +140,6 @@ async def _describe(context: PageRequest, number: int, document: Json) -> Json:
         "sources": SOURCES,
         "source": _find_source(content),
     }
-
-
-def _describe_audience(rule: ComplianceRule, organisations: dict[str, str]) -> list[str]:
-    lists = {field: getattr(rule, field) for field in AUDIENCE_FIELDS}
-    lists["organisations"] = [organisations.get(key, key) for key in rule.organisations]
-    described = [f"{rules.AUDIENCE_LABELS[field]}: {', '.join(values)}" for field, values in lists.items() if values]
-    return described or ["Every employee"]
 
 
 _PATH: Final = "/trusts/{vpd}/requirements"
@@ -195,8 +155,8 @@ PAGES: Final = {
     ("GET", f"{_PATH}/preview"): Page(show_preview, Right.SEE),
     ("GET", f"{_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
     ("POST", f"{_PATH}/versions/{{version}}"): Page(copy_version, Right.DRAFT, form_page=show_version),
-    ("POST", f"{_PATH}/apply"): Page(apply, Right.APPLY, form_page=show_preview),
-    ("POST", f"{_PATH}/discard"): Page(discard, Right.DRAFT, form_page=show_draft),
+    ("POST", f"{_PATH}/apply"): Page(FORMS.apply, Right.APPLY, form_page=show_preview),
+    ("POST", f"{_PATH}/discard"): Page(FORMS.discard, Right.DRAFT, form_page=_show_discard_form),
     ("POST", f"{_PATH}/accept"): Page(accept, contract.ACCEPT_CHANGES.right, form_page=show_active),
-    ("POST", f"{_PATH}/undo"): Page(undo, Right.APPLY, form_page=show_active),
+    ("POST", f"{_PATH}/undo"): Page(FORMS.undo, Right.APPLY, form_page=_show_undo_form),
 }

@@ -12,6 +12,7 @@ from services.competency.reporting.requirement_editing.preview import compare_re
 from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
 from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
 from services.competency.reporting.requirements.staff import Individual, combine_records, to_staff
+from services.competency.reporting.statistics.expiries import ExpiryTable, list_columns
 from services.competency.training.translation.catalogue import Definition
 from services.competency.training.translation.holdings import Holding
 from shared.config.compliance import ComplianceSettings
@@ -218,7 +219,8 @@ def test_preview_counts_who_gains_loses_and_changes_status():
     before = build({"competence_id": "adult2"}, {"competence_id": "day", "staff_groups": ["Estates"]})
     after = build({"competence_id": "adult2"}, {"subject": "fire_safety"}, higher_levels=True)
     holdings = {"1": [Holding("adult3", DAY, LATER), Holding("fire", DAY, None)]}
-    preview = compare_requirements(before, after, [NURSE, PORTER], holdings, DAY)
+    expiries = ExpiryTable([NURSE, PORTER], list_columns(holdings, (), DAY))
+    preview = compare_requirements(before, after, [NURSE, PORTER], expiries, DAY)
     assert (preview.people, preview.before.describe(), preview.after.describe()) == (2, "0 of 3", "2 of 4")
     assert [{name: value for name, value in change if value} for change in preview.changes] == [
         {"requirement": NAMES["day"], "removed": 1},

@@ -195,7 +195,7 @@ def catalogue(*mapped: dict[str, str], listed: bool = True) -> Catalogue:
 
 def test_proposal_omits_mapped_ended_and_unused_competences() -> None:
     mapped = catalogue({"competence_id": SGA1, "certification": "SGA"})
-    proposal = build_proposal(1, mapped, [], {GASES: 3}, TODAY).to_json()
+    proposal = build_proposal(1, mapped, [], {GASES: 3}, (), TODAY).to_json()
     ids = [item["competence_id"] for item in proposal["competences"]]
     assert (len(ids), SGA1 in ids, "1" in ids, ids[-1]) == (20, False, False, GASES)
     (fire,) = [item for item in proposal["competences"] if item["competence_id"] == FIRE]
@@ -207,7 +207,7 @@ def test_proposal_omits_mapped_ended_and_unused_competences() -> None:
 def test_ended_competence_still_in_use_is_proposed_to_the_lms_only() -> None:
     (fire,) = [
         item
-        for item in build_proposal(1, catalogue(), [], {"1": 7}, TODAY).to_json()["competences"]
+        for item in build_proposal(1, catalogue(), [], {"1": 7}, (), TODAY).to_json()["competences"]
         if item["competence_id"] == "1"
     ]
     assert (fire["ended"], fire["direction"], fire["people"]) == (True, "to-lms", 7)
@@ -215,7 +215,7 @@ def test_ended_competence_still_in_use_is_proposed_to_the_lms_only() -> None:
 
 def test_known_certifications_are_offered_if_the_lms_lists_none() -> None:
     proposal = build_proposal(
-        1, catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, TODAY
+        1, catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, (), TODAY
     ).to_json()
     assert (proposal["listed"], [item["idnumber"] for item in proposal["certifications"]]) == (
         False,

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from services.competency.training.mappings.preview import changed_rows
+from services.competency.training.mappings.rules import changed_rows
 from services.competency.training.mappings.successors import propose_successors
 from services.competency.training.mappings.validation import (
     MappingFinding,

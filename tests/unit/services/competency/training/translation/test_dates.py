@@ -300,7 +300,7 @@ def test_row_that_was_never_certified_gives_no_decision() -> None:
             "2028-03-01",
             "2 years from 2026-03-01 under the trust's rule for FIRE",
         ),
-        ({"expiry": "local"}, "", "does not expire: the trust's rule for FIRE has no period"),
+        ({"expiry": "never"}, "", "does not expire: the trust's rule for FIRE has no period"),
     ],
 )
 def test_expiry_for_esr_follows_the_mapping_rule_with_a_reason(rule: dict[str, str], expires: str, reason: str) -> None:

@@ -1,0 +1,160 @@
+"""A preview equals its effect, and an edit changes only what its author changed.
+
+``PREVIEW_SEEDS=1-20`` runs other stories.
+"""
+
+import asyncio
+import os
+from collections import Counter
+from random import Random
+
+import pytest
+
+from tests.acceptance.drafting import DEFAULTS, compare, edit_sheet, list_promises, look, open_console
+from tests.acceptance.trust import CERTIFICATIONS, FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account
+
+FIRST_SEED, _, LAST_SEED = os.environ.get("PREVIEW_SEEDS", "1").partition("-")
+ROUNDS = 4
+STAFF = 64
+"""More than the default limits on surges (40) and on withdrawals (50) let through."""
+
+CONFLICT, BASIC_PREVENT, HIGHER_PREVENT = "3100004", "3100012", "3100013"
+UNMAPPED = {CONFLICT: ("CONFLICT", 3), BASIC_PREVENT: ("PREVENT", 3), LOCAL: ("GASES", 2)}
+COURSES = {competence: name for competence, (name, _) in (CERTIFICATIONS | UNMAPPED).items()}
+EDITED = [(competence, COURSES[competence]) for competence in (FIRE, SAFEGUARDING, RESUSCITATION, CONFLICT, LOCAL)]
+LOWER_LEVEL = (HIGHER_PREVENT, "PREVENT")
+AGES = [*range(30, 200), *range(420, 470), *range(1200, 1230)]
+"""In days. No training of these ages expires, or is due for renewal, while a story lasts."""
+
+
+def populate(trust, random):
+    for name, years in UNMAPPED.values():
+        trust.lms.add_certification(name, years)
+    trust.settings["mappings"].append({"competence_id": BASIC_PREVENT, "certification": "PREVENT"})
+    people = [trust.employ() for _ in range(STAFF)]
+    for person in people:
+        for competence in (*COURSES, HIGHER_PREVENT):
+            if random.random() < (0.1 if competence == BASIC_PREVENT else 0.9):
+                trust.esr.add_without_expiry(person, competence, trust.ago(random.choice(AGES)))
+    trust.run_nights()
+    for person in people:
+        for name in COURSES.values():
+            if random.random() < 0.15:
+                trust.lms.complete(account(person), name, trust.ago(random.randrange(5, 25)))
+    for leaver in people[:3]:
+        trust.esr.terminate(leaver, trust.clock.today())
+    trust.run_nights()
+    for hold in list_holds(trust):
+        approve(trust, hold)
+    trust.run_nights(2)
+    return people
+
+
+def list_holds(trust):
+    return [hold["id"] for hold in trust.run("approvals list", "--json")["holds"]]
+
+
+def approve(trust, hold):
+    checksum = trust.run("approvals show", hold, "--json")["checksum"]
+    trust.run("approvals approve", hold, "--checksum", checksum, "--why", "checked", "--json")
+
+
+def read_rules(trust):
+    rows = trust.run("mappings export", "--json")["mappings"]
+    return {(row.pop("competence_id"), row.pop("certification")): DEFAULTS | row for row in rows}
+
+
+def choose_edit(random, trust, rules):
+    """Return a mapping's key and its new values, or None to remove it."""
+    missing = [key for key in (*EDITED, LOWER_LEVEL) if key not in rules]
+    if missing and random.random() < 0.5:
+        key = random.choice(missing)
+        return key, DEFAULTS | {"direction": "to-lms" if key == LOWER_LEVEL else "both"}
+    key = random.choice([key for key in EDITED if key in rules])
+    changes = [
+        {"direction": random.choice(["both", "to-lms", "to-esr"])},
+        {"expiry": random.choice(["lms", "esr", "never"]), "period": ""},
+        {"expiry": "local", "period": random.choice(["1 year", "18 months", "5 years"])},
+        {random.choice(["from", "until"]): str(trust.ago(100)), "from" if random.random() < 0.5 else "until": ""},
+    ]
+    return key, random.choice([None, *(rules[key] | change for change in changes)])
+
+
+async def edit_together(trust, random, rules, downloads):
+    """Let one author save a form and the other upload any download so far. Return the rules that must result."""
+    expected = dict(rules)
+    async with open_console(trust) as (by_form, by_sheet):
+        downloads.append((await by_sheet.download(), rules))
+        file, downloaded = random.choice(downloads)
+        in_form, in_sheet = choose_edit(random, trust, rules), choose_edit(random, trust, downloaded)
+        form = await by_form.open_line(list(rules).index(in_form[0]) + 1 if in_form[0] in rules else 0)
+        saves = [
+            (lambda: by_form.save_line(form, *in_form), rules, *in_form),
+            (lambda: by_sheet.upload(edit_sheet(file, *in_sheet)), downloaded, *in_sheet),
+            (lambda: by_sheet.upload(file), downloaded, None, None),
+        ]
+        for save, base, key, values in random.sample(saves, len(saves)):
+            is_edit = base.get(key) != values
+            has_conflict = is_edit and expected.get(key) not in (base.get(key), values)
+            assert await save() != has_conflict
+            if is_edit and not has_conflict:
+                expected[key] = values
+    return {key: values for key, values in expected.items() if values}
+
+
+async def go_ahead(trust, action):
+    async with open_console(trust) as (_, approver):
+        hidden = await approver.open("/preview?undo=yes" if action == "undo" else "/preview")
+        assert await approver.send(f"/{action}", hidden)
+
+
+def observe(trust, people, act):
+    """Return what the LMS and ESR receive after an action, none of which may be held."""
+    before = look(trust, people, COURSES.values())
+    act()
+    trust.run_nights(3)
+    assert list_holds(trust) == []
+    return compare(before, look(trust, people, COURSES.values()))
+
+
+def check_version(trust, people, action):
+    preview = trust.run("mappings preview", "--limit", STAFF, *(["--undo"] if action == "undo" else []))
+    received = observe(trust, people, lambda: asyncio.run(go_ahead(trust, action)))
+    assert received == list_promises(preview), preview["edits"]
+    return received
+
+
+def check_recall(trust, people, question):
+    number = trust.run("mappings answer", question["number"], "wrong", "--why", "a mistake")["recall"]
+    if number is None:
+        return set()
+    effects = trust.run("completions recall show", number, "--json")["effects"]
+    received = observe(trust, people, lambda: approve(trust, f"recall-{number}"))
+    promised = {(way, name): count for way, counts in effects["people"].items() for name, count in counts.items()}
+    counted = Counter((way, result) for way, result, _ in {effect[:3] for effect in received})
+    assert counted == +Counter({key: count for key, count in promised.items() if key[1] != "unsent"}), question
+    return received
+
+
+@pytest.mark.own_bridge
+@pytest.mark.parametrize("seed", range(int(FIRST_SEED), int(LAST_SEED or FIRST_SEED) + 1))
+def test_each_preview_equals_what_the_lms_and_esr_receive(trust, seed):
+    random = Random(seed)
+    people = populate(trust, random)
+    downloads, largest = [], 0
+    for _ in range(ROUNDS):
+        rules = read_rules(trust)
+        expected = asyncio.run(edit_together(trust, random, rules, downloads))
+        assert read_rules(trust) == expected
+        if trust.run("mappings show")["draft"] is None:
+            continue
+        results = [check_version(trust, people, "apply")]
+        if random.random() < 0.3:
+            results.append(check_version(trust, people, "undo"))
+            assert read_rules(trust) == rules
+        if questions := trust.run("mappings show")["questions"]:
+            results.append(check_recall(trust, people, random.choice(questions)))
+        largest = max(
+            largest, *(count for result in results for count in Counter(item[:2] for item in result).values()), 0
+        )
+    assert largest > 40, "this story met no limit"
