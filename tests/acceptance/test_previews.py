@@ -120,7 +120,8 @@ def observe(trust, people, act):
 def check_version(trust, people, action):
     preview = trust.run("mappings preview", "--limit", STAFF, *(["--undo"] if action == "undo" else []))
     received = observe(trust, people, lambda: asyncio.run(go_ahead(trust, action)))
-    assert received == list_promises(preview), preview["edits"]
+    promised = list_promises(preview)
+    assert received == promised, (sorted(received - promised), sorted(promised - received), preview["edits"])
     return received
 
 

@@ -3,7 +3,6 @@
 from fastapi import APIRouter
 
 from services.outbound.modes.preview.events import EventPreview
-from services.outbound.store.event_store import store_events
 from shared import events
 from shared.contracts.lms.effects import TRY_EVENTS, FoundEffects, UnpublishedEvents
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -21,7 +20,6 @@ def make_effects_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIR
         decoded = [events.decode(name, content.encode()) for name, content in body.events]
         received = [event for event in decoded if event.vpd == vpd]
         async with work.trial() as trial:
-            await store_events(trial.connection, received, {vpd: trust.accounts}, work.clock.now())
             return FoundEffects(effects=await EventPreview(work, trust, trial).list_effects(received))
 
     return router

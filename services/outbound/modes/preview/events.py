@@ -1,6 +1,6 @@
 """Lists what some events would do, by storing them in a trial and taking the night's steps up to ``admit``."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
@@ -13,6 +13,7 @@ from services.outbound.model.copies import DeliveryEvent, DeliveryRow
 from services.outbound.rules.accounts.account_changes import decide_account
 from services.outbound.rules.to_lms.training import TrainingChange, decide_withdrawals, decide_write, is_due
 from services.outbound.store.accounts import people_store
+from services.outbound.store.event_store import store_events
 from services.outbound.store.to_esr import completion_store
 from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS
 from services.outbound.store.to_lms import delivery_store
@@ -25,25 +26,31 @@ from shared.esr.profile import load_profile
 from shared.lms.product import Capability
 from shared.lms.writer_port import Certification
 
+_Key = tuple[str, str]
+"""A person ID and the key of a delivery."""
+
 
 class EventPreview:
-    """Describes the work that events have left in ``trial``, as it would be done once the trust is live."""
+    """Describes the work that events leave in ``trial``, as it would be done once the trust is live."""
 
     def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, trial: UnitOfWork) -> None:
         self._trust = trust.model_copy(update={"mode": "live"})
         self._vpd = trust.vpd
+        self._now = work.clock.now()
         self._today = work.clock.today()
         self._connection = trial.connection
         self._holds = TrustHolds(work, self._trust, is_preview=True, trial=trial)
 
     async def list_effects(self, received: Sequence[events.Event]) -> list[Effect]:
-        """Return what the LMS and ESR would receive."""
+        """Store the events, and return what the LMS and ESR would receive."""
         people = {event.person.person_id for event in received if isinstance(event, events.PersonEvent)}
         deliveries = {(event.person_id, event.key) for event in received if isinstance(event, DeliveryEvent)}
         completions = {(event.person_id, event.key) for event in received if isinstance(event, COMPLETION_EVENTS)}
+        shown = await delivery_store.load_shown_terms(self._connection, self._vpd, deliveries)
+        await store_events(self._connection, received, {self._vpd: self._trust.accounts}, self._now)
         return [
             *await self._try_accounts(people),
-            *await self._try_deliveries(deliveries),
+            *await self._try_deliveries(deliveries, shown),
             *await self._try_completions(completions),
         ]
 
@@ -59,7 +66,7 @@ class EventPreview:
             effects.append(Effect("accounts", result, step.person_id))
         return effects
 
-    async def _try_deliveries(self, keys: Collection[tuple[str, str]]) -> list[Effect]:
+    async def _try_deliveries(self, keys: Collection[_Key], shown: Mapping[_Key, tuple[str, str]]) -> list[Effect]:
         if not keys or self._trust.lms.learning_driver is None:
             return []
         owners = {person_id for person_id, _ in keys}
@@ -75,7 +82,8 @@ class EventPreview:
             if row.delivery.withdrawals:
                 retired = decide_withdrawals(self._vpd, row, known)
                 changes += [change for change in retired if change.before in row.delivery.written]
-            if is_due(row, self._today) and (write := decide_write(self._vpd, row, known)):
+            is_news = is_due(row, self._today) and not _is_shown(row, shown.get((row.person_id, row.key)))
+            if is_news and (write := decide_write(self._vpd, row, known)):
                 changes.append(write)
         admitted = await admit(self._holds, changes)
         effects = [_describe_training(rows[item.person_id, item.key], item, "held") for item in admitted.waiting]
@@ -109,6 +117,12 @@ class EventPreview:
 def _assume_matched(row: AccountRow) -> AccountRow:
     """Only the LMS knows whether a newcomer has an account already. Either way, they get one."""
     return row if row.seen else replace(row, matched=MatchState.NEW)
+
+
+def _is_shown(row: DeliveryRow, terms: tuple[str, str] | None) -> bool:
+    """Whether writing a copy again would leave the LMS as it is."""
+    is_written = row.get_copy(row.delivery.kind) in row.delivery.written
+    return is_written and terms == (row.content["competence_name"], row.content.get("expires_on", ""))
 
 
 def _describe_training(row: DeliveryRow, change: TrainingChange, result: Result) -> Effect:

@@ -225,6 +225,14 @@ async def _load_written_certifications(
     return written
 
 
+async def load_shown_terms(
+    connection: AsyncConnection, vpd: str, keys: Collection[tuple[str, str]]
+) -> dict[tuple[str, str], tuple[str, str]]:
+    """Return the competence's name and the expiry of those of these deliveries that have a copy in the LMS."""
+    rows = await execute_bulk(connection, _SHOWN_TERMS, ("person_id", "key"), sorted(keys), vpd=vpd)
+    return {(row.person_id, row.key): (row.name, row.expires_on) for row in rows}
+
+
 async def load_account_uses(
     connection: AsyncConnection, vpd: str, people: Collection[str], today: date
 ) -> dict[str, Literal["own", "merged"]]:
@@ -337,6 +345,12 @@ _PEOPLE: Final = "unnest(CAST(:owners AS text[])) AS p(person_id)"
 _LMS_COMPLETIONS: Final = text(f"""
 SELECT p.person_id, h.completions FROM {_PEOPLE} CROSS JOIN LATERAL (
     SELECT completions FROM outbound.training_history WHERE (vpd, person_id) = (:vpd, p.person_id) LIMIT 1) h
+""")
+
+_SHOWN_TERMS: Final = text(f"""
+SELECT t.person_id, t.key, d.* FROM {build_unnest("person_id", "key")} CROSS JOIN LATERAL (
+    SELECT content->>'competence_name' AS name, COALESCE(content->>'expires_on', '') AS expires_on
+    FROM outbound.deliveries WHERE (vpd, person_id, key) = (:vpd, t.person_id, t.key) AND there OFFSET 0) d
 """)
 
 _ACCOUNT_USES: Final = text(f"""
