@@ -103,6 +103,7 @@ nav:
           - reference/data-protection.md
       - Training:
           - reference/mapping.md
+          - reference/drafts.md
           - reference/catalogue.md
           - reference/framework.md
           - reference/renewal.md

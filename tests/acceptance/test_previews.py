@@ -159,3 +159,52 @@ def test_each_preview_equals_what_the_lms_and_esr_receive(trust, seed):
             largest, *(count for result in results for count in Counter(item[:2] for item in result).values()), 0
         )
     assert largest > 40, "this story met no limit"
+
+
+def test_a_higher_level_that_counts_for_a_lower_one_keeps_its_evidence(trust):
+    trust.lms.add_certification("PREVENT", 3)
+    basic = {"competence_id": BASIC_PREVENT, "certification": "PREVENT"}
+    trust.settings["mappings"] = [basic]
+    person, day = trust.employ(), trust.ago(30)
+    trust.esr.add(person, HIGHER_PREVENT, day)
+    trust.run_nights()
+    evidence = trust.lms.evidence(account(person))
+    trust.apply_mappings(mappings=[basic, basic | {"competence_id": HIGHER_PREVENT, "direction": "to-lms"}])
+    trust.run_nights(2)
+    assert (len(evidence), trust.lms.evidence(account(person))) == (1, evidence)
+    assert (trust.lms.certified_on(account(person), "PREVENT"), trust.people_needing_attention()) == (day, set())
+
+
+def test_one_approval_recalls_everything_and_the_same_recall_is_not_approved_twice(trust):
+    people = [trust.employ() for _ in range(3)]
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(30))
+    trust.run_nights(2)
+    trust.settings["surges"] = {"max_completions_always": 0, "max_completions_factor": 0}
+    trust.apply_mappings(mappings=trust.settings["mappings"][1:])
+    selection = ("--competence", FIRE, "--certification", "FIRE", "--why", "false")
+    first, second = (trust.run("completions recall open", *selection)["number"] for _ in range(2))
+    trust.run_nights()
+    notes = trust.run("approvals show", f"recall-{first}", "--json")["notes"]
+    assert "Fire Safety (2 years), FIRE: A certification is taken out of the LMS for 3 people." in notes
+    approve(trust, f"recall-{first}")
+    trust.run_nights()
+    assert [trust.lms.completions(account(person), "FIRE") for person in people] == [set()] * 3
+    assert list_holds(trust) == [f"recall-{second}"]
+    with pytest.raises(AssertionError, match="another recall has withdrawn all of this training already"):
+        approve(trust, f"recall-{second}")
+
+
+def test_approving_a_restriction_approves_the_suspensions_that_it_showed(trust):
+    trust.settings["accounts"] = {"max_suspensions_always": 1, "max_suspensions_percent": 0}
+    *agency, staying = (trust.employ() for _ in range(4))
+    for person in agency:
+        trust.esr.edit_assignment(person, payroll_name="Agency Weekly")
+    trust.run_nights()
+    trust.settings["people"] = {"exclude": {"payrolls": ["Agency Weekly"]}}
+    trust.run_nights()
+    assert "The account is suspended for 3 people." in trust.run("approvals show", "restriction", "--json")["notes"]
+    approve(trust, "restriction")
+    trust.run_nights()
+    suspended = [trust.lms.account(account(person)).suspended for person in (*agency, staying)]
+    assert (suspended, list_holds(trust)) == ([True, True, True, False], [])

@@ -103,3 +103,23 @@ async def test_a_completion_keeps_the_file_from_which_it_was_published(database,
         await rig.deliver_records(completed("1", "FIRE", "2026-01-10"))
         await run_migration(database, "competency", "0039_one_behaviour", *statements)
         assert await rig.rows("decisions", "decision #>> '{provenance,arrived_in}'") == [("4",)]
+
+
+async def test_a_scheduled_version_a_draft_and_a_blank_period_keep_their_meaning(database, passwords):
+    endless = {"competence_id": FIRE, "certification": "FIRE", "expiry": "local"}
+    first, second = ({"competence_id": FIRE, "certification": name, "direction": "to-lms"} for name in "AB")
+    versions = [(1, "applied", 0, [endless]), (2, "applied", 1, [endless, first]), (3, "draft", 1, [endless, second])]
+    statements = [
+        "INSERT INTO competency.mapping_versions (vpd, version, state, base, content, who, why, at) "
+        f"VALUES ('{VPD}', {number}, '{state}', {base}, '{json.dumps({'mappings': rows})}', '', '', now())"
+        for number, state, base, rows in versions
+    ]
+    schedule = "UPDATE competency.mapping_state SET version = 1, next_version = 2, next_on = '2027-01-01'"
+    async with running_rig(database, passwords) as rig:
+        await rig.run_until_idle()
+        await run_migration(database, "competency", "0044_edits", *statements, schedule)
+        shown = await rig.competency.mapping_commands.show(VPD)
+    assert shown.in_force == {"mappings": [endless | {"expiry": "never"}]}
+    assert (shown.later.version, shown.later.from_) == (2, date(2027, 1, 1))
+    edits = [edit.after.rpartition(" and ")[2] for edit in (*shown.later.edits, *shown.draft.edits)]
+    assert edits == ["A, to the LMS", "B, to the LMS"]

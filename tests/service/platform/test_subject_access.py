@@ -38,7 +38,7 @@ IMPERSONAL_TABLES: Final = {
         "mapping_versions", "mapping_state", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
         "competence_states", "catalogue_checks",
-        "requirement_versions", "requirement_state", "lms_assignment_reads",
+        "requirement_versions", "requirement_state", "edit_bases", "lms_assignment_reads",
         "org_unit_names", "full_files", "requirement_watch", "requirement_findings",
     },
     "outbound": {

@@ -14,13 +14,13 @@ def list_awaited(
 
     Add those for ESR's copies of ``approved`` passes, which all arrive on one day and may count for other courses.
     """
-    if not active or not any(row.settled for row in catalogue.mapping_set.mappings):
+    released = {(item.competence_id, item.achieved_on) for item in approved if item.verdict == "to_esr"}
+    if not active or not (released or any(row.settled for row in catalogue.mapping_set.mappings)):
         return set()
     known = {_identify_training(decision) for decision in active.values() if not decision.verdict.startswith("parked")}
     carried = {
         (_identify_training(decision), decision.certification) for decision in active.values() if _is_carried(decision)
     }
-    released = {(item.competence_id, item.achieved_on) for item in approved if item.verdict == "to_esr"}
     awaited = set()
     for identity, decision in decided.items():
         training = _identify_training(decision)

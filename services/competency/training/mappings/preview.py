@@ -50,7 +50,11 @@ class MappingPreviewer:
         async with self._work.engine.begin() as connection:
             await self._commands.versions.update_version(connection, vpd, version.version, shown=result.digests)
         effects = Effects.count(result.effects, limit)
-        effects.notes += [*notes, *_describe_findings(active, proposed, today)]
+        effects.notes += [
+            *notes,
+            *_describe_echoes(effects, proposed, today),
+            *_describe_findings(active, proposed, today),
+        ]
         if self._deriver.is_planning(vpd):
             effects.notes.append(PLAN_NOTE)
         return Preview(
@@ -78,6 +82,21 @@ async def _describe_left_behind(connection: Connection, vpd: str, active: Catalo
             "a recall withdraws them."
         )
     return notes
+
+
+def _describe_echoes(effects: Effects, proposed: Catalogue, today: date) -> Iterator[str]:
+    """Name the other certifications that new records will give once ESR has loaded them, which no trial can reach."""
+    for change in effects.changes:
+        definition = proposed.definitions.get(change.competence_id)
+        if change.direction != "to-esr" or not change.gain.people or definition is None:
+            continue
+        rows = [row for row in proposed.certifications_for(definition, today) if not row.is_winding_down]
+        if others := sorted({row.certification for row in rows} - {change.certification}):
+            people = format_count(change.gain.people, "person", "people")
+            yield (
+                f"Once ESR has loaded the passes of {change.certification}, they also certify up to {people} in "
+                f"{' and '.join(others)}."
+            )
 
 
 def _describe_findings(active: Catalogue, proposed: Catalogue, today: date) -> Iterator[str]:

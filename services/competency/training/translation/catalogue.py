@@ -73,6 +73,7 @@ class Catalogue:
             self._by_certification.setdefault(row.certification, []).append(row)
             self._spellings.setdefault(row.certification.lower(), set()).add(row.certification)
         self._rows: dict[str, list[MappingRow]] = {}
+        self._acceptances: dict[str, Acceptance] = {}
         self._rules: dict[str, RenewalRules | None] = {}
         self.counting = ExpiryRules(MonthRule(self.mapping_set.dates.months), DayRule(self.mapping_set.dates.day))
 
@@ -270,10 +271,13 @@ class Catalogue:
         """Return the mapping's own acceptance rule, or else the trust's first matching rule."""
         if row.accept is not None:
             return row.accept
+        if definition.competence_id not in self._acceptances:
+            self._acceptances[definition.competence_id] = self._find_acceptance(definition)
+        return self._acceptances[definition.competence_id]
+
+    def _find_acceptance(self, definition: Definition) -> Acceptance:
         for rule in self.mapping_set.accept:
-            if not rule.subject:
-                return rule
-            if any(self._fits(rule, skill) for skill in self._list_skills(definition)):
+            if not rule.subject or any(self._fits(rule, skill) for skill in self._list_skills(definition)):
                 return rule
         return _ACCEPT_ALL
 

@@ -1,6 +1,7 @@
 """Training records as stored in facts: ESR elements, LMS completions and LMS report rows. No I/O."""
 
 from datetime import date, datetime
+from functools import cached_property
 from typing import Literal
 
 import msgspec
@@ -48,7 +49,7 @@ class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.competency_type == "PERSONAL" and self.competency_status in ("ACHIEVED", "")
 
 
-class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class Completion(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """A completion in the LMS."""
 
     reference: str
@@ -82,7 +83,7 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         except OverflowError:
             return False
 
-    @property
+    @cached_property
     def key(self) -> str:
         """The completion's identity, whatever its source: person, certification and timestamp."""
         return f"{self.user_idnumber}|{self.written_as or self.certification_idnumber}|{self.completed_at.isoformat()}"

@@ -59,6 +59,7 @@ async def test_mistakes_are_refused(api):
     assert "person ID" in (await api.exempt("20001", "fire_safety", status=409))["detail"]
     for subject in ("fire", "safeguarding_adults:7"):
         assert "fire_safety" in (await api.exempt("1", subject, status=409))["detail"]
+    assert "does not need" in (await api.exempt("1", "safeguarding_adults:1", status=409))["detail"]
     await api.exempt("1", "fire_safety", ends_on="2026-03-02", status=409)
     await api.exempt("1", "fire_safety", reason=" ", status=422)
     await api.exempt("1", "fire_safety")

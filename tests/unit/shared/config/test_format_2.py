@@ -113,3 +113,10 @@ def test_channel_keeps_the_alerts_that_still_exist(read):
         == settings.console.notify[0].alerts
         == ("file-stuck", "work-stopped", "records-failing")
     )
+
+
+def test_a_blank_own_period_never_expires_only_without_a_format(read):
+    rows = [MAPPINGS[0] | {"expiry": "local"}, MAPPINGS[1] | {"expiry": "local", "period": "1 year"}]
+    (trust,) = read({"mappings": rows}).config.trusts
+    assert [row.expiry for row in trust.mappings] == ["never", "local"]
+    assert "needs a 'period'" in str(read({"format": 2, "mappings": rows}))
