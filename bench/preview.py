@@ -1,7 +1,7 @@
 """``python -m bench.preview``: previews of the mappings for a demo trust, beside an earlier release's.
 
-The release builds the trust, and each side gets a copy of it. They take turns at the same drafts. The time is that of
-the whole command on a folder, where ``outbound`` shares one core with ``competency``.
+The release builds the trust, and each side gets a copy of it. They preview each draft at the same time, because a
+machine's speed varies from minute to minute. The time is that of the command on a folder, whose services share a core.
 """
 
 import argparse
@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Final
 
@@ -37,7 +38,7 @@ def list_drafts(active: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 def time_preview(tree: Path, folder: Path, draft: dict[str, Any]) -> tuple[float, int]:
     """Return the seconds that a draft's preview takes, and how many people it looks at."""
-    file = folder.parent / "draft.yaml"
+    file = folder.with_suffix(".yaml")
     file.write_text(yaml.safe_dump(draft), encoding="utf-8")
     run(tree, "mappings", "import", folder, file, "--why", "a benchmark")
     started = time.perf_counter()
@@ -65,7 +66,8 @@ def main() -> None:
         active = json.loads(run(trees[0], "mappings", "export", copies[0], "--json"))
         print(f"| Draft | People | {options.release}, s | Now, s | Ratio |\n|---|--:|--:|--:|--:|")
         for label, draft in list_drafts(active).items():
-            (before, _), (now, people) = (time_preview(*side, draft) for side in zip(trees, copies, strict=True))
+            with ThreadPoolExecutor() as pool:
+                (before, _), (now, people) = pool.map(time_preview, trees, copies, (draft, draft))
             ratios.append(now / before)
             print(f"| {label} | {people:,} | {before:.0f} | {now:.0f} | {ratios[-1]:.2f} |", flush=True)
     raise SystemExit(max(ratios) > 1)

@@ -12,6 +12,8 @@ from types import ModuleType
 from typing import Any, Final
 
 ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
+ALLOCATIONS_PER_COLLECTION: Final = 20_000
+"""At Python's default, the garbage collector scans a batch's objects many times while they are still in use."""
 
 UNUSED_MODULES: Final = (
     "sqlalchemy.ext.asyncio.scoping",
@@ -36,12 +38,11 @@ def speed_up_imports() -> None:
 
 def _postpone_garbage_collection() -> None:
     """Otherwise a quarter of the time goes on looking for garbage among the imported modules."""
-    usual_thresholds = gc.get_threshold()
 
     def freeze_imports(*_: object) -> None:
         gc.callbacks.remove(freeze_imports)
         gc.freeze()
-        gc.set_threshold(*usual_thresholds)
+        gc.set_threshold(ALLOCATIONS_PER_COLLECTION)
 
     gc.set_threshold(ALLOCATIONS_BEFORE_FIRST_COLLECTION)
     gc.callbacks.append(freeze_imports)

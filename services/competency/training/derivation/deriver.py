@@ -220,9 +220,9 @@ class DecisionDeriver:
         )
         decided = decide_person(person.facts, catalogue)
         keep_arrivals(decided, earlier)
-        approved = [entry.decision for entry in stored.values() if entry.is_approved]
-        publisher.awaited = list_awaited(decided, active_decisions(stored), approved, catalogue)
-        publish_differences(publisher, decided, stored)
+        active, approved = active_decisions(stored), [entry.decision for entry in stored.values() if entry.is_approved]
+        publisher.awaited = list_awaited(decided, active, approved, catalogue)
+        publish_differences(publisher, decided, active, stored)
         return _Derived(earlier, decided, decide_person)
 
     def _note_summaries(

@@ -3,11 +3,17 @@
 from collections.abc import Collection, Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date
+from typing import Final
 
 from services.competency.training.derivation.decision_events import line_outcome, publish_decision, publish_ended_mirror
-from services.competency.training.derivation.stored_decisions import StoredDecisions, active_decisions
+from services.competency.training.derivation.stored_decisions import StoredDecisions
 from services.competency.training.store.people import PersonKey, StoredDecision
-from services.competency.training.translation.decision import Decision, PreviousDecisions
+from services.competency.training.translation.decision import (
+    IGNORED_OUTCOMES,
+    PARKED_OUTCOMES,
+    Decision,
+    PreviousDecisions,
+)
 from services.competency.training.translation.history import TrainingHistory
 from services.competency.training.translation.holdings import Holding
 from services.competency.training.translation.recall_effects import is_caused_by_recall
@@ -16,6 +22,8 @@ from shared.accounting import Fate
 from shared.common.approvals import Approvals
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
+
+_WITH_OUTCOMES: Final = {*PARKED_OUTCOMES, *IGNORED_OUTCOMES}
 
 
 @dataclass(slots=True)
@@ -65,13 +73,14 @@ class Publisher:
 def publish_differences(
     publisher: Publisher,
     decided: PreviousDecisions,
+    active: PreviousDecisions,
     stored: StoredDecisions,
 ) -> None:
     """Publish the differences between one person's stored and new decisions, and note them for storing."""
     uow, key, cause, changes = publisher.uow, publisher.key, publisher.cause, publisher.changes
-    active = active_decisions(stored)
     for identity, decision in decided.items():
-        changes.changed += _apply_decision(publisher, decision, stored.get(identity))
+        if decision.verdict in _WITH_OUTCOMES or decision != active.get(identity):  # most decisions stay as they are
+            changes.changed += _apply_decision(publisher, decision, stored.get(identity))
         if decision.why == "unmapped":
             changes.unmapped.setdefault((key[0], decision.competence_name), cause)
     mirrored = {decision.mirror_key for decision in decided.values() if decision.verdict == "mirror"}
