@@ -71,7 +71,7 @@ class PreviewTotals(ResponseModel):
 class PreviewChange(ResponseModel):
     """The people with each result for one competence and certification, or for accounts."""
 
-    direction: str
+    direction: Destination
     competence_id: str
     competence: str
     certification: str
@@ -97,7 +97,7 @@ class PreviewChange(ResponseModel):
 class Effects(ResponseModel):
     """What the LMS and ESR would receive. ``people`` counts each person once, and is keyed by direction."""
 
-    people: dict[str, PreviewTotals]
+    people: dict[Destination, PreviewTotals]
     changes: list[PreviewChange]
     notes: list[str] = Field(default_factory=list, description="What else to know before approving. They name nobody.")
 
@@ -105,7 +105,9 @@ class Effects(ResponseModel):
     def count(cls, effects: Iterable[Effect], limit: int) -> Self:
         """Add up some effects, with up to ``limit`` person IDs for each result."""
         by_subject: dict[tuple[str, str, str, str], dict[Result, set[str]]] = defaultdict(lambda: defaultdict(set))
-        by_direction: dict[str, dict[Result, set[str]]] = {name: defaultdict(set) for name in get_args(Destination)}
+        by_direction: dict[Destination, dict[Result, set[str]]] = {
+            name: defaultdict(set) for name in get_args(Destination)
+        }
         for effect in effects:
             subject = (effect.direction, effect.competence_id, effect.competence, effect.certification)
             by_subject[subject][effect.result].add(effect.person_id)

@@ -121,7 +121,7 @@ def can_connect(policies, source, target):
     return allowed("Egress", "to", source, target) and allowed("Ingress", "from", target, source)
 
 
-def test_only_the_console_recalls_rereading_and_lookups_may_call_other_services():
+def test_only_the_console_recalls_previews_rereading_and_lookups_may_call_other_services():
     policies = of_kind("NetworkPolicy").values()
     labels = {name: pod["metadata"]["labels"] for name, pod in pods().items()}
     pairs = {
@@ -130,7 +130,7 @@ def test_only_the_console_recalls_rereading_and_lookups_may_call_other_services(
         for target in SERVICES
         if can_connect(policies, labels[source], labels[target])
     }
-    recalls = {("competency", service) for service in ("ingest", "outbound")}
+    recalls = {("competency", service) for service in ("ingest", "outbound")} | {("people", "outbound")}
     rereading = {("ingest", service) for service in ("people", "competency")}
     lookups = {(service, "people") for service in ("competency", "outbound", "confirmations")}
     lookups.add(("confirmations", "outbound"))

@@ -82,7 +82,8 @@ def build_example(kind, *, is_empty=False):
         return None if is_empty and NoneType in arguments else build_example(arguments[0], is_empty=is_empty)
     if origin in (list, Sequence, dict):
         items = [] if is_empty else [build_example(arguments[-1])]
-        return items if origin is not dict else dict(zip(["applied"], items, strict=False))
+        keys = get_args(arguments[0]) or ["applied"]
+        return items if origin is not dict else dict(zip(keys, items, strict=False))
     if kind is not Any and issubclass(kind, BaseModel):
         kind.model_rebuild()
         return ModelJson(

@@ -3,14 +3,11 @@
 from collections.abc import Collection, Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date
-from typing import Final
 
 from services.competency.training.derivation.decision_events import line_outcome, publish_decision, publish_ended_mirror
 from services.competency.training.derivation.stored_decisions import StoredDecisions
 from services.competency.training.store.people import PersonKey, StoredDecision
 from services.competency.training.translation.decision import (
-    IGNORED_OUTCOMES,
-    PARKED_OUTCOMES,
     Decision,
     PreviousDecisions,
 )
@@ -22,8 +19,6 @@ from shared.accounting import Fate
 from shared.common.approvals import Approvals
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
-
-_WITH_OUTCOMES: Final = {*PARKED_OUTCOMES, *IGNORED_OUTCOMES}
 
 
 @dataclass(slots=True)
@@ -79,7 +74,8 @@ def publish_differences(
     """Publish the differences between one person's stored and new decisions, and note them for storing."""
     uow, key, cause, changes = publisher.uow, publisher.key, publisher.cause, publisher.changes
     for identity, decision in decided.items():
-        if decision.verdict in _WITH_OUTCOMES or decision != active.get(identity):  # most decisions stay as they are
+        # Most decisions stay as they are. One whose line has just been stored still gives it its outcome.
+        if decision != active.get(identity) or uow.has_outcome(key[0], decision.version.file, decision.version.line):
             changes.changed += _apply_decision(publisher, decision, stored.get(identity))
         if decision.why == "unmapped":
             changes.unmapped.setdefault((key[0], decision.competence_name), cause)
@@ -122,7 +118,7 @@ def _apply_decision(
     if before is not None and _repeats_parked_row(decision, before):
         uow.set_outcome(*line, Fate.UNCHANGED)
         return []
-    if outcome is not None and (before != decision or uow.has_outcome(*line)):
+    if outcome is not None:
         uow.set_outcome(*line, outcome)
     if before is not None and before.verdict.startswith("parked"):
         if outcome is None and before.version == decision.version:

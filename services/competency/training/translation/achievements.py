@@ -139,10 +139,10 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
 
     def find_written_expiry(self) -> str:
         """Return the expiry with which it stands in the LMS, if ESR has an earlier *Date To*."""
-        day, ends_on = self.day.isoformat(), self.element.date_to
+        ends_on = self.element.date_to
         if ends_on is None or not self.previous:
             return ""
-        latest = ""
+        day, latest = self.day.isoformat(), ""
         for copy in self.list_copies():
             if copy.certification and copy.day == day:
                 latest = max(latest, copy.expires_on or date.max.isoformat(), self.outlasting_expiry)

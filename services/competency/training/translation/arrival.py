@@ -27,8 +27,9 @@ def keep_arrivals(decided: dict[tuple[str, str], Decision], before: PreviousDeci
     if not before:
         return
     arrivals: dict[tuple[str, ...], int] = {}
-    for earlier in sorted(before.values(), key=get_arrival, reverse=True):
-        arrivals[identify_origin(earlier)] = get_arrival(earlier)
+    for earlier in before.values():
+        origin, arrival = identify_origin(earlier), get_arrival(earlier)
+        arrivals[origin] = min(arrival, arrivals.get(origin, arrival))
     for identity, decision in decided.items():
         arrival = arrivals.get(identify_origin(decision), decision.version.file_no)
         is_training = decision.achieved_on or decision.provenance.completion

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
+from functools import cached_property
 from itertools import pairwise
 from typing import Any, Final
 
@@ -26,7 +27,7 @@ class EarlierPeriod(msgspec.Struct, frozen=True):
     replaced_on: date
 
 
-class Definition(msgspec.Struct, frozen=True, kw_only=True):
+class Definition(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The columns of a competence definition (ESR ``CD`` record) that this service needs."""
 
     competence_id: str
@@ -55,7 +56,7 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
         """Every name that it has had, in the order in which they decide its meaning."""
         return (*self.names_in_order, self.competence_name, *self.earlier_names, *self.lost_names)
 
-    @property
+    @cached_property
     def skill(self) -> CoreSkill | None:
         """The subject and level, if this is a competence of the framework. A new name does not change them."""
         return self.read_by.read_competence(self.competence_id, self.competence_name, self.all_names)

@@ -70,7 +70,7 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         timestamp = self.completed_at
         return timestamp if timestamp.tzinfo is None else timestamp.astimezone(LONDON)
 
-    @property
+    @cached_property
     def day(self) -> date:
         """The UK completion date. Raises OverflowError if it is out of range; see ``has_day``."""
         return self.local_time.date()
@@ -89,7 +89,7 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return f"{self.user_idnumber}|{self.written_as or self.certification_idnumber}|{self.completed_at.isoformat()}"
 
 
-class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class ReportRow(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """A row of the LMS certification report: a person's status and their current completion."""
 
     user_idnumber: str
@@ -111,7 +111,7 @@ class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The day of work that may have been a renewal, and renewed nothing."""
     uncounted_basis: str = ""
 
-    @property
+    @cached_property
     def completion(self) -> Completion | None:
         """The completion in this row, if any."""
         if self.completed_at is None:

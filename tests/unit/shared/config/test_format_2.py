@@ -117,6 +117,6 @@ def test_channel_keeps_the_alerts_that_still_exist(read):
 
 def test_a_blank_own_period_never_expires_only_without_a_format(read):
     rows = [MAPPINGS[0] | {"expiry": "local"}, MAPPINGS[1] | {"expiry": "local", "period": "1 year"}]
-    (trust,) = read({"mappings": rows}).config.trusts
+    trust = read({"mappings": rows}).sections[0].trust
     assert [row.expiry for row in trust.mappings] == ["never", "local"]
-    assert "needs a 'period'" in str(read({"format": 2, "mappings": rows}))
+    assert "needs a 'period'" in str(read({"format": 2, "mappings": rows}).all_errors)
