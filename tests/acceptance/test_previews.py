@@ -1,6 +1,6 @@
 """A preview equals its effect, and an edit changes only what its author changed.
 
-``PREVIEW_SEEDS=1-20`` runs other stories.
+``ESRBRIDGE_TEST_PREVIEW_SEEDS=1-20`` runs other stories.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ import pytest
 from tests.acceptance.drafting import DEFAULTS, compare, edit_sheet, list_promises, look, open_console
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account
 
-FIRST_SEED, _, LAST_SEED = os.environ.get("PREVIEW_SEEDS", "1").partition("-")
+FIRST_SEED, _, LAST_SEED = os.environ.get("ESRBRIDGE_TEST_PREVIEW_SEEDS", "1").partition("-")
 ROUNDS = 4
 STAFF = 64
 """More than the default limits on surges (40) and on withdrawals (50) let through."""

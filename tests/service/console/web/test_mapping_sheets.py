@@ -95,7 +95,7 @@ def read_mappings(file: str | bytes, existing: MappingSet | None = None) -> list
 
 def test_certification_is_matched_by_name_idnumber_or_list_label() -> None:
     header = "Competence ID,Certification in the LMS\n"
-    for cell in ("FIRE", "fire safety", '"Fire safety (FIRE), 2 years"'):
+    for cell in ("FIRE", "fire safety", "Fire\u200b safety", '"Fire safety (FIRE), 2 years"'):
         assert read_mappings(f"{header}100,{cell}\n") == [{"competence_id": "100", "certification": "FIRE"}]
     assert (
         read_mappings(f"{header}100,The same\n")[0]["certification"] == "The same"

@@ -25,6 +25,7 @@ from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.headings import Heading, Headings
 from shared.formats.parsing.rows import UnreadableFileError
 from shared.formats.parsing.tables import CsvFormat, Table, open_table
+from shared.formats.parsing.unicode import normalise_typography
 from shared.formats.spreadsheets import FORMULA_PREFIXES
 
 HEADINGS: Final = (
@@ -48,6 +49,7 @@ _EXPECTED_HEADINGS: Final = Headings(
         Heading(name, name == CERTIFICATION, _ALIASES.get(name, ()), is_date=name in (FIRST, LAST)) for name in HEADINGS
     )
 )
+_EN_DASH: Final = "\u2013"
 _DATE_FIELDS: Final = ("from", "until")
 _CODED_FIELDS: Final = {"direction": DIRECTIONS, "expiry": EXPIRIES, "acceptance": ANSWERS}
 _REFERENCE: Final = re.compile(
@@ -321,4 +323,4 @@ def _cell(line: Sequence[str], column: int) -> str:
 
 
 def _normalise(text: str) -> str:
-    return " ".join(text.casefold().split())
+    return " ".join(normalise_typography(text).replace(_EN_DASH, "-").casefold().split())
