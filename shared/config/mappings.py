@@ -418,6 +418,11 @@ class MappingCode(Code):
         "a mapped certification has been deleted from the LMS",
         "Say what replaces it, or that it has ended (docs/reference/catalogue.md).",
     )
+    MW19 = (
+        "MW19",
+        "a competence is mapped both by name and by ID, and only its mappings by ID write to the LMS",
+        "If both should apply, give this mapping the competence's ID too.",
+    )
 
 
 def mappings_from_config(trust: MappingSet | None) -> MappingSet:

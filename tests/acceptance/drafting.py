@@ -107,7 +107,7 @@ def look(trust, people, certifications):
     esr = trust.esr.inspect()
     for person in people:
         for row in esr.achievements(person):
-            held["to-esr", person, row["competence_id"]][row["date_from"]] = row.get("date_to")
+            held["to-esr", person, row["competence_id"]][row["date_from"]] = (row.get("date_to"), row["last_update"])
     return held
 
 

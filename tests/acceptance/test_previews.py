@@ -208,3 +208,19 @@ def test_approving_a_restriction_approves_the_suspensions_that_it_showed(trust):
     trust.run_nights()
     suspended = [trust.lms.account(account(person)).suspended for person in (*agency, staying)]
     assert (suspended, list_holds(trust)) == ([True, True, True, False], [])
+
+
+def test_a_preview_tells_of_the_tasks_that_a_shorter_period_raises(trust):
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.assign(account(person), "FIRE")
+    trust.esr.add(person, FIRE, trust.ago(300))
+    trust.run_nights(3)
+    shorter = ("--competence-id", FIRE, "--certification", "FIRE", "--expiry", "local", "--period", "6 months")
+    trust.run("mappings remove", 1, "--why", "too long")
+    trust.run("mappings add", *shorter, "--why", "agreed")
+    note = "The training of 1 person becomes a task, because of a new difference (validity-differs)."
+    assert trust.run("mappings preview")["notes"] == [note]
+    trust.run("mappings apply", "--why", "agreed")
+    trust.run_nights()
+    assert "by its mapping's own period" in str(trust.run("reconciliation list"))

@@ -214,10 +214,11 @@ class VersionCommands(VersionViews[Content]):
         if not conflicts:
             return
         words, rules = await self._load_wording(uow, vpd), state.layout.split(state.editable)
-        sentences = []
+        sentences, others = [], state.layout.list_edits(base, state.editable)
         for edit in conflicts[:MAX_CONFLICTS_NAMED]:
-            theirs = describe_rules(edit.select(rules), words)
-            conflict = f"it is now '{theirs}'" if theirs else "it has been removed or replaced"
+            moved = (other.after for other in others if other.before == edit.before != {})
+            theirs = describe_rules(next(moved, edit.select(rules)), words)
+            conflict = f"it is now '{theirs}'" if theirs else "it has been removed"
             sentences.append(describe_edit(edit, words, conflict).describe())
         if len(conflicts) > MAX_CONFLICTS_NAMED:
             sentences.append(f"There are {len(conflicts):,} conflicts in all.")
@@ -261,7 +262,8 @@ class VersionCommands(VersionViews[Content]):
     ) -> list[int]:
         """Make each scheduled version's edits in the version before it. Return those that had conflicts with that.
 
-        The versions that begin after ``winner`` lose their edits of the ``overruled`` rules.
+        The versions that begin after ``winner`` lose their edits of the ``overruled`` rules, and are cancelled if they
+        have no others.
         """
         state = await self._load_state(uow, vpd)
         previous, conflicting = state.active, []
@@ -269,6 +271,10 @@ class VersionCommands(VersionViews[Content]):
         for item in state.scheduled:
             edits = state.list_edits(item)
             kept = [edit for edit in edits if not (is_after_winner and set(edit.keys) & set(overruled))]
+            if edits and not kept:
+                await self.versions.update_version(uow.connection, vpd, item.version, state="discarded", shown=[])
+                await self._audit(uow, vpd, "undo", item.version, SYSTEM_ACTOR, f"overruled by version {winner}")
+                continue
             if state.layout.list_conflicts(kept, previous):
                 conflicting.append(item.version)
             content = item.content

@@ -19,6 +19,11 @@ StateChecksum = Annotated[
 ]
 
 
+_CONFLICT_ADVICE: Final = (
+    "To keep the draft's edits, apply with --overrule. To keep the others, use 'discard --conflicts'."
+)
+
+
 class VersionRequest(Reason):
     """A request to change the draft or the active version. With a checksum, it is refused if they have changed."""
 
@@ -147,7 +152,8 @@ class VersionPreview(ResponseModel):
 
     def describe_edits(self) -> list[str]:
         """Return a sentence for each edit."""
-        return [edit.describe() for edit in self.edits] or ["It changes no rule."]
+        sentences = [edit.describe() for edit in self.edits] or ["It changes no rule."]
+        return [*sentences, _CONFLICT_ADVICE] if any(edit.conflict for edit in self.edits) else sentences
 
 
 class MappingAction(Attributed):
@@ -227,6 +233,6 @@ HISTORY_TEXT: Final = Table(
     empty="Nothing has been changed.",
 )
 DISCARDED_TEXT: Final = "Discarded [the conflicting edits of {request.conflicts!x}]the draft, version {discarded}."
-APPLIED_TEXT: Final = "Version {version} is active from {from}.[ It affects {people:person/people}.]"
-UNDONE_TEXT: Final = "Undid version {undone}. Version {version} is active.[ It affects {people:person/people}.]"
+APPLIED_TEXT: Final = "Version {version} is active from {from}.[ It concerns {people:person/people}.]"
+UNDONE_TEXT: Final = "Undid version {undone}. Version {version} is active.[ It concerns {people:person/people}.]"
 START_OPTION: Final = Option("day", "The day on which it becomes active: today or later.", name="--from")

@@ -98,7 +98,7 @@ def _require_need(exemption: ActiveExemption, person: Individual, requirements: 
     needs = (*personal.needs, *personal.exempt)
     if requirements.is_lms_unread or any(exemption.covers(need.target) for need in needs):
         return
-    choices = f"They need: {', '.join(sorted({need.level_title for need in needs}))}" if needs else "They need nothing"
+    choices = f"They need: {'; '.join(sorted({need.level_title for need in needs}))}" if needs else "They need nothing"
     raise DecisionError(f"this person does not need this subject or level, so it would change nothing. {choices}")
 
 

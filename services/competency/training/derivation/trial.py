@@ -1,6 +1,7 @@
 """Derives people for a preview, by the steps that a night takes, and asks what their events would do."""
 
 import asyncio
+from collections import Counter
 from collections.abc import AsyncGenerator, Collection, Sequence
 from typing import NamedTuple
 
@@ -29,6 +30,8 @@ class TrialResult(NamedTuple):
 
     effects: list[Effect]
     digests: list[str]
+    differences: Counter[str]
+    """How many people would have a new conflict, by its code."""
 
 
 async def try_mappings(
@@ -42,7 +45,7 @@ async def try_mappings(
     """Derive some of a trust's people under these mappings, in a unit of work that is never committed."""
     rules = Rules(mappings, PreviewedApprovals())
     catalogue = await deriver.load_catalogue(trial, vpd, mappings)
-    linked: set[PersonKey] = set()
+    linked, differences = set[PersonKey](), Counter[str]()
     async with EventTrial(client, vpd) as outbound:
         async with read_ahead(_read_people(deriver, trial, keys)) as pages:
             async for people in pages:
@@ -53,12 +56,13 @@ async def try_mappings(
                     else:
                         publisher = create_publisher(trial, person, rules, NO_CAUSE, Changes())
                         deriver.decide_and_publish(person, catalogue, publisher)
+                        differences.update(_list_new_conflicts(person, publisher.changes))
                 await outbound.send_if_many(trial.messages)
         # Linked records pass training on through the database, so they are derived in full: to give, then to receive.
         for _ in range(2):
             await deriver.derive_people(trial, {vpd: rules}, dict.fromkeys(linked, NO_CAUSE))
         effects = await outbound.finish(trial.messages)
-    return TrialResult(effects, sorted(rules.approvals.digests))
+    return TrialResult(effects, sorted(rules.approvals.digests), differences)
 
 
 async def _read_people(
@@ -67,6 +71,15 @@ async def _read_people(
     for start in range(0, len(keys), PEOPLE_IN_MEMORY):
         states = await store.load_people(trial.connection, keys[start : start + PEOPLE_IN_MEMORY])
         yield await deriver.load_training(trial, states)
+
+
+def _list_new_conflicts(person: PersonTraining, changes: Changes) -> set[str]:
+    codes = set()
+    for _, changed in changes.changed:
+        conflict, stored = changed.decision.provenance.conflict, person.stored.get(changed.decision.identity)
+        if conflict and not (stored and stored.decision.provenance.conflict):
+            codes.add(str(conflict[0]))
+    return codes
 
 
 def _list_other_records(person: PersonTraining) -> Collection[PersonKey]:

@@ -14,7 +14,7 @@ from services.competency.training.mappings.catalogue_changes import store as cat
 from services.competency.training.mappings.catalogue_changes.checker import check_catalogue, enqueue_concerned
 from services.competency.training.mappings.catalogue_changes.idnumbers import use_first_idnumbers
 from services.competency.training.mappings.directions import list_directions
-from services.competency.training.mappings.rules import LAYOUT, changed_rows, describe_rule, find_concerned
+from services.competency.training.mappings.rules import LAYOUT, changed_rows, describe_rule, find_concerned, name_alike
 from services.competency.training.mappings.store import CONFIRM_ACTION, list_ever_mapped, load_questions, was_discarded
 from services.competency.training.mappings.successors import propose_successors
 from services.competency.training.mappings.validation import (
@@ -304,6 +304,12 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def _load_wording(self, uow: UnitOfWork, vpd: str) -> Wording:
         return partial(describe_rule, await self._deriver.load_catalogue(uow, vpd, MappingSet()))
+
+    async def _write_draft(
+        self, uow: UnitOfWork, vpd: str, state: VersionState, content: MappingSet, who: str, why: str
+    ) -> int:
+        content = name_alike(await self._deriver.load_catalogue(uow, vpd, content), mappings_from_json(state.editable))
+        return await super()._write_draft(uow, vpd, state, content, who, why)
 
     async def _approve_shown(self, uow: UnitOfWork, vpd: str, number: int) -> None:
         await versions.approve_shown(uow.connection, vpd, number)

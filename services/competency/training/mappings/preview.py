@@ -55,6 +55,9 @@ class MappingPreviewer:
             *_describe_echoes(effects, proposed, today),
             *_describe_findings(active, proposed, today),
         ]
+        for code, people in sorted(result.differences.items()):
+            count = format_count(people, "person", "people")
+            effects.notes.append(f"The training of {count} becomes a task, because of a new difference ({code}).")
         if self._deriver.is_planning(vpd):
             effects.notes.append(PLAN_NOTE)
         return Preview(
@@ -103,6 +106,6 @@ def _describe_findings(active: Catalogue, proposed: Catalogue, today: date) -> I
     """Name the errors, and the mappings that newly ask for more than they carry, because no effect shows those."""
     known = {finding.message for finding in validate_mappings(active, today)}
     for finding in validate_mappings(proposed, today):
-        if finding.is_error or (finding.code == MappingCode.MW03 and finding.message not in known):
+        if finding.is_error or (finding.code in (MappingCode.MW03, MappingCode.MW19) and finding.message not in known):
             shown = finding.describe()
             yield f"Mapping {shown.mappings[0]} has {shown.level} {shown.code}: {shown.sentence}"

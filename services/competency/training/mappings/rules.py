@@ -1,5 +1,6 @@
 """Divides mappings into the rules that are edited, says which people a change concerns, and words each rule. No I/O."""
 
+from collections import Counter
 from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
@@ -58,6 +59,24 @@ def find_concerned(before: MappingSet, after: Catalogue) -> Concerned:
     return Concerned(names, sorted({row.certification for row in rows}))
 
 
+def name_alike(edited: Catalogue, earlier: MappingSet) -> MappingSet:
+    """Return the mappings with each new one naming its competence as the others do, because an ID would hide a name.
+
+    A name that several competences share is left alone, since an ID then says more.
+    """
+    rows = list(edited.mapping_set.mappings)
+    kept = edited.with_mappings(MappingSet(mappings=tuple(row for row in rows if row in earlier.mappings)))
+    holders = Counter(name for definition in edited.definitions.values() for name in set(definition.all_names))
+    for index, row in enumerate(rows):
+        definition = edited.definition_for(row)
+        if row in earlier.mappings or definition is None or holders[definition.competence_name] > 1:
+            continue
+        others = kept.rows_for(definition)
+        if others and bool(others[0].competence_id) != bool(row.competence_id):
+            rows[index] = row.model_copy(update=others[0].model_dump(include={"competence", "competence_id"}))
+    return edited.mapping_set.model_copy(update={"mappings": tuple(rows)})
+
+
 def describe_rule(catalogue: Catalogue, key: RuleKey, value: Any) -> str:  # noqa: ANN401 - a part of a JSON document
     """Return a rule in words."""
     path = key[0]
@@ -85,7 +104,11 @@ def _describe_row(row: MappingRow, catalogue: Catalogue) -> str:
 
 def _name_competence(reference: str, catalogue: Catalogue) -> str:
     definition = catalogue.definitions.get(reference)
-    return format_competence_name(definition.competence_name if definition else reference)
+    return (
+        f"{format_competence_name(definition.competence_name)} [{reference}]"
+        if definition
+        else format_competence_name(reference)
+    )
 
 
 def _describe_value(value: object) -> str:

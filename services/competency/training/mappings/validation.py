@@ -29,7 +29,8 @@ def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
     findings = [
         *_check_definitions(rows, catalogue),
         *find_contradictions(catalogue),
-        *_check_shared_certifications(rows),
+        *_check_shared_certifications(rows, catalogue),
+        *_check_hidden(rows, catalogue),
         *check_names(catalogue),
         *_check_coverage(rows, catalogue, day),
         *_check_scope(rows, catalogue),
@@ -189,10 +190,11 @@ def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
             yield MappingFinding(MappingCode.ME05, message, tuple(number for number, _, _ in group))
 
 
-def _check_shared_certifications(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+def _check_shared_certifications(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
     by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
     for entry in rows:
-        if entry.row.to_lms and not entry.row.combined:
+        is_other_level = entry.definition is not None and catalogue.shows_other_level(entry.row, entry.definition)
+        if entry.row.to_lms and not (entry.row.combined or is_other_level):
             by_certification[entry.row.certification].append(entry)
     for certification, group in sorted(by_certification.items()):
         numbers: set[int] = set()
@@ -203,6 +205,15 @@ def _check_shared_certifications(rows: Iterable[NumberedRow]) -> Iterator[Mappin
         if numbers:
             message = f"'{certification}' is received from ESR as several subjects, and any one of them certifies"
             yield MappingFinding(MappingCode.MW08, message, tuple(sorted(numbers)))
+
+
+def _check_hidden(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    for number, row, definition in rows:
+        if definition and row.to_lms and row not in catalogue.rows_for(definition):
+            message = (
+                f"'{row.competence}' certifies nobody in '{row.certification}', because it is also mapped by its ID"
+            )
+            yield MappingFinding(MappingCode.MW19, message, (number,))
 
 
 def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
@@ -223,12 +234,11 @@ def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date
 
 def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
     for number, row, definition in rows:
+        name = definition.competence_name if definition else row.competence_reference
         if row.to_esr and not catalogue.is_sent_to_esr(row, definition):
-            yield MappingFinding(
-                MappingCode.MW03, f"'{row.competence_reference}' is not one of the competences sent to ESR", (number,)
-            )
+            yield MappingFinding(MappingCode.MW03, f"'{name}' is not one of the competences sent to ESR", (number,))
         elif row.to_esr and definition is not None and definition.skill is None:
-            message = f"'{row.competence_reference}' is not in the CSTF, but completions are sent to ESR as it"
+            message = f"'{name}' is not in the CSTF, but completions are sent to ESR as it"
             yield MappingFinding(MappingCode.MW09, message, (number,))
 
 

@@ -38,7 +38,7 @@ def choose_entries(entries: Sequence[RecallEntry], state: RecordState, only: Col
     """Return the records in a state, or ``only`` those named. Raises DecisionError if a name matches none."""
     eligible = [entry for entry in entries if entry.state == state]
     if not eligible:
-        raise DecisionError(f"this recall has no {state} records")
+        raise DecisionError(f"this recall has no {state} records. Someone may have decided already, as its page shows")
     names = set(only)
     if not names:
         return eligible

@@ -6,6 +6,7 @@ Each side calculates its own expiry, so they can disagree although both have the
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -14,6 +15,9 @@ from services.competency.training.translation.certification_status import Certif
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.lms_records import LmsRecords
 from shared.events import ConflictCode
+
+_ESRS_RECORD: Final = "ESR's record"
+_OWN_PERIOD: Final = "its mapping's own period"
 
 
 def flag_disagreements(
@@ -44,7 +48,8 @@ def flag_disagreements(
         if lms_until is None or lms_until == esr_until:
             continue
         if _is_settled(in_esr, statuses[name], _list_shown_days(name, lms)):
-            yield _compare(longest, esr_until, lms_until, today)
+            is_own = name in with_own_period and longest.valid_until != longest.expires_on
+            yield _compare(longest, esr_until, lms_until, today, _OWN_PERIOD if is_own else _ESRS_RECORD)
 
 
 def _counts_in_esr(decision: Decision, today: date) -> bool:
@@ -86,23 +91,23 @@ def _get_day(decision: Decision) -> date:
     return date.fromisoformat(decision.completed_at or decision.achieved_on)
 
 
-def _compare(decision: Decision, esr_until: date, lms_until: date, today: date) -> Decision:
+def _compare(decision: Decision, esr_until: date, lms_until: date, today: date, source: str) -> Decision:
     provenance = decision.provenance
     reviews = [str(day + timedelta(days=1)) for day in (esr_until, lms_until) if today <= day < date.max]
     if provenance.review_on:
         reviews.append(provenance.review_on)
     provenance = replace(provenance, review_on=min(reviews, default=""))
     if (esr_until >= today) != (lms_until >= today):
-        message = _describe(decision.achieved_on, esr_until, lms_until)
+        message = _describe(decision.achieved_on, esr_until, lms_until, source)
         provenance = replace(provenance, conflict=(ConflictCode.VALIDITY_DIFFERS, message))
     return replace(decision, provenance=provenance)
 
 
-def _describe(achieved_on: str, esr_until: date, lms_until: date) -> str:
+def _describe(achieved_on: str, esr_until: date, lms_until: date, source: str) -> str:
     last_day = max(esr_until, lms_until)
     period = "without an end" if last_day == date.max else f"until {last_day}"
     if esr_until > lms_until:
-        difference = f"is valid {period} by ESR's record, but the LMS asks the person to do it again"
+        difference = f"is valid {period} by {source}, but the LMS asks the person to do it again"
     else:
-        difference = f"expired on {esr_until} by ESR's record, but the LMS shows the person as certified {period}"
+        difference = f"expired on {esr_until} by {source}, but the LMS shows the person as certified {period}"
     return f"The training on {achieved_on} {difference}. Correct the expiry on the side that is wrong, or accept it."

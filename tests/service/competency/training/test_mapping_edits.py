@@ -8,7 +8,7 @@ from services.competency.training.store.mapping_versions import load_mappings_on
 from shared.common.clock import LONDON
 from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError
-from tests.support.competency.mapping_rig import COOKING, FIRE, SAFE, VPD, running_rig
+from tests.support.competency.mapping_rig import COOKING, FIRE, NAMES, SAFE, VPD, running_rig
 
 COMPETENCES = {"FIRE": FIRE, "SGA": SAFE, "COOK": COOKING}
 APRIL, MAY = date(2026, 4, 1), date(2026, 5, 1)
@@ -129,3 +129,21 @@ async def test_one_of_several_scheduled_versions_is_cancelled_and_a_past_day_is_
     with pytest.raises(DecisionError, match="in the past"):
         await author.apply(date(2020, 1, 1), FIRE=None)
     assert await author.active_on(MAY) == {"FIRE": "both", "COOK": "to-lms"}
+
+
+@pytest.mark.parametrize("is_first_by_name", [True, False])
+async def test_a_second_mapping_of_a_competence_does_not_hide_the_first(author, is_first_by_name):
+    namings = [{"competence_id": SAFE}, {"competence": NAMES[SAFE]}]
+    first, second = reversed(namings) if is_first_by_name else namings
+    rows = [first | {"certification": "SGA"}, second | {"certification": "EXTRA"}]
+    for count in (1, 2):
+        await author.commands.save_draft(VPD, mappings_from_json({"mappings": rows[:count]}), "sam", "a test")
+    await author.apply()
+    await author.rig.run_until_idle()
+    assert {"1 certification SGA", "1 certification EXTRA"} <= set(await author.rig.decisions())
+
+
+async def test_a_scheduled_version_that_loses_all_its_edits_is_cancelled(author):
+    await author.apply(APRIL, FIRE=None)
+    await author.apply(FIRE="to-lms", overrule=True)
+    assert (await author.commands.show(VPD)).later is None

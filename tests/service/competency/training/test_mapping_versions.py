@@ -101,7 +101,7 @@ async def test_draft_changes_nothing_and_its_preview_matches_applying_it(
         outbound = RecordingOutbound()
         preview = await rig.build_previewer(outbound).preview(VPD)
         assert (preview.version, preview.in_place_of, preview.people_looked_at) == (1, 0, 2)
-        assert preview.describe_edits() == ["Adds 'Safeguarding Adults - Level 1 (3 years) and SGA, both ways'."]
+        assert preview.describe_edits() == ["Adds 'Safeguarding Adults - Level 1 (3 years) [200] and SGA, both ways'."]
         assert (await rig.decisions(), rig.pop_event_names()) == (INITIAL_DECISIONS, [])
         applied = await rig.competency.mapping_commands.apply(VPD, "sam", "agreed by the board")
         assert (applied.version, applied.people) == (1, 2)

@@ -125,7 +125,7 @@ async def preview(context: PageRequest) -> Response:
     try:
         result = await fetch(context, operation, limit=PREVIEW_SAMPLE_SIZE, undo=is_undo(context))
     except RefusedError as error:
-        raise PageError(404, error.sentence) from None
+        raise PageError(409 if context.form else 404, error.sentence) from None
     check, names = await asyncio.gather(
         fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd), version=result.version), fetch_names(context)
     )

@@ -68,7 +68,7 @@ async def show_preview(context: PageRequest) -> Response:
     try:
         preview = await fetch(context, contract.PREVIEW_DRAFT.at(context.vpd), undo=is_undo(context))
     except RefusedError as error:
-        raise PageError(404, error.sentence) from None
+        raise PageError(409 if context.form else 404, error.sentence) from None
     check = await fetch(context, contract.CHECK.at(context.vpd), version=preview.version)
     return context.page("requirements/preview.html", preview=preview, check=check)
 
