@@ -83,6 +83,9 @@ def test_reports_have_the_recorded_keys(upgrade):
 
 
 def test_read_commands_print_the_recorded_keys(upgrade):
+    # The recorded draft changes nothing in the LMS, although its release's preview listed a change.
+    for edit in ("remove FOLDER 4", "add FOLDER --competence-id 3190001 --certification FIRE"):
+        upgrade.folder.run(f"mappings {edit} --trust 901 --why test")
     reads = {
         command: output
         for command, output in upgrade.recorded["reads"].items()
