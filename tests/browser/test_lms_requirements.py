@@ -46,7 +46,7 @@ def test_from_assumed_requirements_to_an_explained_figure(browser, axe, served):
         page.get_by_label("The LMS's assignments", exact=True).check()
         page.get_by_role("button", name="Save source").click()
         page.get_by_role("link", name="Preview changes").click()
-        expect(main).to_contain_text("With the draft: 1 of 3")
+        expect(main).to_contain_text("Afterwards: 1 of 3")
         page.get_by_label("Reason for applying").fill("Totara has them")
         page.get_by_role("button", name="Apply").click()
         expect(main).to_contain_text("No rules apply.")

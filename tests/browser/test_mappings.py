@@ -11,7 +11,7 @@ from tests.support.console.mappings import CONTENT, DRAFT, LINE, MAPPINGS, MAPPI
 from tests.support.keyboard import press, tab_to, type_in
 
 EMPTY = {
-    "competency/mappings": {"version": 0, "in_force": {}, "later": None, "draft": None},
+    "competency/mappings": {"version": 0, "in_force": {}, "draft": None},
     "competency/mappings/missing": [], "competency/mappings/history": [],
     "competency/mappings/proposal": {"version": 0, "listed": False, "certifications": [], "competences": []},
 }  # fmt: skip
@@ -51,7 +51,7 @@ def test_pages_without_mappings_and_with_a_scheduled_version(
     check_page(browser, axe, console, MAPPINGS_PAGE, "mappings-none-viewer", "viewer")
     check_page(browser, axe, console, f"{MAPPINGS_PAGE}/proposal", "mapping-proposal-none", "learning manager")
     console.site.responses |= MAPPINGS
-    console.site.responses["competency/mappings"] = OVERVIEW | {"later": {"version": 4, "from": "2026-04-01"}}
+    console.site.responses["competency/mappings"] = OVERVIEW | {"scheduled": [{"version": 4, "from": "2026-04-01"}]}
     check_page(browser, axe, console, MAPPINGS_PAGE, "mappings-later", "approver")
     console.site.responses["competency/mappings/check"] = 503
     check_page(browser, axe, console, DRAFT, "mapping-draft-unchecked", "viewer")
@@ -61,9 +61,14 @@ def test_mappings_forms_show_validation_errors(browser: Browser, axe: str, mappe
     with open_console_page(browser, axe, mapped) as checker:
         sign_in(mapped, checker.page.context, "learning manager", "approver")
         page = checker.page
+        responses = mapped.site.responses
+        responses["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
+        responses["competency/mappings/preview?undo=true"] = MAPPINGS["competency/mappings/preview"] | {
+            "action": "undo"
+        }
         for path, button, name in (
-            (MAPPINGS_PAGE, "Roll back", "undo"),
-            (DRAFT, "Apply", "apply"),
+            (f"{MAPPINGS_PAGE}/preview?undo=yes", "Roll back", "undo"),
+            (f"{MAPPINGS_PAGE}/preview", "Apply", "apply"),
             (DRAFT, "Discard draft", "discard"),
             (LINE, "Remove mapping", "remove"),
             (f"{DRAFT}/lines/new", "Save to draft", "line"),
@@ -98,7 +103,7 @@ def test_different_subjects_are_confirmed_on_the_preview(browser: Browser, axe: 
         page.get_by_label("I have checked").check()
         page.get_by_label("Reason for applying").fill("one module teaches both")
         page.get_by_role("button", name="Apply", exact=True).click()
-        expect(page.get_by_text("The draft has been applied.")).to_be_visible()
+        expect(page.get_by_text("The draft has been applied, and is active now.")).to_be_visible()
     assert mapped.site.posted[-1][1]["confirmed"] is True
 
 
@@ -114,7 +119,7 @@ def test_missing_mapping_is_added_and_applied_by_keyboard(browser: Browser, axe:
         type_in(page, "#certification", "Safeguarding adults, level 1")
         type_in(page, "#line-why", "our course")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("The draft has been updated.")).to_be_visible()
+        expect(page.get_by_text("The draft has been saved.")).to_be_visible()
         mapped.site.responses["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
         press(page, f"a[href='{MAPPINGS_PAGE}/preview']")
         page.wait_for_url("**/preview")
@@ -155,8 +160,8 @@ def test_mappings_are_downloaded_and_uploaded_without_javascript(
             page.get_by_role("button", name="Download YAML").click()
         file = tmp_path / "mappings.yaml"
         download.value.save_as(file)
-        page.set_input_files("#yaml-file", file)
+        page.set_input_files("#file", file)
         page.fill("#yaml-why", "back again")
         page.get_by_role("button", name="Save to draft").click()
-        expect(page.get_by_text("The draft has been updated.")).to_be_visible()
+        expect(page.get_by_text("The draft has been saved.")).to_be_visible()
         assert mapped.site.posted[0][1]["content"] == CONTENT

@@ -5,6 +5,8 @@ from importlib import import_module
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 
+from shared.db.rights.grants import list_missing_grants
+from shared.db.rights.roles import claim_roles
 from tests.support.tables import engine_of
 
 
@@ -22,3 +24,6 @@ async def run_migration(database, service, name, *statements):
 
     async with engine_of(database) as engine, engine.begin() as connection:
         await connection.run_sync(run)
+        roles = await claim_roles(connection, None, take_over=False)
+        for grant in await list_missing_grants(connection, roles, service):
+            await connection.exec_driver_sql(grant)

@@ -61,7 +61,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     if word == "a" and app.title.endswith("competency"):
         filled["name"] = "mappings"
     step = STEPS.get(app.title.rpartition(" ")[2], "")
-    filled |= {"step": step if word == "a" else word, "day": "2026-03-03"}
+    filled |= {"step": step if word == "a" else word, "day": "2026-03-03", "checksum": word}
     requests = [
         (method, route.path.replace(":path", "").format(**filled))
         for route in api_routes(app.routes)

@@ -27,9 +27,9 @@ class RequirementsApi:
         response = (await self.client.get(f"/v1/trusts/{VPD}/{path}", params=params)).raise_for_status()
         return response.text if "format" in params else response.json()
 
-    async def post(self, path, status=200, **body):
+    async def post(self, path, status=200, statuses=(), **body):
         response = await self.client.post(f"/v1/trusts/{VPD}/{path}", json={"who": "lead"} | body)
-        assert response.status_code == status, response.text
+        assert response.status_code in (statuses or [status]), response.text
         return response.json()
 
     async def count(self, **params):

@@ -180,7 +180,7 @@ FORMS = {
     "mappings.SAVE_DRAFT": ("mappings/draft", {}),
     "mappings.ANSWER_QUESTION": ("mappings/answer", {"number": "1", "answer": "ended"}),
     "requirements.ACCEPT_CHANGES": ("requirements/accept", {"latest": "2026-03-04T00:00:00Z"}),
-    "requirements.SAVE_DRAFT": ("requirements/versions/0", {}),
+    "requirements.SAVE_DRAFT": ("requirements/draft", {"seen": None, "esr_requirements": "added"}),
     "outbound.WRITE_COMPLETION_FILE": ("completions/write", {}),
     "outbound.DECIDE_COMPLETION": ("completions/decide", {"decision": "resend", "code": "B201"}),
     "outbound.CLOSE_WORKLIST_ENTRY": ("worklist", {"reference": "L991-0000000001"}),
@@ -201,7 +201,7 @@ FORMS = {
     "reconciliation.DECIDE_DIFFERENCES": ("reconciliation/differences", {"decision": "accept", "selection": "1"}),
     "suspensions.REVOKE_UPCOMING": ("approvals/upcoming/2099-01-01", {"decision": "revoke"}),
 }
-"""The page that sends each action, and the fields of its form."""
+"""The page that sends each action, and the fields of its form. ``seen: None`` is taken from the page."""
 FORMS_ABOUT_A_PERSON = {
     "exemptions.ADD_EXEMPTION": ("people/1/exemptions", {}),
     "accounts.DECIDE_MATCH": ("matches/1/decide", {}),
@@ -236,9 +236,13 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
         operation = OFFERED[name]
         files = {"file": ("a-file.csv", FIGURES.encode())} if operation.has_raw_body or "spreadsheet" in path else None
         allowed = next(role for role in ("operator", *TRUST_WIDE_ROLES) if operation.right in ROLES[role])
+        shown = {}
+        if form.get("seen", "") is None:
+            page = await browsers[allowed][0].get(f"/trusts/991/{path}")
+            shown["seen"] = page.text.partition('name="seen" value="')[2].partition('"')[0]
         for role, (browser, csrf) in browsers.items():
             if role == allowed or operation.right not in ROLES[role]:
-                data = form | {"csrf": csrf, "why": "a test"}
+                data = form | shown | {"csrf": csrf, "why": "a test"}
                 response = await browser.post(f"/trusts/991/{path}", data=data, files=files)
                 assert (response.status_code == 403) == (role != allowed), (name, role)
                 if f"?{SEARCH_PARAMETER}=" in response.headers.get("location", ""):

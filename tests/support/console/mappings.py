@@ -20,7 +20,7 @@ DRAFT_VERSION = {
     "at": "2026-03-03T10:00:00+00:00",
     "content": CONTENT,
 }
-OVERVIEW = {"version": 3, "in_force": ACTIVE, "later": None, "draft": DRAFT_VERSION, "checksum": CHECKSUM}
+OVERVIEW = {"version": 3, "in_force": ACTIVE, "draft": DRAFT_VERSION, "checksum": CHECKSUM}
 FINDING = {"code": "ME02", "level": "error", "mappings": [2], "sentence": "Mapped twice. Remove one."}
 CHANGE = {
     "direction": "to-lms", "competence_id": "3100002", "competence": "Safeguarding", "certification": "SGA1",

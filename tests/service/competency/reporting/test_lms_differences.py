@@ -140,8 +140,11 @@ async def test_the_steps_add_up_exactly(database, passwords, seed, source):
         )
         accounts = [invent_account(rng, number, key) for number, key in enumerate(rng.choices([*keys, "", "?"], k=300))]
         await api.read_lms(*accounts)
-        for key in keys[::20]:
-            await api.exempt(key, rng.choice(["fire_safety", "safeguarding_adults", "safeguarding_adults:2"]))
+        accepted = 0
+        for key in keys[::10]:  # an exemption from what the person does not need is refused
+            subject = rng.choice(["fire_safety", "safeguarding_adults", "safeguarding_adults:2"])
+            accepted += "detail" not in await api.exempt(key, subject, statuses=(200, 409))
+        assert accepted
 
         statuses = [item.status for account in accounts if not account.is_suspended for item in account.assignments]
         for scope in ({}, {"organisation": "W1"}, {"within": "W2"}):
