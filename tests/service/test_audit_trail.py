@@ -45,6 +45,7 @@ UNAUDITED_POSTS = {
 """Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
 UNAUDITED_POSTS |= {"recalls.LIST_SENT", "recalls.LIST_COPIES", "recalls.LIST_FILE_NUMBERS"}  # reads between services
 UNAUDITED_POSTS |= {
+    "effects.TRY_EVENTS",
     "stored_records.LIST_STORED_RECORDS",
     "erasure.CHECK_REASON",
     "lookup.LIST_HELD",
