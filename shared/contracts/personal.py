@@ -72,7 +72,8 @@ def is_withheld(model: BaseModel, name: str) -> bool:
 
 def _remove_personal_fields(value: object) -> object:
     if isinstance(value, list | tuple):
-        return [_remove_personal_fields(item) for item in value]
+        items = [_remove_personal_fields(item) for item in value]
+        return getattr(value, "_make", type(value))(items)  # a named tuple stays one
     if isinstance(value, dict):
         return {key: _remove_personal_fields(item) for key, item in value.items()}
     if not isinstance(value, BaseModel):

@@ -9,6 +9,8 @@ from shared.contracts.attention.tasks import LIST_TASKS
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import approvals, plan
+from shared.contracts.reporting import requirements
+from shared.contracts.training import mappings
 from tests.e2e import story
 from tests.e2e.privacy.calls import Question, list_questions
 from tests.e2e.privacy.marked_trust import HELD_FILE, VPD
@@ -73,6 +75,8 @@ async def collect_values(trust):
         ("/plans/", "number"): [latest_plan.number if latest_plan else 1],
         ("completions/text", "file"): [story.ANSWERS.format(vpd=VPD)],
         ("completions/text", "line"): list(range(2, len(sent) + 4)),
+        ("mappings/bases", "checksum"): [(await read(mappings.GET_MAPPINGS)).checksum],
+        ("requirements/bases", "checksum"): [(await read(requirements.GET_REQUIREMENTS)).checksum],
         ("exemptions", "subject"): ["fire_safety"],
         ("retention", "leavers_days"): [30],
         "step": [step.step for step in (await read(console.GET_WHOLE_NIGHT)).steps][:1],

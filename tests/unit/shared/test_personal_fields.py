@@ -10,6 +10,7 @@ from services.console.web.access.rights import ROLES, create_caller
 from shared.catalogue import list_operations
 from shared.config.console import TokenGrant
 from shared.contracts.base import ResponseModel
+from shared.contracts.lms.effects import Effect, Effects, FoundEffects
 from shared.contracts.personal import PERSONAL, Personal, is_withheld, use_counts_only, withhold_people
 from shared.contracts.rights import Right
 
@@ -87,3 +88,11 @@ def test_personal_fields_are_omitted_at_any_depth_and_never_look_empty():
 def test_who_gets_the_people_behind_a_count(roles, right, sees_people):
     grants = [TokenGrant(trust="991", roles=(role,), organisations=("1",) * (role == "manager")) for role in roles]
     assert create_caller("a", "A", grants, ["991"]).sees_people("991", right) is sees_people
+
+
+def test_a_preview_for_a_role_without_people_can_still_count_its_effects():
+    found = FoundEffects(effects=[Effect("to-lms", "gain", "7")])
+    with use_counts_only(True):
+        effects = withhold_people(found).effects
+        shown = withhold_people(Effects.count(effects, 5))
+    assert shown.to_json()["changes"][0]["gain"] == {"people": 1}
