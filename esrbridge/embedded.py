@@ -121,16 +121,18 @@ class Bridge:
         while True:
             if await self._run_pass(runner, stages, consumers):
                 continue
-            if await self._run_first_with_work(runner, later_phases):
+            if await self._run_first_with_work(runner, later_phases, consumers):
                 continue
             if not await runner.has_new_work():
                 return runner
 
-    async def _run_first_with_work(self, runner: TaskRunner, phases: Sequence[Phase]) -> bool:
+    async def _run_first_with_work(
+        self, runner: TaskRunner, phases: Sequence[Phase], consumers: list[asyncio.Task[None]]
+    ) -> bool:
         """Run phases until one has done something, and return whether any did."""
         checked_together = self._list_tasks(*phases)
         for phase in phases:
-            if await runner.run(self._list_tasks(phase), checked_together):
+            if await runner.run(self._list_tasks(phase), checked_together, partial(self._drain_broker, consumers)):
                 return True
         return False
 

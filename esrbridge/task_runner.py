@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -47,8 +47,16 @@ class TaskRunner:
         self.failures: list[TaskFailure] = []
         """Tasks that a disk has stopped. They are not run again, and the others go on."""
 
-    async def run(self, tasks: Sequence[BackgroundTask], group: Sequence[BackgroundTask] = ()) -> int:
-        """Run each task in turn until it is idle, and return the amount of work done. See ``holds`` for ``group``."""
+    async def run(
+        self,
+        tasks: Sequence[BackgroundTask],
+        group: Sequence[BackgroundTask] = (),
+        drain: Callable[[], Awaitable[None]] | None = None,
+    ) -> int:
+        """Run each task in turn until it is idle, and return the amount of work done. See ``holds`` for ``group``.
+
+        ``drain`` waits for the messages that a task has sent, so that the next check does not race their handlers.
+        """
         total = 0
         for task in tasks:
             while await self.holds(task.get_condition(), group or tasks):
@@ -58,6 +66,8 @@ class TaskRunner:
                     self._note_outages(task)
                 if done:
                     total += done
+                    if drain:
+                        await drain()
                     self.forget_answers()
                     if task.gives_way:
                         break
