@@ -210,14 +210,13 @@ class VersionCommands(VersionViews[Content]):
         return state
 
     async def _refuse_conflicts(self, uow: UnitOfWork, vpd: str, state: VersionState, base: Json, edited: Json) -> None:
-        conflicts = state.layout.list_conflicts(state.layout.list_edits(base, edited), state.editable)
+        conflicts = state.layout.list_conflicts(state.layout.follow_edits(base, edited, state.editable), state.editable)
         if not conflicts:
             return
         words, rules = await self._load_wording(uow, vpd), state.layout.split(state.editable)
-        sentences, others = [], state.layout.list_edits(base, state.editable)
+        sentences = []
         for edit in conflicts[:MAX_CONFLICTS_NAMED]:
-            moved = (other.after for other in others if other.before == edit.before != {})
-            theirs = describe_rules(next(moved, edit.select(rules)), words)
+            theirs = describe_rules(edit.select(rules), words)
             conflict = f"it is now '{theirs}'" if theirs else "it has been removed"
             sentences.append(describe_edit(edit, words, conflict).describe())
         if len(conflicts) > MAX_CONFLICTS_NAMED:
@@ -269,7 +268,7 @@ class VersionCommands(VersionViews[Content]):
         previous, conflicting = state.active, []
         is_after_winner = winner == state.version
         for item in state.scheduled:
-            edits = state.list_edits(item)
+            edits = state.layout.follow_edits(item.base, item.content, previous)
             kept = [edit for edit in edits if not (is_after_winner and set(edit.keys) & set(overruled))]
             if edits and not kept:
                 await self.versions.update_version(uow.connection, vpd, item.version, state="discarded", shown=[])

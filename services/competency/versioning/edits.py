@@ -5,7 +5,7 @@ something else, as in a three-way merge.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from shared.common.json_types import Json
@@ -23,11 +23,13 @@ class Edit:
 
     before: Rules
     after: Rules
+    moved_to: tuple[RuleKey, ...] = ()
+    """The key that someone else has given to the rule meanwhile."""
 
     @property
     def keys(self) -> list[RuleKey]:
         """The keys that it touches."""
-        return list(self.before | self.after)
+        return list(dict.fromkeys((*self.before, *self.after, *self.moved_to)))
 
     def select(self, rules: Rules) -> Rules:
         """Return what some rules have in its place."""
@@ -40,10 +42,6 @@ class Edit:
     def conflicts_with(self, rules: Rules) -> bool:
         """Whether someone else has made another edit of the same rule."""
         return self.select(rules) not in (self.before, self.after)
-
-    def reverse(self) -> "Edit":
-        """Return the edit that undoes it."""
-        return Edit(self.after, self.before)
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,13 +82,22 @@ class Layout:
             edits.append(Edit({key: old[key]}, {successor: new[successor]} if successor else {}))
         return edits + [Edit({}, {key: new[key]}) for key in added]
 
+    def follow_edits(self, base: Json, edited: Json, current: Json) -> list[Edit]:
+        """Return the edits from ``base`` to ``edited``, each with the key that its rule has in ``current``."""
+        own = self.split(edited)
+        moved = {key: other.after for other in self.list_edits(base, current) for key in other.before}
+        return [
+            replace(edit, moved_to=tuple(new for old in edit.before for new in moved.get(old, ()) if new not in own))
+            for edit in self.list_edits(base, edited)
+        ]
+
     def make_edits(self, edits: Collection[Edit], document: Json, source: Json) -> Json:
         """Return a document with edits that come from ``source``. They win any conflict."""
         if not edits:
             return document
         rules = self.split(document)
         for edit in edits:
-            for key in edit.before.keys() - edit.after.keys():
+            for key in set(edit.keys) - edit.after.keys():
                 rules.pop(key, None)
             rules |= edit.after
         return self.tidy(self._join(rules), (document, source))
@@ -99,7 +106,7 @@ class Layout:
         """Return ``current`` with the edits from ``base`` to ``edited``. They win any conflict."""
         if base == current:  # this keeps the author's order
             return edited
-        return self.make_edits(self.list_edits(base, edited), current, edited)
+        return self.make_edits(self.follow_edits(base, edited, current), current, edited)
 
     def list_conflicts(self, edits: Iterable[Edit], current: Json) -> list[Edit]:
         """Return the edits whose rules have become something else."""

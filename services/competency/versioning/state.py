@@ -61,7 +61,8 @@ class VersionState:
         if self.draft is None:
             return []
         rules = self.layout.split(self.active)
-        return [edit for edit in self.list_edits(self.draft) if not edit.is_made(rules)]
+        edits = self.layout.follow_edits(self.draft.base, self.draft.content, self.active)
+        return [edit for edit in edits if not edit.is_made(rules)]
 
     @cached_property
     def conflicts(self) -> list[Conflict]:

@@ -1,5 +1,6 @@
 """The merge of edits, for mappings and for requirements."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -25,16 +26,29 @@ DOCUMENTS = st.fixed_dictionaries(
 def test_a_merge_has_each_edit_and_leaves_every_other_rule(base, edited, current):
     old, new, theirs = map(LAYOUT.split, (base, edited, current))
     merged = LAYOUT.split(LAYOUT.merge(base, edited, current))
-    for key in {*old, *new, *theirs}:
+    conflicts = LAYOUT.list_conflicts(LAYOUT.follow_edits(base, edited, current), current)
+    overruled = {key for edit in conflicts for key in edit.moved_to}
+    assert not overruled & set(merged)
+    for key in {*old, *new, *theirs} - overruled:
         assert merged.get(key) == (theirs if old.get(key) == new.get(key) else new).get(key)
 
 
 @given(DOCUMENTS, DOCUMENTS, DOCUMENTS)
 def test_without_a_conflict_no_edit_of_the_other_author_is_lost(base, edited, current):
     merged = LAYOUT.split(LAYOUT.merge(base, edited, current))
-    if not LAYOUT.list_conflicts(LAYOUT.list_edits(base, edited), current):
+    if not LAYOUT.list_conflicts(LAYOUT.follow_edits(base, edited, current), current):
         old, theirs = LAYOUT.split(base), LAYOUT.split(current)
         assert all(merged.get(key) == theirs.get(key) for key in {*old, *theirs} if old.get(key) != theirs.get(key))
+
+
+@pytest.mark.parametrize("moved", [{"certification": "B"}, {"competence_id": "2"}])
+@pytest.mark.parametrize("mine", [None, {"direction": "to-lms"}, {"certification": "C"}])
+def test_a_rule_that_the_other_author_has_given_another_key_is_still_the_same_rule(moved, mine):
+    row, other = {"competence_id": "1", "certification": "A"}, {"competence_id": "9", "certification": "Z"}
+    base, current = {"mappings": [other, row]}, {"mappings": [other, row | moved]}
+    edited = {"mappings": [other, row | mine] if mine else [other]}
+    assert LAYOUT.list_conflicts(LAYOUT.follow_edits(base, edited, current), current)
+    assert LAYOUT.merge(base, edited, current) == edited
 
 
 def test_two_authors_who_start_from_the_default_subjects_both_keep_their_edit():
