@@ -12,10 +12,10 @@ from services.competency.training.recalls.opening import (
     save_recall,
     select_entries,
 )
-from services.competency.training.recalls.selection import Criteria, is_still_mapped
+from services.competency.training.recalls.refusals import find_refusal
+from services.competency.training.recalls.selection import Criteria
 from services.competency.training.store import queue
-from services.competency.training.store.definitions import load_catalogue, load_definitions
-from services.competency.training.store.mapping_versions import load_active_mappings
+from services.competency.training.store.definitions import load_definitions
 from services.competency.versioning.store import MAPPINGS
 from shared.audit.scope import note_people
 from shared.config import BridgeConfig
@@ -53,8 +53,7 @@ class RecallCommands:
             )
         now = self._work.clock.now()
         async with self._work.engine.begin() as connection:
-            await self._check_mapping_ended(connection, vpd, request, entries)
-            await _refuse_repeat(connection, vpd, entries)
+            await self._check_recallable(connection, vpd, request, entries)
             number = await save_recall(connection, vpd, request, entries, who=request.who, why=request.why, at=now)
             return await store.require_recall(connection, vpd, number)
 
@@ -70,8 +69,7 @@ class RecallCommands:
             if decision.checksum != compute_checksum(number, entries):
                 raise DecisionError("the records that wait have another checksum. Review them again before you decide")
             if verdict == "approve":
-                await self._check_mapping_ended(connection, vpd, Selection.model_validate(recall.selection), chosen)
-                await _refuse_repeat(connection, vpd, chosen)
+                await self._check_recallable(connection, vpd, Selection.model_validate(recall.selection), chosen)
                 await store.set_state(connection, vpd, number, chosen, "approved")
                 await self._queue_effects(connection, vpd, chosen)
             else:
@@ -103,17 +101,11 @@ class RecallCommands:
         if days:
             await self._recount(connection, vpd, min(days), self._work.clock.today())
 
-    async def _check_mapping_ended(
+    async def _check_recallable(
         self, connection: Connection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]
     ) -> None:
-        """Refuse to recall the whole of a mapping that is in force, because it would go on making false records."""
-        if not selection.competence or selection.course or selection.basis or selection.file or selection.since:
-            return
-        mappings = await load_active_mappings(connection, vpd, self._config)
-        catalogue = await load_catalogue(connection, vpd, mappings, self._config.get_framework(vpd))
-        today = self._work.clock.today()
-        if any(is_still_mapped(entry.record, catalogue, today) for entry in entries):
-            raise DecisionError("this mapping is still in force. Correct or remove it first, and then recall it")
+        if refusal := await find_refusal(connection, self._config, vpd, selection, entries, self._work.clock.today()):
+            raise DecisionError(refusal)
 
     async def _resolve(self, vpd: str, selection: Selection) -> Criteria:
         criteria = Criteria(
@@ -138,12 +130,6 @@ class RecallCommands:
             numbers = await self._client.call(operation, name=name, since=selection.since, until=selection.until)
             criteria = replace(criteria, files={source: set(found) for source, found in numbers.items()})
         return criteria
-
-
-async def _refuse_repeat(connection: Connection, vpd: str, entries: Sequence[RecallEntry]) -> None:
-    approved = await store.load_approved(connection, vpd)
-    if all(any(record.includes(entry.record) for record in approved.get(entry.person_id, ())) for entry in entries):
-        raise DecisionError("another recall has withdrawn all of this training already, so this one would do nothing")
 
 
 def _check_selection(selection: Selection) -> None:

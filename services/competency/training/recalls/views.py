@@ -8,11 +8,20 @@ from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry, compute_checksum
 from services.competency.training.recalls.opening import PEOPLE_PER_PAGE
 from services.competency.training.recalls.progress import ProgressReader
+from services.competency.training.recalls.refusals import find_refusal
 from services.competency.training.store.definitions import load_catalogue
 from services.competency.training.store.mapping_versions import load_active_mappings
 from shared.contracts.lms.approvals import HeldChange, HoldDetails, HoldQuery
 from shared.contracts.lms.effects import Effects
-from shared.contracts.training.recalls import LIST_COPIES, LIST_LABELS, Recall, RecallDetails, RecallQuery, RecallRow
+from shared.contracts.training.recalls import (
+    LIST_COPIES,
+    LIST_LABELS,
+    Recall,
+    RecallDetails,
+    RecallQuery,
+    RecallRow,
+    Selection,
+)
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context
 
@@ -42,7 +51,7 @@ class RecallViews:
             **recall.model_dump(),
             checksum=compute_checksum(number, entries),
             is_clear=bool(recall.approved) and not (recall.waiting or lists["outstanding"]),
-            effects=None if query.offset else await self._preview(vpd, number, entries),
+            effects=None if query.offset else await self._preview(vpd, recall, entries),
             counts={name: len(members) for name, members in lists.items()},
             rows=lists[query.rows][query.offset :][: query.limit],
         )
@@ -55,7 +64,7 @@ class RecallViews:
         rest = [entry for entry in entries if entry.state == "waiting" and entry.key > query.after]
         rows = await self._describe(vpd, recall, rest[: query.limit], reveal=query.reveal)
         cursor = rows[-1].key if len(rest) > query.limit else ""
-        effects = None if query.after else await self._preview(vpd, number, entries)
+        effects = None if query.after else await self._preview(vpd, recall, entries)
         return HoldDetails(
             id=recall.hold_id,
             kind="recall",
@@ -72,14 +81,19 @@ class RecallViews:
             next=cursor,
         )
 
-    async def _preview(self, vpd: str, number: int, entries: Sequence[RecallEntry]) -> Effects | None:
+    async def _preview(self, vpd: str, recall: Recall, entries: Sequence[RecallEntry]) -> Effects | None:
         """Approve the records that wait in a trial, and return what the LMS and ESR would receive."""
         waiting = [entry for entry in entries if entry.state == "waiting"]
         if not waiting:
             return None
         keys = sorted({(vpd, entry.person_id) for entry in waiting})
         async with self._work.trial() as trial:
-            await store.set_state(trial.connection, vpd, number, waiting, "approved")
+            selection = Selection.model_validate(recall.selection)
+            if refusal := await find_refusal(
+                trial.connection, self._config, vpd, selection, waiting, self._clock.today()
+            ):
+                return Effects(people={}, changes=[], notes=[f"It cannot be approved: {refusal}."])
+            await store.set_state(trial.connection, vpd, recall.number, waiting, "approved")
             mappings = await load_active_mappings(trial.connection, vpd, self._config)
             result = await try_mappings(self._deriver, self._client, trial, vpd, mappings, keys)
         return Effects.count(result.effects, limit=0)
