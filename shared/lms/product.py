@@ -53,6 +53,8 @@ class Capability(Flag):
     """The driver sets an account's authentication method only when it creates the account."""
     NO_REQUIREMENTS = auto()
     """The LMS cannot assign training, so a starter is ready without any."""
+    OWN_EXPIRY = auto()
+    """The LMS calculates when a certification expires, whatever the bridge's date is."""
 
 
 class FeedContent(Flag):

@@ -191,6 +191,9 @@ def test_one_approval_recalls_everything_and_the_same_recall_is_not_approved_twi
     trust.run_nights()
     assert [trust.lms.completions(account(person), "FIRE") for person in people] == [set()] * 3
     assert list_holds(trust) == [f"recall-{second}"]
+    assert (
+        "cannot be approved: another recall" in trust.run("approvals show", f"recall-{second}", "--json")["notes"][-1]
+    )
     with pytest.raises(AssertionError, match="another recall has withdrawn all of this training already"):
         approve(trust, f"recall-{second}")
 
@@ -224,3 +227,16 @@ def test_a_preview_tells_of_the_tasks_that_a_shorter_period_raises(trust):
     trust.run("mappings apply", "--why", "agreed")
     trust.run_nights()
     assert "by its mapping's own period" in str(trust.run("reconciliation list"))
+
+
+def test_a_new_expiry_is_no_correction_of_a_certification_whose_expiry_totara_calculates(trust):
+    person = trust.employ()
+    trust.run_nights()
+    shorter = ("--competence-id", FIRE, "--certification", "FIRE", "--expiry", "local", "--period", "6 months")
+    trust.run("mappings remove", 1, "--why", "too long")
+    trust.run("mappings add", *shorter, "--why", "agreed")
+    trust.run("mappings apply", "--why", "agreed")
+    trust.esr.add(person, FIRE, trust.ago(30))
+    trust.run_nights()
+    assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(30)
+    assert trust.run("mappings preview", "--undo")["changes"] == []

@@ -82,7 +82,7 @@ class EventPreview:
             if row.delivery.withdrawals:
                 retired = decide_withdrawals(self._vpd, row, known)
                 changes += [change for change in retired if change.before in row.delivery.written]
-            is_news = is_due(row, self._today) and not _is_shown(row, shown.get((row.person_id, row.key)))
+            is_news = is_due(row, self._today) and not self._is_shown(row, shown.get((row.person_id, row.key)))
             if is_news and (write := decide_write(self._vpd, row, known)):
                 changes.append(write)
         admitted = await admit(self._holds, changes)
@@ -92,6 +92,17 @@ class EventPreview:
             result = self._find_result(row, change) if change.person_id in accounts else "unsent"
             effects.append(_describe_training(row, change, result))
         return list(_join_corrections(effects))
+
+    def _is_shown(self, row: DeliveryRow, terms: tuple[str, str] | None) -> bool:
+        """Whether writing a copy again would leave the LMS as it is."""
+        copy = row.get_copy(row.delivery.kind)
+        if terms is None or copy not in row.delivery.written:
+            return False
+        name, expiry = terms
+        has_same_expiry = expiry == row.content.get("expires_on", "")
+        if copy.certification:
+            return has_same_expiry or Capability.OWN_EXPIRY in self._trust.lms.learning_capabilities
+        return has_same_expiry and name == row.content["competence_name"]
 
     def _find_result(self, row: DeliveryRow, change: TrainingChange) -> Result:
         if change.operation.startswith("withdraw"):
@@ -117,12 +128,6 @@ class EventPreview:
 def _assume_matched(row: AccountRow) -> AccountRow:
     """Only the LMS knows whether a newcomer has an account already. Either way, they get one."""
     return row if row.seen else replace(row, matched=MatchState.NEW)
-
-
-def _is_shown(row: DeliveryRow, terms: tuple[str, str] | None) -> bool:
-    """Whether writing a copy again would leave the LMS as it is."""
-    is_written = row.get_copy(row.delivery.kind) in row.delivery.written
-    return is_written and terms == (row.content["competence_name"], row.content.get("expires_on", ""))
 
 
 def _describe_training(row: DeliveryRow, change: TrainingChange, result: Result) -> Effect:

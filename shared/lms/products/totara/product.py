@@ -66,7 +66,7 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence through the ESR Bridge plugin."""
 
     name = "totara-plugin"
-    capabilities = Capability.LEARNING | Capability.LINKS | _HTTPS
+    capabilities = Capability.LEARNING | Capability.OWN_EXPIRY | Capability.LINKS | _HTTPS
     companion = GraphqlDriver.name
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
@@ -86,7 +86,7 @@ class CompletionUploadDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence to files for an administrator to upload."""
 
     name = "totara-completion-upload"
-    capabilities = Capability.LEARNING | Capability.MANUAL_UPLOAD
+    capabilities = Capability.LEARNING | Capability.OWN_EXPIRY | Capability.MANUAL_UPLOAD
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.completion_upload.factory import create_upload_writer
