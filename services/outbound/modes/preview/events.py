@@ -99,10 +99,10 @@ class EventPreview:
         if terms is None or copy not in row.delivery.written:
             return False
         name, expiry = terms
-        has_same_expiry = expiry == row.content.get("expires_on", "")
+        has_same_expiry = expiry == str(row.content.get("expires_on", ""))
         if copy.certification:
             return has_same_expiry or Capability.OWN_EXPIRY in self._trust.lms.learning_capabilities
-        return has_same_expiry and name == row.content["competence_name"]
+        return has_same_expiry and name == str(row.content["competence_name"])
 
     def _find_result(self, row: DeliveryRow, change: TrainingChange) -> Result:
         if change.operation.startswith("withdraw"):
