@@ -175,6 +175,21 @@ def test_a_higher_level_that_counts_for_a_lower_one_keeps_its_evidence(trust):
     assert (trust.lms.certified_on(account(person), "PREVENT"), trust.people_needing_attention()) == (day, set())
 
 
+def test_a_further_certification_does_not_repeat_evidence_and_takes_it_over(trust):
+    trust.lms.add_certification("FIRE-2", 2)
+    person = trust.employ()
+    element = trust.esr.add(person, FIRE, trust.ago(1000))
+    trust.run_nights()
+    further = {"competence_id": FIRE, "certification": "FIRE-2"}
+    for mappings in ([*trust.settings["mappings"], further], [further]):
+        trust.apply_mappings(mappings=mappings)
+        trust.run_nights()
+        assert [item.completed_on for item in trust.lms.evidence(account(person))] == [trust.ago(1000)]
+    trust.esr.edit(element, date_from=trust.ago(990))
+    trust.run_nights()
+    assert [item.completed_on for item in trust.lms.evidence(account(person))] == [trust.ago(990)]
+
+
 def test_one_approval_recalls_everything_and_the_same_recall_is_not_approved_twice(trust):
     people = [trust.employ() for _ in range(3)]
     for person in people:

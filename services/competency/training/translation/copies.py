@@ -1,6 +1,6 @@
 """Tracks the LMS's copies of an ESR achievement, and finds those that a correction has made wrong. No I/O."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
 from typing import Final
 
@@ -23,6 +23,8 @@ MAX_WAIT_DAYS: Final = 31
 MIN_RENEWAL_DAYS: Final = 92
 """Where ESR renews a record in place, a date that moves on by more is a renewal. A smaller move is a correction."""
 
+_REPLACING_EVIDENCE: Final = ("certification", "mirror")
+
 
 def record_provenance(decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext) -> Decision:
     """Return the decision with its copies, validity and any conflict."""
@@ -42,6 +44,28 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
     return replace(decision, provenance=provenance)
+
+
+def choose_evidence_keys(decisions: Sequence[Decision], achieved: Achievement) -> list[str]:
+    """Return the keys of the decisions that may be evidence: those whose item is in the LMS, or else the first.
+
+    Evidence names the competence and not a certification, so a second item would only repeat the first.
+    """
+    wanted = [decision.key for decision in decisions if decision.verdict == "evidence"]
+    if not wanted:
+        return []
+    kept = (decision.key for decision in decisions if decision.verdict not in _REPLACING_EVIDENCE)
+    return [key for key in kept if has_written_evidence(achieved, key)] or wanted[:1]
+
+
+def has_written_evidence(achieved: Achievement, key: str) -> bool:
+    """Whether an earlier decision put this version of an achievement in the LMS as evidence, and left it there."""
+    earlier = achieved.previous.get(key)
+    item = TrainingCopy("", achieved.day.isoformat())
+    if earlier is None or item in earlier.provenance.retired:
+        return False
+    competence_id = achieved.definition.competence_id
+    return any((copy.reference, copy.competence_id) == (item, competence_id) for copy in earlier.provenance.copies)
 
 
 def _is_day_in_doubt(achieved: Achievement, context: PersonContext) -> bool:
@@ -174,7 +198,7 @@ def _is_recalled(copy: LmsCopy, achieved: Achievement, context: PersonContext) -
 def _is_wrong(copy: LmsCopy, decision: Decision) -> bool:
     if (copy.day, copy.competence_id) != (decision.achieved_on, decision.competence_id) or decision.why == "taken_back":
         return True
-    return not copy.certification and decision.verdict in ("certification", "mirror")
+    return not copy.certification and decision.verdict in _REPLACING_EVIDENCE
 
 
 def _await_withdrawal(

@@ -4,7 +4,7 @@ Nothing is written if the LMS already has it, has something newer, or would be h
 upload and expires it again within the hour, every night.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import date, timedelta
 
@@ -15,7 +15,11 @@ from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.renewal.renewal_warnings import RenewalCode
 from services.competency.training.translation.achievements import Achievement, PersonContext
 from services.competency.training.translation.certification_status import NO_STATUS, CertificationStatus
-from services.competency.training.translation.copies import record_provenance
+from services.competency.training.translation.copies import (
+    choose_evidence_keys,
+    has_written_evidence,
+    record_provenance,
+)
 from services.competency.training.translation.decision import OTHER_LEVEL, Decision, Verdict
 from services.competency.training.translation.prediction import expiry_mismatch_warnings, predict_upload
 from services.competency.training.translation.recall_rulings import RECALLED
@@ -49,15 +53,17 @@ def decide_achievement(achieved: Achievement, context: PersonContext, others: Ce
         expires_on=format_optional_day(achieved.expiry.day),
         reason=achieved.expiry.reason,
     )
-    decided: list[Decision] = []
     keeps_evidence = _needs_own_evidence(achieved, context)
-    names = [row.certification for row, _ in achieved.accepted]
-    keys = _certification_keys(element_id, names, achieved.previous, is_reserved=keeps_evidence)
+    keys = _certification_keys(achieved, is_reserved=keeps_evidence)
+    chosen: list[Decision] = []
     for row, validity in achieved.accepted:
         decision = replace(base, key=keys[row.certification], certification=row.certification, reason=validity.reason)
-        decision = _decide_certification(decision, achieved, validity, context, others)
-        if keeps_evidence and decision.verdict == "evidence":
-            decision = replace(decision, verdict="older")
+        chosen.append(_decide_certification(decision, achieved, validity, context, others))
+    evidence_keys = () if keeps_evidence else choose_evidence_keys(chosen, achieved)
+    decided: list[Decision] = []
+    for choice, (row, validity) in zip(chosen, achieved.accepted, strict=True):
+        repeats_evidence = choice.verdict == "evidence" and choice.key not in evidence_keys
+        decision = replace(choice, verdict="older") if repeats_evidence else choice
         decided.append(_finish(decision, achieved, row, validity, context))
     if keeps_evidence or not decided:
         validity = determine_validity(achieved.day, achieved.expiry, achieved.definition, None, context.catalogue)
@@ -101,22 +107,27 @@ def _finish(
     return record_provenance(decision, achieved, validity, context)
 
 
-def _certification_keys(
-    element: str, certifications: Sequence[str], previous: Mapping[str, Decision], *, is_reserved: bool
-) -> dict[str, str]:
+def _certification_keys(achieved: Achievement, *, is_reserved: bool) -> dict[str, str]:
     """Return the existing or new decision key for each of an achievement's certifications.
 
     The first uses the element's own ID if that is free and not reserved for evidence, so one-to-one mappings keep
-    their keys.
+    their keys. If that ID's mapping ends, a certification that has no copy takes it over with its evidence.
     """
-    keys = {
-        decision.certification: key for key, decision in previous.items() if decision.certification in certifications
-    }
+    element, previous = achieved.element.competency_element_id, achieved.previous
+    certifications = [row.certification for row, _ in achieved.accepted]
+    keys: dict[str, str] = {}
+    for key, decision in previous.items():
+        if decision.certification in certifications and keys.get(decision.certification) != element:
+            keys[decision.certification] = key
     for certification in certifications:
         if certification not in keys:
             own_key = f"{element}|{certification}"
             is_taken = is_reserved or element in keys.values()
             keys[certification] = own_key if is_taken or own_key in previous else element
+    if not is_reserved and element not in keys.values() and has_written_evidence(achieved, element):
+        for certification, key in keys.items():
+            if key in previous and not previous[key].provenance.copies and previous[key].verdict != "mirror":
+                return keys | {certification: element}
     return keys
 
 

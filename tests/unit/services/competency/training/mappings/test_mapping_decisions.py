@@ -104,6 +104,26 @@ def test_a_certification_keeps_its_key_when_others_come_and_go() -> None:
     assert {key: decision.certification for (_, key), decision in other.items()} == {"7": "NEW", "7|WARD": "WARD"}
 
 
+@pytest.mark.parametrize("steps", ["AB", "A AB", "A BA B", "A AB B BC", "- AB BA", "AB - BC"])
+def test_an_achievement_has_one_item_of_evidence_however_its_certifications_change(steps):
+    decisions = {}
+    for names in steps.split():
+        catalogue = make_catalogue(*(row(FIRE, name) for name in names.strip("-")), unassigned="evidence")
+        decisions = run_decide(catalogue, achievement(), before=decisions)
+        copies = [copy for decision in decisions.values() for copy in decision.provenance.copies]
+        assert [(copy.certification, copy.day) for copy in copies] == [("", DAY)]
+        evidence = [decision for decision in decisions.values() if decision.verdict == "evidence"]
+        assert [decision.certification in names for decision in evidence] == [True]
+
+
+def test_the_one_item_of_evidence_follows_a_corrected_date():
+    catalogue = make_catalogue(row(FIRE, "A"), row(FIRE, "B"), unassigned="evidence")
+    corrected = run_decide(catalogue, achievement(day="2026-03-02"), before=run_decide(catalogue, achievement()))
+    (evidence,) = (decision for decision in corrected.values() if decision.provenance.copies)
+    assert (evidence.verdict, evidence.achieved_on) == ("evidence", "2026-03-02")
+    assert [copy.completed_on for copy in evidence.provenance.retired] == [DAY]
+
+
 # Directions
 
 
