@@ -17,7 +17,7 @@
 namespace local_esrbridge;
 
 /**
- * Stores each trust's list of mappings in the plugin's settings. It is only displayed, and decides nothing.
+ * Stores each trust's list of mappings in the plugin's settings. It only decides what pages and reminders say.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -28,7 +28,10 @@ final class mappings {
     private const MAX_SILENCE_SECONDS = 30 * DAYSECS;
 
     /** @var string[] The values of a mapping, besides its course's id. */
-    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until'];
+    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until', 'state'];
+
+    /** @var string[] The states of a course that nobody is asked to take any more. */
+    private const RETIRED_STATES = ['replaced', 'ended'];
 
     /**
      * Replaces a trust's list.
@@ -91,6 +94,18 @@ final class mappings {
         }
         ksort($lists);
         return $lists;
+    }
+
+    /**
+     * Returns whether every trust that maps a course says that it has been replaced or has ended.
+     *
+     * @param int $courseid
+     * @return bool
+     */
+    public static function is_retired(int $courseid): bool {
+        $mappings = array_merge([], ...array_column(self::list_for_course($courseid), 'mappings'));
+        $states = array_column($mappings, 'state');
+        return $states && !array_diff($states, self::RETIRED_STATES);
     }
 
     /**
