@@ -36,6 +36,8 @@ create table if not exists visit (course integer not null, user integer not null
 create table if not exists activity (
     course integer not null, user integer not null, name text not null, done integer not null,
     primary key (course, user, name));
+create table if not exists override (
+    course integer not null, user integer not null, name text not null, done integer not null);
 create table if not exists criterion (
     course integer not null, user integer not null, name text not null, done integer not null,
     primary key (course, user, name));
@@ -71,6 +73,9 @@ FORUM: Final = "forum"
 """Its posts raise no event here, as if they were imported, so the plugin cannot tell what the learner did."""
 PAGE: Final = "page"
 """It is complete once viewed, whereas the learner ticks an "activity"."""
+
+TICK: Final = "tick"
+"""The learner ticks it, or a teacher does that for them."""
 
 NEW_CODE: Final = "hex(randomblob(5))"
 """The SQL for a certificate's code."""
@@ -170,6 +175,15 @@ class Courses:
         """Complete an activity now, or ``at`` a time. It counts immediately for an enrolled user."""
         with database.transaction(self._state) as db:
             _complete_activity(db, course, user, f"activity {activity}", at or int(self._clock()))
+
+    def tick(self, course: int, user: int, *, is_override: bool = False) -> None:
+        """Tick an activity now, after unticking it if necessary."""
+        row = (course, user, TICK, int(self._clock()))
+        with database.transaction(self._state) as db:
+            db.execute("delete from activity where course = ? and user = ? and name = ?", row[:3])
+            if is_override:
+                db.execute("insert into override values (?, ?, ?, ?)", row)
+            _complete_activity(db, *row)
 
     def attempt(self, course: int, user: int, name: str, *, at: int = 0, is_pass: bool = True) -> None:
         """Finish an attempt at an activity, which need not be a criterion. A quiz keeps the best mark."""
@@ -329,7 +343,7 @@ def delete_progress(db: sqlite3.Connection, course: int, user: int) -> None:
 def delete_course(db: sqlite3.Connection, course: int) -> None:
     """Delete a course with its enrolments and all of the work in it."""
     work = ("visit", "activity", "criterion", "completion", "attempt", "certificate", "mark", "saving", "register")
-    for table in ("enrolment", *work):
+    for table in ("enrolment", "override", *work):
         db.execute(f"delete from {table} where course = ?", (course,))  # noqa: S608
     db.execute("delete from course where id = ?", (course,))
 

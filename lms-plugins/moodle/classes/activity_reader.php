@@ -106,21 +106,38 @@ final class activity_reader {
         $signoffs = $progress?->overrideby ? [new result($progress->timemodified, basis::SIGN_OFF)] : [];
         // From 5.3, Moodle re-dates a sign-off when it notices a passing grade, even after a mere view.
         $doubtful = $progress?->completionstate == COMPLETION_COMPLETE_PASS ? $signoffs : [];
+        $haspassed = (bool) array_filter($results, fn($result) => basis::is_assessed($result->basis));
+        $needsnopass = !$haspassed && ($isviewed || course_structure::is_unassessed($activity));
+        $isticked = $activity->completion == COMPLETION_TRACKING_MANUAL;
+        $islook = $isviewed && !$isticked;
+        $isoverridden = false;
         if ($signoffs && !$doubtful) {
-            array_push($results, ...$signoffs);
-        } else if ($progress && $activity->completion == COMPLETION_TRACKING_MANUAL) {
+            // The learner's own tick replaces an override, but Moodle keeps one whatever they open.
+            $later = array_filter($views, fn($view) => $islook && $view->time > $progress->timemodified);
+            array_push($results, ...$signoffs, ...array_map(self::to_look(...), $later));
+            $isown = fn($result) => $result->basis === basis::VIEW && $result->time > $progress->timemodified;
+            $isoverridden = $needsnopass && !array_filter($results, $isown);
+        } else if ($progress && $isticked) {
             $results[] = new result($progress->timemodified, basis::VIEW);
         } else if ($views && $isviewed) {
-            $views = array_map(fn($view) => new result($view->time, basis::VIEW, islook: true), $views);
+            $views = array_map(self::to_look(...), $views);
             array_push($results, ...$views);
         } else if ($progress && !$results) {
             $results = self::explain_without_pass($attempts, $progress->timemodified, (bool) $activity->completionpassgrade);
         }
-        $wasassessed = array_filter($results, fn($result) => basis::is_assessed($result->basis));
-        $isoptional = !$wasassessed && ($isviewed || course_structure::is_unassessed($activity));
+        $isoptional = $needsnopass && !$isoverridden;
         // Someone who opens a policy that is already ticked or answered may have read it again.
         $doubts = $isoptional ? $views : [...$doubtful, ...$this->list_doubts($userid, $activity, $item, $passscore)];
-        return new criterion($results, $ismet, $isoptional, $part, doubts: $doubts, attempts: $attempts);
+        return new criterion(
+            $results,
+            $ismet,
+            $isoptional,
+            $part,
+            doubts: $doubts,
+            attempts: $attempts,
+            isoverridden: $isoverridden,
+            needsonlylook: $needsnopass && $islook
+        );
     }
 
     /**
@@ -228,6 +245,16 @@ final class activity_reader {
         $rows = $this->recorded->list_rows($userid, $activity->course, "cm$activity->id", recorded_work::VIEW);
         $times = array_filter([$progress->timeviewed, ...array_column($rows, 'timecreated')]);
         return array_map(fn($time) => new result($time, basis::VIEW), array_values($times));
+    }
+
+    /**
+     * Returns a view of an activity that needs nothing else.
+     *
+     * @param result $view
+     * @return result
+     */
+    private static function to_look(result $view): result {
+        return new result($view->time, basis::VIEW, islook: true);
     }
 
     /**

@@ -36,6 +36,8 @@ final class criterion {
      * @param result[] $doubts
      * @param bool $isneutral
      * @param result[] $attempts
+     * @param bool $isoverridden
+     * @param bool $needsonlylook
      */
     public function __construct(
         /** @var result[] What the learner did, in any year. */
@@ -55,7 +57,11 @@ final class criterion {
         /** @var bool Whether it is no work at all, like a date or a certificate. */
         public readonly bool $isneutral = false,
         /** @var result[] All of the learner's attempts and answers, whether or not Moodle counts them. */
-        public readonly array $attempts = []
+        public readonly array $attempts = [],
+        /** @var bool Whether it is needed only because a teacher did for the learner what they can do themselves. */
+        public readonly bool $isoverridden = false,
+        /** @var bool Whether opening its activity is all that it needs. */
+        private readonly bool $needsonlylook = false
     ) {
     }
 
@@ -71,7 +77,15 @@ final class criterion {
         $ismet = $met && (!$needsall || count($met) === count($members));
         $required = array_filter($members, fn($member) => !$member->isoptional);
         $work = array_filter($members, fn($member) => !$member->isneutral);
-        return new self(ismet: $ismet, isoptional: !$required, members: $members, needsall: $needsall, isneutral: !$work);
+        $assessments = array_filter($members, fn($member) => $member->is_assessment());
+        return new self(
+            ismet: $ismet,
+            isoptional: !$required,
+            members: $members,
+            needsall: $needsall,
+            isneutral: !$work,
+            isoverridden: $required && !$assessments
+        );
     }
 
     /**
@@ -84,6 +98,28 @@ final class criterion {
      */
     public static function create_module(string $part, array $records, self $criteria): self {
         return new self($records, ismet: true, part: $part, members: [$criteria], needsall: false);
+    }
+
+    /**
+     * Returns whether it needs more of the learner than a view, a tick or an answer.
+     *
+     * @return bool
+     */
+    public function is_assessment(): bool {
+        return !$this->isoptional && !$this->isoverridden;
+    }
+
+    /**
+     * Returns whether all the work in it is opening activities. A module's own record is more than that.
+     *
+     * @return bool
+     */
+    public function needs_only_looks(): bool {
+        if (!$this->members) {
+            return $this->needsonlylook;
+        }
+        $others = array_filter($this->list_work(), fn($member) => !$member->needs_only_looks());
+        return $this->list_work() && !$others && !$this->results;
     }
 
     /**
@@ -121,7 +157,13 @@ final class criterion {
         if (!$this->is_group()) {
             return [$this->part];
         }
-        $missing = array_map(fn($member) => $member->list_missing($counts), $this->list_needed());
+        // Once the learner has done what a teacher did for them, nothing is an assessment, so everything is needed.
+        $needed = $this->isoverridden ? $this->list_work() : $this->list_needed();
+        if (!$this->needsall) {
+            // An early look does not count by itself, so it is the last choice.
+            usort($needed, fn($first, $second) => $first->needs_only_looks() <=> $second->needs_only_looks());
+        }
+        $missing = array_map(fn($member) => $member->list_missing($counts), $needed);
         usort($missing, fn($first, $second) => $this->needsall ? 0 : count($first) <=> count($second));
         return $this->needsall ? array_unique(array_merge(...$missing)) : $missing[0] ?? [];
     }
@@ -210,7 +252,16 @@ final class criterion {
      */
     private function list_needed(): array {
         $required = array_filter($this->members, fn($member) => !$member->isoptional);
-        return array_values($required ?: array_filter($this->members, fn($member) => !$member->isneutral));
+        return array_values($required) ?: $this->list_work();
+    }
+
+    /**
+     * Returns the members in which the learner has something to do.
+     *
+     * @return self[]
+     */
+    private function list_work(): array {
+        return array_values(array_filter($this->members, fn($member) => !$member->isneutral));
     }
 
     /**

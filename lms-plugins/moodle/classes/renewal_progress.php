@@ -35,6 +35,7 @@ final class renewal_progress {
      * @param bool $hasoldwork
      * @param bool $lacksowntick
      * @param bool $needsonlylooks
+     * @param bool $lacksassessment
      * @param bool $canundo
      */
     public function __construct(
@@ -52,6 +53,8 @@ final class renewal_progress {
         public readonly bool $lacksowntick = false,
         /** @var bool Whether the course needs nothing but opening its activities. */
         public readonly bool $needsonlylooks = false,
+        /** @var bool Whether it asks for no pass, although the last training took one. */
+        public readonly bool $lacksassessment = false,
         /** @var bool Whether they have started the renewal, and can still undo that. */
         public readonly bool $canundo = false
     ) {
@@ -97,7 +100,6 @@ final class renewal_progress {
         $missing = $rule->list_missing_parts();
         $hasnoperiod = fn($id) => empty($courses[$id]->period);
         $isowntick = fn($criterion) => $criterion->part === condition::SELF && !$criterion->ismet;
-        $hasresult = $ledger->criteria->has_nested_result(...);
         return new self(
             missing: array_values($missing),
             tried: array_values($rule->list_tried_parts()),
@@ -105,7 +107,8 @@ final class renewal_progress {
             haspractice: $rule->has_practice(),
             hasoldwork: $ledger->get_own() && ($rule->has_old_work() || array_filter($rule->list_old_modules(), $hasnoperiod)),
             lacksowntick: (bool) array_filter($ledger->criteria->list_single(), $isowntick),
-            needsonlylooks: $hasresult(fn($result) => $result->islook) && !$hasresult(fn($result) => !$result->islook)
+            needsonlylooks: $ledger->criteria->needs_only_looks(),
+            lacksassessment: $rule->lacks_assessment()
         );
     }
 }

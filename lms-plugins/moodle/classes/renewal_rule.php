@@ -93,6 +93,16 @@ final class renewal_rule {
     }
 
     /**
+     * Returns whether it is time to take the course again, or late enough to renew early.
+     *
+     * @return bool
+     */
+    public function is_open(): bool {
+        $opening = $this->get_opening_time();
+        return !$this->ledger->choose_valid() || ($opening && $opening <= time());
+    }
+
+    /**
      * Returns the parts that the learner must still do for a renewal.
      *
      * @return string[]
@@ -137,13 +147,22 @@ final class renewal_rule {
     }
 
     /**
-     * Returns whether the course still holds work that earned the learner's last training. A class is not archived.
+     * Returns whether the course asks for no pass, although the learner's last training took one.
+     *
+     * @return bool
+     */
+    public function lacks_assessment(): bool {
+        $own = $this->ledger->get_own();
+        return $own && $this->criteria->isoptional && $this->took_pass($own);
+    }
+
+    /**
+     * Returns whether the course still holds work that is too old for a renewal. A class is not archived.
      *
      * @return bool
      */
     public function has_old_work(): bool {
-        $own = $this->ledger->get_own();
-        $isold = fn($result) => !self::is_later_day($result->timestarted, $own)
+        $isold = fn($result) => $this->is_old($result)
             && $result->basis !== basis::ATTENDANCE
             && !basis::is_absent($result->basis);
         $isown = fn($criterion) => !str_starts_with($criterion->part, condition::MODULE);
@@ -153,12 +172,12 @@ final class renewal_rule {
     }
 
     /**
-     * Returns the other courses that this one needs, and that hold work from before the learner's last training.
+     * Returns the other courses that this one needs, and that hold such work.
      *
      * @return int[] their ids
      */
     public function list_old_modules(): array {
-        $isold = fn($result) => !self::is_later_day($result->timestarted, $this->ledger->get_own());
+        $isold = $this->is_old(...);
         $ismodule = fn($criterion) => str_starts_with($criterion->part, condition::MODULE) && $criterion->has_nested_result($isold);
         $modules = array_filter($this->criteria->list_single(), $ismodule);
         return array_map(fn($module) => (int) substr($module->part, strlen(condition::MODULE)), $modules);
@@ -320,7 +339,7 @@ final class renewal_rule {
         $isshown = fn($result) => clock::day($result->time) === clock::day($this->ledger->timeshown);
         $counts = fn($result) => ($isshown($result) || !self::is_practice($result, $opening)) && $this->is_new($result, $own);
         $found = $this->criteria->find_result($counts);
-        if ($found?->basis === basis::VIEW && $own && $this->needed_more_than_view($own)) {
+        if ($found?->basis === basis::VIEW && $own && $this->is_too_little($found, $own)) {
             return $found->with_basis(basis::UNKNOWN);
         }
         if ($found?->basis === basis::UNKNOWN && !$this->ledger->has_own_record()) {
@@ -377,7 +396,7 @@ final class renewal_rule {
         if (self::is_practice($result, $opening) || !$this->is_new($result, $last)) {
             return false;
         }
-        return basis::is_assessed($result->basis) || ($result->basis === basis::VIEW && !$this->needed_more_than_view($last));
+        return basis::is_assessed($result->basis) || ($result->basis === basis::VIEW && !$this->is_too_little($result, $last));
     }
 
     /**
@@ -404,6 +423,17 @@ final class renewal_rule {
     }
 
     /**
+     * Returns whether a result is too old for a renewal. Last year's work is newer than its record if that was backdated.
+     *
+     * @param result $result
+     * @return bool
+     */
+    private function is_old(result $result): bool {
+        return !self::is_later_day($result->timestarted, $this->ledger->get_own())
+            || self::is_practice($result, $this->get_opening_time());
+    }
+
+    /**
      * Returns the pages, surveys and the like that Moodle does not count as done.
      *
      * @return criterion[]
@@ -414,16 +444,33 @@ final class renewal_rule {
     }
 
     /**
-     * Returns whether a record took more than viewing something.
+     * Returns whether a view, a tick or an answer is too little to renew a record without anyone's decision.
+     *
+     * @param result $view
+     * @param \stdClass $record
+     * @return bool
+     */
+    private function is_too_little(result $view, \stdClass $record): bool {
+        $skipsassessment = $view->islook && $record->basis === basis::SIGN_OFF && $this->criteria->is_assessment();
+        return $skipsassessment || $this->took_pass($record);
+    }
+
+    /**
+     * Returns whether a record rests on a pass. A sign-off says who recorded the training, and not what it took.
      *
      * @param \stdClass $record
      * @return bool
      */
-    private function needed_more_than_view(\stdClass $record): bool {
-        if ($record->earned && $record->basis !== '') {
-            return $record->basis !== basis::VIEW;
+    private function took_pass(\stdClass $record): bool {
+        $previous = $record->basis === basis::UNKNOWN ? $this->get_previous($record) : null;
+        if ($previous) {
+            return $this->took_pass($previous);
         }
-        return $this->criteria->has_result(fn($result) => $result->basis !== basis::VIEW);
+        $ispass = fn($basis) => $basis !== basis::VIEW && $basis !== basis::SIGN_OFF;
+        if ($record->earned && $record->basis !== '' && $record->basis !== basis::SIGN_OFF) {
+            return $ispass($record->basis);
+        }
+        return $this->criteria->has_result(fn($result) => $ispass($result->basis));
     }
 
     /**

@@ -51,6 +51,8 @@ class Criterion(NamedTuple):
     """What may have been a result."""
     is_neutral: bool = False
     """Whether it is no work at all, like a date."""
+    is_overridden: bool = False
+    """Whether it is needed only because a teacher ticked it for the learner."""
 
     def find_result(self, counts: Callable[[Result], bool]) -> Result | None:
         """Return the best of the results that count."""
@@ -107,10 +109,12 @@ def read_criteria(db: sqlite3.Connection, course: int, user: int, *, has_own_rec
     for name in courses.load_criteria(db, course):
         is_optional = courses.get_kind(name) not in (*_PASS_BASES, courses.CLASS, courses.SIGN_OFF, courses.FORUM)
         results = _list_results(db, course, user, name)
+        is_overridden = is_optional and any(result.basis == SIGN_OFF for result in results)
         doubts = [Result(savings[name], MARK)] if results and name in savings else []
         if name in confirmations:
             results.append(Result(confirmations[name], SIGN_OFF))
-        members.append(Criterion(name, results, name in met, is_optional, doubts, is_neutral=name == "date"))
+        is_optional = is_optional and not is_overridden
+        members.append(Criterion(name, results, name in met, is_optional, doubts, name == "date", is_overridden))
     (aggregation,) = db.execute("select aggregation from course where id = ?", (course,)).fetchone()
     return Criteria(members, needs_all=aggregation == 1)
 
@@ -126,6 +130,9 @@ def _list_results(db: sqlite3.Connection, course: int, user: int, name: str) -> 
     elif kind == courses.SIGN_OFF:
         source = "done, :basis from criterion where"
         basis = SIGN_OFF
+    elif kind == courses.TICK:
+        source = f"done, iif((course, user, name, done) in override, '{SIGN_OFF}', :basis) from activity where"
+        basis = VIEW
     else:
         source = "done, :basis from activity where"
         basis = UNKNOWN if kind == courses.FORUM else VIEW

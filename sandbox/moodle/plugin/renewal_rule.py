@@ -3,7 +3,17 @@
 from functools import partial
 from typing import Final
 
-from sandbox.moodle.plugin.criteria import ABSENT, ASSESSED, ATTENDANCE, REVOKED, UNKNOWN, VIEW, Criteria, Result
+from sandbox.moodle.plugin.criteria import (
+    ABSENT,
+    ASSESSED,
+    ATTENDANCE,
+    REVOKED,
+    SIGN_OFF,
+    UNKNOWN,
+    VIEW,
+    Criteria,
+    Result,
+)
 from sandbox.moodle.plugin.ledger import RESET, Ledger, Record
 
 SAME_CLASS_DAYS: Final = 14
@@ -100,7 +110,7 @@ class RenewalRule:
             return (is_shown or not _is_practice(result, opening)) and self._is_new(own, result)
 
         found = self._criteria.find_result(counts)
-        if found and found.basis == VIEW and own and self._needed_more_than_view(own):
+        if found and found.basis == VIEW and own and self._is_too_little(found, own):
             return Result(found.time, UNKNOWN)
         if found and found.basis == UNKNOWN and not self._ledger.has_own_record:
             return Result(found.time, "")
@@ -110,7 +120,7 @@ class RenewalRule:
         opening = _get_opening(last, leading)
 
         def counts(result: Result) -> bool:
-            is_enough = result.basis in ASSESSED or (result.basis == VIEW and not self._needed_more_than_view(last))
+            is_enough = result.basis in ASSESSED or (result.basis == VIEW and not self._is_too_little(result, last))
             return is_enough and not _is_practice(result, opening) and self._is_new(last, result)
 
         # People open a leaflet to look something up, so an early look counts only beside other new work.
@@ -126,10 +136,19 @@ class RenewalRule:
         is_after_reset = found.time >= min(reset, last.cleared or reset)
         return None if is_after_reset and not all(page.is_met for page in pages) else found
 
-    def _needed_more_than_view(self, record: Record) -> bool:
-        if record.is_earned and record.basis:
+    def _is_too_little(self, view: Result, record: Record) -> bool:
+        has_assessment = any(not (member.is_optional or member.is_overridden) for member in self._criteria.members)
+        skips_assessment = view.is_look and record.basis == SIGN_OFF and has_assessment
+        return skips_assessment or self._took_pass(record)
+
+    def _took_pass(self, record: Record) -> bool:
+        """Whether a record rests on a pass. A sign-off says who recorded the training, and not what it took."""
+        previous = self._get_previous(record) if record.basis == UNKNOWN else None
+        if previous:
+            return self._took_pass(previous)
+        if record.is_earned and record.basis not in ("", SIGN_OFF):
             return record.basis != VIEW
-        return bool(self._criteria.bases - {VIEW})
+        return bool(self._criteria.bases - {VIEW, SIGN_OFF})
 
     def _is_new(self, last: Record | None, result: Result) -> bool:
         if not self._is_later_day(result, last):

@@ -40,6 +40,7 @@ function add_criterion(stdClass $course, string $name): array {
         'class' => ['facetoface', ['completionattendance' => 100]],
         'forum' => ['forum', ['completionposts' => 1]],
         'page' => ['page', ['completionview' => 1]],
+        'tick' => ['page', ['completion' => COMPLETION_TRACKING_MANUAL]],
     };
     $settings += ['course' => $course->id, 'name' => $name, 'completion' => COMPLETION_TRACKING_AUTOMATIC];
     $activity = $generator->create_module($module, $settings);
@@ -70,6 +71,7 @@ function train(stdClass $user, stdClass $course, string $name, bool $passes): vo
         'class' => mark_register($user, $course, time(), $passes),
         'forum' => post_in_forum($user, $course, $activity),
         'page' => (new completion_info($course))->set_module_viewed($activity, $user->id),
+        'tick' => tick($user, $activity, false),
         'sign-off' => sign_off($user, $course),
     };
 }
@@ -177,6 +179,14 @@ function post_in_forum(stdClass $user, stdClass $course, cm_info $activity): voi
     (new completion_info($course))->update_state($activity, COMPLETION_COMPLETE, $user->id);
 }
 
+// The button of an activity that is done already has to be pressed twice.
+function tick(stdClass $user, cm_info $activity, bool $isoverride): void {
+    core\session\manager::set_user($isoverride ? get_admin() : $user);
+    foreach ([COMPLETION_INCOMPLETE, COMPLETION_COMPLETE] as $state) {
+        (new completion_info($activity->get_course()))->update_state($activity, $state, $user->id, $isoverride);
+    }
+}
+
 function sign_off(stdClass $user, stdClass $course): void {
     $completion = (new completion_info($course))->get_completion($user->id, COMPLETION_CRITERIA_TYPE_ROLE);
     $completion->get_criteria()->complete($completion);
@@ -199,6 +209,18 @@ function run_completion_tasks(): void {
     $DB->set_field_select('course_completions', 'reaggregate', time() - 1, 'reaggregate > 0');
     aggregate_completions(0);
     run_checks();
+}
+
+// Runs each scheduled task that is enabled, and then the ad hoc ones.
+function run_whole_cron(): void {
+    core\cron::setup_user();
+    foreach (core\task\manager::get_all_scheduled_tasks() as $task) {
+        if (!$task->get_disabled() && $task->is_component_enabled()) {
+            $task->execute();
+        }
+    }
+    // Moodle runs none if its caches were cleared after the process began, and a story's clock goes backwards.
+    core\cron::run_adhoc_tasks(time(), 0, false, startprocesstime: PHP_INT_MAX);
 }
 
 function run_checks(): void {

@@ -145,6 +145,15 @@ switch ($argv[2]) {
     case 'add_locked_certificate':
         add_locked_certificate($course, get_activity($course, $input['key']));
         break;
+    case 'add_mailed_certificate':
+        add_mailed_certificate($course, get_activity($course, $input['key']));
+        break;
+    case 'give_package_content':
+        give_package_content(get_activity($course, 'scorm'), $input['html']);
+        break;
+    case 'attach_workbook':
+        attach_workbook($user, get_activity($course, 'workbook'), $input['name'], $input['content']);
+        break;
     case 'add_competency':
         core_competency\api::create_competency((object) [
             'shortname' => $input['idnumber'], 'idnumber' => $input['idnumber'], 'description' => '',
@@ -240,6 +249,12 @@ switch ($argv[2]) {
     case 'run_task':
         (new local_esrbridge\task\expire_training())->execute();
         break;
+    case 'run_whole_cron':
+        run_whole_cron();
+        break;
+    case 'set_mail_server':
+        set_config('smtphosts', $input['host']);
+        break;
     case 'run_completion_task':
         run_completion_tasks();
         break;
@@ -260,6 +275,9 @@ switch ($argv[2]) {
         break;
     case 'train':
         train($user, $course, $input['name'], $input['passes']);
+        break;
+    case 'override_tick':
+        tick($user, get_activity($course, 'tick'), true);
         break;
     case 'mark_again':
         comment_on_marks($user, $course);

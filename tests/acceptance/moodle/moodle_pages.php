@@ -17,11 +17,36 @@ function add_manager(): int {
     return $user->id;
 }
 
-function add_locked_certificate(stdClass $course, cm_info $key): void {
+function add_locked_certificate(stdClass $course, cm_info $key, array $settings = []): stdClass {
     $condition = ['type' => 'completion', 'cm' => $key->id, 'e' => COMPLETION_COMPLETE];
     $availability = json_encode(['op' => '&', 'c' => [$condition], 'showc' => [true]]);
     $values = ['course' => $course->id, 'name' => 'certificate', 'availability' => $availability];
-    (new testing_data_generator())->create_module('customcert', $values);
+    return (new testing_data_generator())->create_module('customcert', $values + $settings);
+}
+
+// An empty certificate is not e-mailed.
+function add_mailed_certificate(stdClass $course, cm_info $key): void {
+    global $DB;
+    $certificate = add_locked_certificate($course, $key, ['emailstudents' => 1]);
+    $pageid = $DB->get_field('customcert_pages', 'id', ['templateid' => $certificate->templateid]);
+    $DB->insert_record('customcert_elements', ['pageid' => $pageid, 'name' => 'Picture']);
+    set_config('certificatesperrun', 0, 'customcert');
+}
+
+// Replaces the page that a package opens.
+function give_package_content(cm_info $activity, string $html): void {
+    global $DB;
+    $key = ['scorm' => $activity->instance, 'scormtype' => 'sco'];
+    $DB->set_field('scorm_scoes', 'launch', 'story.html', $key);
+    $place = ['contextid' => $activity->context->id, 'component' => 'mod_scorm', 'filearea' => 'content', 'itemid' => 0];
+    get_file_storage()->create_file_from_string($place + ['filepath' => '/', 'filename' => 'story.html'], $html);
+}
+
+function attach_workbook(stdClass $user, cm_info $activity, string $name, string $content): void {
+    global $DB;
+    $id = $DB->get_field('assign_submission', 'id', ['assignment' => $activity->instance, 'userid' => $user->id], MUST_EXIST);
+    $area = ['contextid' => $activity->context->id, 'component' => 'assignsubmission_file', 'filearea' => 'submission_files'];
+    get_file_storage()->create_file_from_string($area + ['itemid' => $id, 'filepath' => '/', 'filename' => $name], $content);
 }
 
 // Enrols managed accounts in every course, and has them do its activities.

@@ -135,6 +135,9 @@ class RealSite(RealProduct, MoodleSite):
     def train(self, idnumber, course, name, *, is_pass=True):
         self.act("train", user=idnumber, course=course, name=name, passes=is_pass)
 
+    def override_tick(self, idnumber, course):
+        self.act("override_tick", user=idnumber, course=course)
+
     def mark_again(self, idnumber, course):
         self.act("mark_again", user=idnumber, course=course)
 

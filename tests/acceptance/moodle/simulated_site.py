@@ -140,8 +140,13 @@ class SimulatedSite(MoodleSite):
             self.mark_register(idnumber, course, to_day(int(self.moodle.clock())), has_attended=is_pass)
         elif name == "sign-off":
             self.moodle.courses.sign_off(*pair)
+        elif name == "tick":
+            self.moodle.courses.tick(*pair)
         else:
             self.moodle.courses.attempt(*pair, name, is_pass=is_pass or name in ("page", "forum"))
+
+    def override_tick(self, idnumber, course):
+        self.moodle.courses.tick(*self._require_pair(idnumber, course), is_override=True)
 
     def mark_again(self, idnumber, course):
         self.moodle.courses.save_mark_again(*self._require_pair(idnumber, course), "practical")

@@ -186,12 +186,17 @@ class MoodleSite(ABC):
         """Add a course without a period that needs all of the activities.
 
         They are "quiz", "scorm", "h5p", "lesson", "workbook" (an assignment), "practical" (nothing to hand in),
-        "practical in gradebook" (the course's total), "class" (Face-to-face), "sign-off", "forum" and "page".
+        "practical in gradebook" (the course's total), "class" (Face-to-face), "sign-off", "forum", "page" and
+        "tick" (a page that is ticked by hand).
         """
 
     @abstractmethod
     def train(self, idnumber: Person, course: str, name: str, *, is_pass: bool = True) -> None:
         """Let an enrolled learner do an activity now, and a teacher mark it."""
+
+    @abstractmethod
+    def override_tick(self, idnumber: Person, course: str) -> None:
+        """Let a teacher tick the course's "tick" for a learner now."""
 
     @abstractmethod
     def mark_again(self, idnumber: Person, course: str) -> None:

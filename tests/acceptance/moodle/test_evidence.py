@@ -4,6 +4,7 @@ import pytest
 
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, show, train
 from tests.acceptance.trust import FIRE, account
+from tests.support.acceptance.prior_learning import list_held
 
 
 def list_days(trust, *people):
@@ -67,3 +68,20 @@ def test_course_that_the_trust_has_reset_is_renewed_however_early(trust, months)
     train(trust, retaker, "quiz")
     trust.run_nights(2)
     assert list_days(trust, *people) == [[first, second], [first]]
+
+
+def test_her_own_tick_renews_what_a_teacher_ticked_last_year(trust):
+    add_course(trust, "tick")
+    early, late, _ = people = add_trained(trust, 3)
+    first = trust.clock.today()
+    for person in people:
+        trust.lms.override_tick(account(person), COURSE)
+    trust.lms.run_moodle_cron()
+
+    before = go_to(trust, 250)
+    train(trust, early, "tick")
+    after = go_to(trust, 340)
+    train(trust, late, "tick")
+    trust.run_nights(2)
+
+    assert (list_days(trust, *people), list_held(trust)) == ([[first, before], [first, after], [first]], set())
