@@ -78,3 +78,23 @@ function local_esrbridge_override_webservice_execution(stdClass $function, array
     local_esrbridge\renewal_calendar::complete_events($result->events);
     return $result;
 }
+
+/**
+ * Serves a file of the current user's archived work. It is always a download, because a learner may have written it.
+ *
+ * @param stdClass|null $course
+ * @param stdClass|null $cm
+ * @param context $context
+ * @param string $filearea
+ * @param array $args the archive's id, and the file's path
+ */
+function local_esrbridge_pluginfile(?stdClass $course, ?stdClass $cm, context $context, string $filearea, array $args): void {
+    global $PAGE;
+    require_login(null, false);
+    $PAGE->set_context($context);
+    $id = $filearea === local_esrbridge\archive_page::AREA ? (int) array_shift($args) : 0;
+    $archive = local_esrbridge\archive_page::load($id);
+    if ($file = $archive?->find_file('/' . implode('/', $args))) {
+        send_stored_file($file, 0, 0, true);
+    }
+}

@@ -37,6 +37,7 @@ if (!$isown) {
     require_capability('local/esrbridge:correct', $context);
 }
 
+$ismanager = has_capability('local/esrbridge:correct', $context);
 $action = $isundo ? 'renewundo' : 'renew';
 $title = get_string($isundo ? 'renewundo' : 'renewstart', 'local_esrbridge');
 $PAGE->set_url('/local/esrbridge/renew.php', ['id' => $course->id] + ($isundo ? ['undo' => 1, 'userid' => $userid] : []));
@@ -51,17 +52,20 @@ if (!$isundo && renewal_obstacles::is_blocked($course->id)) {
     redirect($returnurl, get_string('obstacle', 'local_esrbridge'), null, core\notification::ERROR);
 }
 if (data_submitted() && confirm_sesskey()) {
-    $isdone = $isundo ? early_renewal::undo($userid, $course->id) : early_renewal::start($userid, $course->id);
+    $isdone = $isundo ? early_renewal::undo($userid, $course->id, $ismanager) : early_renewal::start($userid, $course->id);
     $message = $isdone ? get_string("{$action}done", 'local_esrbridge') : $refusal;
     redirect($returnurl, $message, null, $isdone ? core\notification::SUCCESS : core\notification::ERROR);
 }
 
 $ledger = local_esrbridge\ledger::load($userid, $course->id);
 $ledger->criteria = (new local_esrbridge\criteria_reader([$userid]))->read($ledger);
-if ($isundo ? !early_renewal::list_undoable($ledger) : !early_renewal::is_offered($ledger)) {
+if ($isundo ? !early_renewal::list_undoable($ledger, $ismanager) : !early_renewal::is_offered($ledger)) {
     redirect($returnurl, $refusal, null, core\notification::ERROR);
 }
 $question = get_string('renewundoconfirm', 'local_esrbridge');
+if ($isundo && !early_renewal::list_undoable($ledger)) {
+    $question .= '<br><br>' . get_string('renewundonewwork', 'local_esrbridge');
+}
 if (!$isundo) {
     $names = early_renewal::describe_closing($ledger);
     $question = implode('<br><br>', array_filter([

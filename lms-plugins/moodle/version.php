@@ -25,7 +25,7 @@
 defined('MOODLE_INTERNAL') || die();
 
 $plugin->component = 'local_esrbridge';
-$plugin->version = 2027010800;
+$plugin->version = 2027011000;
 $plugin->release = '7.0.0';
 $plugin->requires = 2024100700; // Moodle 4.5.
 $plugin->supported = [405, 503];

@@ -20,7 +20,7 @@ use mod_customcert\certificate;
 use mod_customcert\service\certificate_issue_service;
 
 /**
- * Gives a renewed learner's Custom certificates the renewal's date and a new code, and archives the old issues.
+ * Has Custom certificate issue a renewed learner's certificates again, with the renewal's date, and archives the old issues.
  *
  * An issue is never just taken away: Custom certificate would give a new one to anyone who opens it, dated that day.
  *
@@ -38,14 +38,14 @@ final class certificates {
      * @param ledger $ledger
      */
     public static function update(ledger $ledger): void {
-        if (count($ledger->records) < 2 || !self::is_supported()) {
+        if (count($ledger->records) < 2 || !self::is_installed()) {
             return;
         }
         if (count($ledger->get_present()) < count($ledger->records)) {
             self::undo_removed($ledger);
         }
         $record = $ledger->get_current();
-        if ($record && self::is_renewal($ledger, $record) && site_options::is_on(site_options::RESETS)) {
+        if ($record && self::is_renewal($ledger, $record) && resets::are_allowed()) {
             foreach (get_fast_modinfo($ledger->course->id, -1)->get_instances_of('customcert') as $activity) {
                 self::reissue($ledger, $record, $activity);
             }
@@ -53,25 +53,28 @@ final class certificates {
     }
 
     /**
-     * Returns whether the site has a release of Custom certificate whose issues can be replaced.
+     * Returns whether the site has Custom certificate.
      *
      * @return bool
      */
-    private static function is_supported(): bool {
-        $hascodes = class_exists(certificate_issue_service::class) || class_exists(certificate::class);
-        return $hascodes && !known_columns::load()->find_in_tables([self::ISSUES]);
+    private static function is_installed(): bool {
+        $hascode = class_exists(certificate_issue_service::class) || class_exists(certificate::class);
+        return $hascode && get_config('mod_customcert', 'version');
     }
 
     /**
-     * Returns an unused code. Custom certificate 5.2 moved this to a service, and 5.3 has only that.
+     * Has Custom certificate make an issue, so that it decides the code and what is still to be e-mailed.
+     * Its release 5.2 moved this to a service, and 5.3 has only that.
      *
-     * @return string
+     * @param int $certificateid
+     * @param int $userid
+     * @return int the issue's id
      */
-    private static function generate_code(): string {
+    private static function issue(int $certificateid, int $userid): int {
         if (class_exists(certificate_issue_service::class)) {
-            return certificate_issue_service::create()->generate_code();
+            return certificate_issue_service::create()->issue_certificate($certificateid, $userid);
         }
-        return certificate::generate_code();
+        return certificate::issue_certificate($certificateid, $userid);
     }
 
     /**
@@ -90,7 +93,7 @@ final class certificates {
     }
 
     /**
-     * Replaces a managed account's issue from before a renewal, once the certificate's own restrictions are met.
+     * Replaces a managed account's issues from before a renewal, once the certificate's own restrictions are met.
      *
      * @param ledger $ledger
      * @param \stdClass $record
@@ -98,19 +101,31 @@ final class certificates {
      */
     private static function reissue(ledger $ledger, \stdClass $record, \cm_info $activity): void {
         global $DB;
-        $params = [$ledger->userid, $activity->instance, clock::add($record->timecompleted, '0 day')];
-        $issues = $DB->get_records_select(self::ISSUES, 'userid = ? AND customcertid = ? AND timecreated < ?', $params);
-        if (!$issues || !links::list_managed([$ledger->userid])) {
+        $issues = $DB->get_records(self::ISSUES, ['userid' => $ledger->userid, 'customcertid' => $activity->instance]);
+        $isold = fn($issue) => clock::day($issue->timecreated) < clock::day($record->timecompleted);
+        if (!array_filter($issues, $isold) || !links::list_managed([$ledger->userid])) {
             return;
         }
         if (!\core_availability\info_module::is_user_visible($activity->id, $ledger->userid, false)) {
             return;
         }
         resets::add($ledger, $record->timecompleted, resets::REISSUED, ["cm$activity->id" => [self::ISSUES => $issues]]);
-        foreach (array_keys($issues) as $id) {
-            $code = self::generate_code();
-            $issue = ['id' => $id, 'code' => $code, 'timecreated' => $record->timecompleted, 'emailed' => 0];
-            $DB->update_record(self::ISSUES, $issue);
+        self::delete(array_keys($issues), $activity->context);
+        $id = self::issue($activity->instance, $ledger->userid);
+        $DB->set_field(self::ISSUES, 'timecreated', $record->timecompleted, ['id' => $id]);
+    }
+
+    /**
+     * Deletes issues, with the copies of their PDFs that Custom certificate can store.
+     *
+     * @param int[] $ids
+     * @param \context $context
+     */
+    private static function delete(array $ids, \context $context): void {
+        global $DB;
+        $DB->delete_records_list(self::ISSUES, 'id', $ids);
+        foreach ($ids as $id) {
+            get_file_storage()->delete_area_files($context->id, 'mod_customcert', work::FILES[self::ISSUES]['mod_customcert'], $id);
         }
     }
 
@@ -130,20 +145,26 @@ final class certificates {
     }
 
     /**
-     * Puts archived issues back, unless those that replaced them have been deleted or replaced in turn.
+     * Puts archived issues back as they were, unless the one that replaced them has been deleted or replaced in turn.
      *
      * @param \stdClass $archive
      */
     private static function put_back(\stdClass $archive): void {
         global $DB;
-        foreach (work::list_rows(resets::read_content($archive))[self::ISSUES] ?? [] as $issue) {
-            $key = ['userid' => $archive->userid, 'customcertid' => $issue['customcertid']];
-            $id = $DB->get_field(self::ISSUES, 'MIN(id)', $key + ['timecreated' => $archive->timecompleted]);
-            if (!$id) {
-                return;
-            }
-            $DB->update_record(self::ISSUES, ['id' => $id, 'userid' => $archive->userid] + $issue);
+        $content = resets::read_content($archive);
+        $work = new work($archive->userid, $archive->courseid);
+        if (!$work->fits($content)) {
+            return;
         }
+        $activity = $work->get_activity(array_key_first($content));
+        $key = ['userid' => $archive->userid, 'customcertid' => $activity->instance, 'timecreated' => $archive->timecompleted];
+        $newids = $DB->get_fieldset(self::ISSUES, 'id', $key);
+        if (!$newids) {
+            return;
+        }
+        self::delete($newids, $activity->context);
+        $work->replace([], $content);
+        archived_files::put_back($content);
         $DB->delete_records(resets::TABLE, ['id' => $archive->id]);
     }
 }

@@ -25,6 +25,9 @@ namespace local_esrbridge;
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class contributions {
+    /** @var int A tool's grade within this time of a visit is for that visit. */
+    public const GRADE_SECONDS = DAYSECS;
+
     /** @var string[] Learners add something to these, so opening one is no work. */
     private const WRITTEN = ['data', 'forum', 'glossary', 'survey', 'wiki', 'workshop'];
 
@@ -43,6 +46,16 @@ final class contributions {
         /** @var recorded_work Their recorded work. */
         private readonly recorded_work $recorded
     ) {
+    }
+
+    /**
+     * Returns whether Moodle learns of an activity's work only by its grade, as with an external tool.
+     *
+     * @param \cm_info $activity
+     * @return bool
+     */
+    public static function is_done_elsewhere(\cm_info $activity): bool {
+        return !attempts::can_read($activity->modname) && !in_array($activity->modname, self::WRITTEN);
     }
 
     /**
@@ -71,7 +84,7 @@ final class contributions {
         }
         $score = marks::get_score($grade);
         foreach ($this->list_visits($userid, $activity) as $visit) {
-            if (abs($grade->timemodified - $visit->time) <= DAYSECS) {
+            if (abs($grade->timemodified - $visit->time) <= self::GRADE_SECONDS) {
                 return [new result($grade->timemodified, basis::ATTEMPT, score: $score)];
             }
         }
@@ -93,7 +106,7 @@ final class contributions {
      * @return result[]
      */
     public function list_visits(int $userid, \cm_info $activity): array {
-        $rows = in_array($activity->modname, self::WRITTEN) ? [] : $this->list_rows($userid, $activity, recorded_work::VIEW);
+        $rows = self::is_done_elsewhere($activity) ? $this->list_rows($userid, $activity, recorded_work::VIEW) : [];
         return array_map(fn($row) => new result($row->timecreated, basis::ATTEMPT), $rows);
     }
 

@@ -18,7 +18,7 @@ namespace local_esrbridge;
 
 /**
  * Tells a learner how long their training is valid, why their work has not renewed it, and what to do.
- * Everyone loads it with each course page, so it only reads what the last comparison stored.
+ * Everyone loads it with each course page, so it reads what the last comparison stored, unless the learner is at work.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -35,10 +35,16 @@ final class course_notice {
      * Creates the notice.
      *
      * @param ledger $ledger
+     * @param bool $isstale
+     * @param array $lateparts
      */
     private function __construct(
         /** @var ledger The learner's stored ledger. */
-        private readonly ledger $ledger
+        private readonly ledger $ledger,
+        /** @var bool Whether their latest work has yet to be compared. */
+        private readonly bool $isstale = false,
+        /** @var string[] The parts whose result is on its way. */
+        private readonly array $lateparts = []
     ) {
         $this->progress = renewal_progress::read($ledger->get_leading());
         $this->timeopening = (new renewal_rule($ledger, $ledger->criteria))->get_opening_time();
@@ -52,6 +58,29 @@ final class course_notice {
      * @return self|null
      */
     public static function load(int $userid, int $courseid): ?self {
+        $notice = self::load_stored($userid, $courseid);
+        // Training from ESR is renewed by meeting the criteria at any time.
+        if (!$notice || (!$notice->is_open() && $notice->ledger->has_own_work())) {
+            return $notice;
+        }
+        if (!work_checks::may_have_missed_work($notice->ledger)) {
+            return new self($notice->ledger, work_checks::is_queued($userid));
+        }
+        if (!work_checks::run_or_queue($userid)) {
+            return new self($notice->ledger, isstale: true);
+        }
+        $notice = self::load_stored($userid, $courseid);
+        return $notice ? new self($notice->ledger, lateparts: late_results::list_parts($notice->ledger)) : null;
+    }
+
+    /**
+     * Returns the notice as the last comparison left it, if there is one.
+     *
+     * @param int $userid
+     * @param int $courseid
+     * @return self|null
+     */
+    private static function load_stored(int $userid, int $courseid): ?self {
         $ledger = ledger::load($userid, $courseid);
         $record = $ledger->get_leading();
         return $record && ($record->origin === 'bridge' || $record->timeexpires || $record->timecleared) ? new self($ledger) : null;
@@ -90,33 +119,55 @@ final class course_notice {
     }
 
     /**
+     * Returns whether work would renew the training now.
+     *
+     * @return bool
+     */
+    private function is_open(): bool {
+        return (new renewal_rule($this->ledger, $this->ledger->criteria))->is_open();
+    }
+
+    /**
      * Returns the paragraphs that say what to do, each a list of sentences. Only one explains where the renewal stands.
      *
      * @return string[][]
      */
     private function list_advice(): array {
-        $isopen = $this->needs_retake() || ($this->timeopening && $this->timeopening <= time());
         $practice = $this->progress->haspractice ? self::get_text('practice', clock::display($this->timeopening)) : '';
-        if (!$isopen) {
+        if (!$this->is_open()) {
             return [[$practice]];
         }
-        if (work_checks::is_queued($this->ledger->userid, $this->ledger->course->id)) {
+        if ($this->isstale) {
             return [[self::get_text('checking')]];
+        }
+        if (!due_courses::includes($this->ledger)) {
+            return [[self::get_text('notdue')]];
         }
         if (renewal_obstacles::was_blocked($this->ledger->course->id)) {
             return [[$this->explain_uncounted()], [self::get_text('obstacle')]];
         }
         $unmarked = $this->list_unmarked_parts();
-        $todo = array_diff($this->progress->missing, $unmarked);
-        if ($unmarked) {
-            $waiting = self::get_text('awaitsmark', implode('; ', $this->name_parts($unmarked)));
-            return [[$waiting], $this->explain_todo($todo), [$todo ? $this->explain_start() : '']];
+        $todo = array_diff($this->progress->missing, $unmarked, $this->lateparts);
+        if ($unmarked || $this->lateparts) {
+            $waiting = [$this->explain_wait('awaitsmark', $unmarked), $this->explain_wait('awaitsresult', $this->lateparts)];
+            return [$waiting, $this->explain_todo($todo), [$todo || $this->lateparts ? $this->explain_start() : '']];
         }
         if ($this->ledger->get_uncounted()) {
             return [[$this->explain_uncounted()], [$this->explain_start()]];
         }
         $start = $this->explain_start();
         return [[$this->explain_uncounted()], [$this->ask_for_retake(), $practice, ...$this->explain_todo($todo)], [$start]];
+    }
+
+    /**
+     * Says what parts are waiting for, if there are any.
+     *
+     * @param string $string
+     * @param array $parts
+     * @return string
+     */
+    private function explain_wait(string $string, array $parts): string {
+        return $parts ? self::get_text($string, implode('; ', $this->name_parts($parts))) : '';
     }
 
     /**
@@ -162,6 +213,7 @@ final class course_notice {
         return [
             $names ? self::get_text('stilltodo', implode('; ', $names)) : '',
             $tried ? self::get_text('notpassed', implode('; ', $tried)) : '',
+            $this->progress->lacksassessment ? self::get_text('nopass') : '',
         ];
     }
 
@@ -174,9 +226,10 @@ final class course_notice {
         $url = new \moodle_url('/local/esrbridge/renew.php', ['id' => $this->ledger->course->id]);
         if ($start = early_renewal::find_start($this->ledger)) {
             $link = \html_writer::link(new \moodle_url($url, ['undo' => 1]), self::get_text('renewundo'));
-            return $this->progress->canundo ? self::get_text('renewstarted', clock::display($start->timecreated)) . " $link" : '';
+            $started = self::get_text('renewstarted', clock::display($start->timecreated));
+            return $this->progress->canundo ? "$started " . self::get_text('renewundooffer') . " $link" : $started;
         }
-        if (!$this->progress->hasoldwork || !site_options::is_on(site_options::RESETS) || !early_renewal::is_open($this->ledger)) {
+        if (!$this->progress->hasoldwork || !resets::are_allowed() || !early_renewal::is_open($this->ledger)) {
             return '';
         }
         $button = \html_writer::link($url, self::get_text('renewstart'), ['class' => 'btn btn-primary btn-sm text-white']);

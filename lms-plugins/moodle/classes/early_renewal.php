@@ -18,7 +18,7 @@ namespace local_esrbridge;
 
 /**
  * Archives a learner's old work at their own request, so that they can do it afresh. The course stays as complete as it was.
- * That can be undone until they have begun new work.
+ * They can undo that until they have begun new work, because it would lift any limit on attempts. A manager can afterwards too.
  *
  *
  * @package    local_esrbridge
@@ -40,20 +40,20 @@ final class early_renewal {
      */
     public static function is_offered(ledger $ledger): bool {
         return self::is_open($ledger)
-            && resets::are_allowed($ledger->course->id)
+            && resets::are_allowed()
             && (self::has_old_work($ledger) || self::list_modules($ledger))
             && !self::find_start($ledger);
     }
 
     /**
-     * Returns whether it is late enough for a renewal, in an account that the bridge manages.
+     * Returns whether it is late enough for a renewal, in an account that the bridge manages and a course that can be due.
      *
      * @param ledger $ledger
      * @return bool
      */
     public static function is_open(ledger $ledger): bool {
         $opening = (new renewal_rule($ledger, $ledger->criteria))->get_opening_time();
-        return $opening && $opening <= time() && links::list_managed([$ledger->userid]);
+        return $opening && $opening <= time() && links::list_managed([$ledger->userid]) && due_courses::includes($ledger);
     }
 
     /**
@@ -70,7 +70,8 @@ final class early_renewal {
         }
         $sql = "SELECT s.id, s.timecreated,
                        (SELECT COUNT(1) FROM {local_esrbridge_reset} r
-                         WHERE r.userid = s.userid AND r.courseid = s.courseid AND r.state = s.state AND r.id > s.id) AS isreset
+                         WHERE r.userid = s.userid AND r.courseid = s.courseid AND r.state = s.state AND r.id > s.id
+                               AND r.timecompleted > 0) AS isreset
                   FROM {local_esrbridge_reset} s
                  WHERE s.userid = ? AND s.courseid = ? AND s.state = ? AND s.timecompleted = 0 AND s.timecreated >= ?
                        AND " . $DB->sql_like('s.content', '?') . "
@@ -136,16 +137,17 @@ final class early_renewal {
     }
 
     /**
-     * Puts back the work that starting a renewal archived.
+     * Puts back the work that starting a renewal archived. Any new work is archived in its place.
      *
      * @param int $userid
      * @param int $courseid
+     * @param bool $despitenewwork
      * @return bool false if that cannot be done any more
      */
-    public static function undo(int $userid, int $courseid): bool {
-        return writes::run_locked(function () use ($userid, $courseid): bool {
+    public static function undo(int $userid, int $courseid, bool $despitenewwork = false): bool {
+        return writes::run_locked(function () use ($userid, $courseid, $despitenewwork): bool {
             $ledger = comparison::run([$userid])[$userid][$courseid] ?? null;
-            $archives = $ledger ? self::list_undoable($ledger) : [];
+            $archives = $ledger ? self::list_undoable($ledger, $despitenewwork) : [];
             if (!$archives) {
                 return false;
             }
@@ -178,9 +180,10 @@ final class early_renewal {
      * Returns the archives of a started renewal, unless the learner has begun new work or the course has been reset or changed.
      *
      * @param ledger $ledger
+     * @param bool $despitenewwork
      * @return \stdClass[]
      */
-    public static function list_undoable(ledger $ledger): array {
+    public static function list_undoable(ledger $ledger, bool $despitenewwork = false): array {
         global $DB;
         $start = self::find_start($ledger);
         if (!$start || $start->isreset) {
@@ -193,7 +196,7 @@ final class early_renewal {
         foreach ($archives as $archive) {
             $work = new work($ledger->userid, $archive->courseid);
             $content = resets::read_content($archive);
-            if (!$work->fits($content) || new_work::is_in($work, $content, $archive->timecreated)) {
+            if (!$work->fits($content) || (!$despitenewwork && new_work::is_in($work, $content, $archive->timecreated))) {
                 return [];
             }
         }
@@ -223,7 +226,7 @@ final class early_renewal {
     }
 
     /**
-     * Returns whether a course holds work from before the learner's last training.
+     * Returns whether a course holds work that is too old for a renewal.
      *
      * @param ledger $ledger
      * @return bool
@@ -251,7 +254,7 @@ final class early_renewal {
      */
     private static function list_modules(ledger $ledger): array {
         $modules = [];
-        foreach (array_filter(self::list_module_ids($ledger), resets::are_allowed(...)) as $id) {
+        foreach (self::list_module_ids($ledger) as $id) {
             $reader ??= new criteria_reader([$ledger->userid]);
             $module = new ledger($ledger->userid, (object) ['id' => $id], $ledger->records);
             $module->criteria = $reader->read($module);

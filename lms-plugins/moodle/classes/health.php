@@ -42,10 +42,6 @@ final class health {
         foreach ($counts as $code => $count) {
             $problems[] = ['code' => $code, 'course' => '', 'used' => true, 'count' => $count];
         }
-        if ($unknown = self::check_certificates()) {
-            $detail = implode(', ', $unknown);
-            $problems[] = ['code' => 'certificates-unknown', 'course' => '', 'used' => true, 'count' => 1, 'detail' => $detail];
-        }
         foreach (courses::list_lost_idnumbers() as $idnumber) {
             $problems[] = ['code' => 'idnumber-missing', 'course' => $idnumber, 'used' => true, 'count' => 1];
         }
@@ -66,7 +62,7 @@ final class health {
     }
 
     /**
-     * Returns what keeps each course from working with the bridge: an activity's name, columns or nothing, by course id and code.
+     * Returns what keeps each course from working with the bridge: an activity's name or nothing, by course id and code.
      *
      * @return array
      */
@@ -77,7 +73,6 @@ final class health {
         $enrollable = enrol_is_enabled('manual') ? array_flip($DB->get_fieldset('enrol', 'courseid', $enabled)) : [];
         $recurring = array_flip(standing_criteria::list_timed_courses());
         $byidnumber = courses::by_idnumber();
-        $columns = site_options::is_on(site_options::RESETS) ? known_columns::load() : null;
         $problems = [];
         foreach (courses::load() as $course) {
             $faults = [
@@ -90,23 +85,8 @@ final class health {
             ];
             $problems[$course->id] = array_fill_keys(array_keys(array_filter($faults)), '');
             $problems[$course->id] += $course->period ? renewal_obstacles::find($course->id) : [];
-            if ($unknown = $course->period ? $columns?->find_in_course($course->id) : []) {
-                $problems[$course->id]['columns-unknown'] = implode(', ', $unknown);
-            }
         }
         return $problems;
-    }
-
-    /**
-     * Returns the unknown columns that keep the plugin from replacing Custom certificates.
-     *
-     * @return string[]
-     */
-    private static function check_certificates(): array {
-        global $DB;
-        $table = 'customcert_issues';
-        $isused = site_options::is_on(site_options::RESETS) && isset($DB->get_tables()[$table]);
-        return $isused ? known_columns::load()->find_in_tables([$table]) : [];
     }
 
     /**

@@ -54,6 +54,9 @@ final class ledger {
     /** @var bool Whether the comparison found the course complete on a day that is no training, or wrongly incomplete. */
     public bool $needsrepair = false;
 
+    /** @var bool Whether it has been compared with Moodle's tables, rather than only loaded. */
+    public bool $iscompared = false;
+
     /** @var criterion The course's criteria with the user's results, as the comparison read them. */
     public criterion $criteria;
 

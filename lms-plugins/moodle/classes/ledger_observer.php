@@ -52,6 +52,7 @@ final class ledger_observer {
      */
     public function observe(): bool {
         $ledger = $this->ledger;
+        $ledger->iscompared = true;
         $ledger->timeshown = max(0, (int) ($this->completion->timecompleted ?? 0));
         foreach ($ledger->get_present() as $record) {
             if ($record->basis === basis::UNCHECKED) {

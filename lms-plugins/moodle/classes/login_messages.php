@@ -124,11 +124,13 @@ final class login_messages {
             'link' => $CFG->wwwroot . '/login/',
         ];
         $strings = get_string_manager();
+        $text = $strings->get_string('usernametext', 'local_esrbridge', $values, $user->lang);
         $issent = self::is_reachable($user) && email_to_user(
             $user,
             \core_user::get_support_user(),
             $strings->get_string('usernamesubject', 'local_esrbridge', $values, $user->lang),
-            $strings->get_string('usernametext', 'local_esrbridge', $values, $user->lang)
+            $text,
+            learner_message::to_html($text, [$values->link])
         );
         return $issent ? self::record_sent($user->id, 'username') : writes::refuse('not-sent');
     }

@@ -40,7 +40,7 @@ final class packages {
         (SELECT COUNT(1) FROM {scorm_scoes} s WHERE s.scorm = m.id AND s.scormtype = 'sco') AS scoes";
 
     /** @var string Whether the element e is the time spent in a learning object. */
-    private const IS_TIME = "e.element IN ('cmi.core.total_time', 'cmi.total_time')";
+    public const IS_TIME = "e.element IN ('cmi.core.total_time', 'cmi.total_time')";
 
     /** @var string Whether it is the learner's place there. Moodle dates a value only when it changes. */
     private const IS_PLACE = "e.element IN ('cmi.core.lesson_location', 'cmi.location', 'cmi.suspend_data')";

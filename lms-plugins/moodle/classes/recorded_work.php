@@ -37,6 +37,9 @@ final class recorded_work {
     /** @var string They first opened a package on a day. The amount is the seconds that they had spent in it until then. */
     public const LAUNCH = 'launch';
 
+    /** @var string They entered a package, whose learning object is the item. Only the last time is kept. */
+    public const SITTING = 'sitting';
+
     /** @var string A package reported a new pass in an old attempt, or the same one after a retake. The amount is its score. */
     public const PASS = 'pass';
 

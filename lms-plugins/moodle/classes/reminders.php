@@ -77,25 +77,24 @@ final class reminders {
                 $failures++;
             }
         }
-        if (!$failures) {
-            set_config('timereminded', $ison && $managed ? $now : 0, 'local_esrbridge');
-        }
+        $timedone = $failures ? $timelastrun : $now;
+        set_config('timereminded', $ison && $managed ? $timedone : 0, 'local_esrbridge');
         return $failures;
     }
 
     /**
-     * Sends a user their message, if one is due.
+     * Sends a user their message if one is due, or else the e-mail of the last one if that has failed.
      *
      * @param int $userid
      * @param array $records by course id
      */
     private function remind(int $userid, array $records): void {
-        global $DB;
         $needsmessage = fn($record) => $this->rule->needs_message($record, $this->is_announced($record));
-        if (!array_filter($records, $needsmessage) || !self::are_sent()) {
+        $isdue = (bool) array_filter($records, $needsmessage);
+        $listed = array_filter($records, $isdue ? $this->rule->is_listed(...) : learner_message::is_owed(...));
+        if (!$listed || !self::are_sent()) {
             return;
         }
-        $listed = array_filter($records, $this->rule->is_listed(...));
         usort($listed, fn($first, $second) => $first->timeexpires <=> $second->timeexpires);
         $user = \core_user::get_user($userid);
         $language = force_current_language($user->lang);
@@ -104,10 +103,7 @@ final class reminders {
         } finally {
             force_current_language($language);
         }
-        if (message_send($message)) {
-            [$in, $params] = $DB->get_in_or_equal(array_column($listed, 'id'));
-            $DB->set_field_select(ledger::TABLE, 'timenotified', time(), "id $in", $params);
-        }
+        $isdue ? learner_message::send($message, $listed) : learner_message::resend($message, $listed);
     }
 
     /**
@@ -130,8 +126,9 @@ final class reminders {
      * @return \core\message\message
      */
     private static function create_message(\stdClass $user, array $records): \core\message\message {
+        $geturl = fn($record) => (new \moodle_url('/course/view.php', ['id' => $record->courseid]))->out(false);
         $describe = fn($record) => renewal_list::get_name($record) . "\n" . training_page::describe($record) . "\n"
-            . (new \moodle_url('/course/view.php', ['id' => $record->courseid]))->out(false);
+            . $geturl($record);
         $values = [
             'firstname' => $user->firstname,
             'course' => renewal_list::get_name($records[0]),
@@ -139,17 +136,10 @@ final class reminders {
             'courses' => implode("\n\n", array_map($describe, $records)),
             'link' => (new \moodle_url('/local/esrbridge/index.php'))->out(false),
         ];
-        $message = new \core\message\message();
-        $message->component = 'local_esrbridge';
-        $message->name = self::PROVIDER;
-        $message->courseid = SITEID;
-        $message->userfrom = \core_user::get_noreply_user();
-        $message->userto = $user;
-        $message->subject = get_string(count($records) > 1 ? 'remindersubjectmany' : 'remindersubject', 'local_esrbridge', $values);
-        $message->smallmessage = $message->subject;
-        $message->fullmessage = get_string('remindertext', 'local_esrbridge', $values);
-        $message->fullmessageformat = FORMAT_PLAIN;
-        $message->fullmessagehtml = ''; // Moodle makes it from the text, with its links.
+        $subject = get_string(count($records) > 1 ? 'remindersubjectmany' : 'remindersubject', 'local_esrbridge', $values);
+        $text = get_string('remindertext', 'local_esrbridge', $values);
+        $urls = [$values['link'], ...array_map($geturl, $records)];
+        $message = learner_message::create(self::PROVIDER, $user, $subject, $text, $urls);
         $message->contexturl = $values['link'];
         $message->contexturlname = get_string('mytraining', 'local_esrbridge');
         return $message;

@@ -95,7 +95,7 @@ final class renewal_calendar {
     }
 
     /**
-     * Gives the renewals among the timeline's events their name, link and course. Moodle does that only for activities.
+     * Gives the renewals among the timeline's events their name, link, course and day. Moodle does that only for activities.
      *
      * From Moodle 5.3, an event without a course breaks the whole timeline.
      *
@@ -111,6 +111,11 @@ final class renewal_calendar {
             $event->activityname = $event->name;
             $event->activitystr = get_string('mytraining', 'local_esrbridge');
             $event->url = $event->action->url;
+            // The stored time only keeps it in view. The heading is the day in its name, whatever the reader's time zone.
+            [$year, $month, $day] = explode('-', clock::day($event->timestart));
+            $event->timeusermidnight = make_timestamp($year, $month, $day);
+            $event->timesort = make_timestamp($year, $month, $day, 23, 59);
+            $event->overdue = $event->timestart + MINSECS <= time();
         }
     }
 
@@ -126,7 +131,7 @@ final class renewal_calendar {
         $values = ['course' => $name, 'day' => clock::display($record->timeexpires)];
         $deadline = self::get_deadline($record);
         $link = \html_writer::link(new \moodle_url('/course/view.php', ['id' => $record->courseid]), s($name));
-        // An open renewal is kept in the timeline's default view, even once it is overdue. The name has the real day.
+        // An open renewal is kept in the timeline's default view, even once it is overdue. It is shown under the real day.
         $timesort = match (true) {
             $rules->has_expired($record) => clock::add(time(), '0 day') + MINSECS,
             $rules->is_due($record) => min($deadline, clock::add(time(), self::DAYS_SHOWN . ' day') - MINSECS),

@@ -17,7 +17,7 @@
 namespace local_esrbridge;
 
 /**
- * Finds the training that learners are asked to renew: what expires, in managed accounts and in courses that they can open.
+ * Finds the training that learners are asked to renew: what expires, in managed accounts and in courses that can be due.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -33,8 +33,11 @@ final class renewal_list {
      */
     public static function load(array $userids, int $courseid = 0): array {
         $rows = [];
+        $canbedue = due_courses::load($userids, $courseid);
         foreach (self::select_records($userids, $courseid) as $row) {
-            $rows[$row->userid][$row->courseid][] = $row;
+            if (isset($canbedue[$row->userid][$row->courseid])) {
+                $rows[$row->userid][$row->courseid][] = $row;
+            }
         }
         $rules = ledger::get_site_rules();
         $renewals = [];
@@ -63,7 +66,7 @@ final class renewal_list {
     }
 
     /**
-     * Returns all records of the courses that the users can open.
+     * Returns all records of those users whose accounts are managed.
      *
      * @param array $userids
      * @param int $courseid
@@ -78,11 +81,9 @@ final class renewal_list {
         $sql = "SELECT r.*, c.fullname AS coursename,
                        CASE WHEN NOT $isours OR EXISTS ($enrolments AND e.enrol <> 'manual') THEN 1 ELSE 0 END AS isassigned
                   FROM {local_esrbridge_record} r
-                  JOIN {course} c ON c.id = r.courseid AND c.idnumber <> '' AND c.visible = 1
-                  JOIN {user} u ON u.id = r.userid AND u.deleted = 0 AND u.suspended = 0 AND u.auth <> 'nologin'
-                 WHERE r.userid $in AND r.userid IN (SELECT userid FROM {local_esrbridge_link} WHERE managed = 1)
-                       AND EXISTS ($enrolments AND ue.timestart <= :started AND (ue.timeend = 0 OR ue.timeend > :ended))";
+                  JOIN {course} c ON c.id = r.courseid
+                 WHERE r.userid $in AND r.userid IN (SELECT userid FROM {local_esrbridge_link} WHERE managed = 1)";
         $sql .= $courseid ? ' AND r.courseid = :courseid' : '';
-        return $DB->get_records_sql($sql, $params + ['started' => time(), 'ended' => time(), 'courseid' => $courseid]);
+        return $DB->get_records_sql($sql, $params + ['courseid' => $courseid]);
     }
 }

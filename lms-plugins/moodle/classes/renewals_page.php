@@ -55,7 +55,7 @@ final class renewals_page {
      * @return int
      */
     public static function count_uncounted(int $courseid): int {
-        $uncounted = self::can_view($courseid) ? confirmations::list_uncounted($courseid) : [];
+        $uncounted = self::can_view($courseid) ? self::list_uncounted($courseid) : [];
         return $uncounted ? count(array_intersect_key($uncounted, confirmations::list_learners($courseid))) : 0;
     }
 
@@ -67,7 +67,8 @@ final class renewals_page {
      * @return array
      */
     public static function export(int $courseid, array $learners): array {
-        $uncounted = confirmations::list_uncounted($courseid);
+        $uncounted = self::list_uncounted($courseid);
+        $canbedue = due_courses::load(array_keys($uncounted), $courseid);
         $report = ['course' => $courseid, 'mode' => 'complete'];
         $rows = [];
         foreach (array_intersect_key($learners, $uncounted) as $userid => $learner) {
@@ -79,9 +80,23 @@ final class renewals_page {
                 'day' => clock::day($work->time),
                 'date' => clock::display($work->time),
                 'work' => get_string('renewalswork:' . basis::get_uncounted($work->basis), 'local_esrbridge'),
+                'canbedue' => isset($canbedue[$userid]),
             ];
         }
         $action = self::get_url($courseid)->out(false);
         return ['rows' => $rows, 'hasrows' => (bool) $rows, 'action' => $action, 'sesskey' => sesskey()];
+    }
+
+    /**
+     * Returns the uncounted work in a course. A recent sitting is compared again, because its package may have reported since.
+     *
+     * @param int $courseid
+     * @return result[] by user id
+     */
+    private static function list_uncounted(int $courseid): array {
+        $uncounted = confirmations::list_uncounted($courseid);
+        $recent = array_filter($uncounted, fn($work) => $work->basis === basis::ATTEMPT && $work->time > time() - DAYSECS);
+        $iscompared = $recent && work_checks::compare_if_free(array_keys($recent));
+        return $iscompared ? confirmations::list_uncounted($courseid) : $uncounted;
     }
 }

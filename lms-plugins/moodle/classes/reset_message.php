@@ -35,73 +35,68 @@ final class reset_message {
     }
 
     /**
-     * Sends it once for a record, which the caller saves. Moodle delivers it only if the transaction commits.
+     * Sends it once for a record whose course has been reset. Callers have committed that.
      *
      * @param ledger $ledger
      * @param \stdClass $record
      */
     public static function send(ledger $ledger, \stdClass $record): void {
-        if (get_config('message', self::DISABLED) || !ledger::is_present($record) || !empty($record->timenotified)) {
-            return;
+        if ($record->state === ledger::RESET && empty($record->timenotified) && self::is_wanted($ledger)) {
+            learner_message::send(self::create_message($ledger), [$record]);
         }
-        if (reminders::are_sent()) {
-            return; // They name all of the learner's courses in one message.
+    }
+
+    /**
+     * Sends the e-mails that have failed, to those who have still to take their course again.
+     */
+    public static function retry(): void {
+        foreach (learner_message::list_owed() as $record) {
+            $ledger = ledger::load($record->userid, $record->courseid);
+            $isreset = $record->state === ledger::RESET && !$ledger->choose_valid();
+            if ($isreset && self::is_wanted($ledger)) {
+                learner_message::resend(self::create_message($ledger), [$record]);
+            }
         }
+    }
+
+    /**
+     * Returns whether the course can be due, and nothing else tells its learner so. Reminders name all courses in one message.
+     *
+     * @param ledger $ledger
+     * @return bool
+     */
+    private static function is_wanted(ledger $ledger): bool {
+        return !get_config('message', self::DISABLED)
+            && !reminders::are_sent()
+            && due_courses::includes($ledger)
+            && !recompletion::sends_message($ledger->course->id);
+    }
+
+    /**
+     * Returns the message, in its learner's language.
+     *
+     * @param ledger $ledger
+     * @return \core\message\message
+     */
+    private static function create_message(ledger $ledger): \core\message\message {
         $user = \core_user::get_user($ledger->userid);
         $course = get_course($ledger->course->id);
-        if (!self::can_take($user, $course) || recompletion::sends_message($course->id)) {
-            return;
-        }
+        $context = \context_course::instance($course->id);
         $language = force_current_language($user->lang);
         try {
-            $message = self::create_message($user, $course, $ledger->get_leading());
+            $values = [
+                'firstname' => $user->firstname,
+                'course' => format_string($course->fullname, true, ['context' => $context, 'escape' => false]),
+                'dates' => training_page::describe($ledger->get_leading()),
+                'link' => $context->get_url()->out(false),
+            ];
+            $subject = get_string('resetsubject', 'local_esrbridge', $values);
+            $text = get_string('resettext', 'local_esrbridge', $values);
         } finally {
             force_current_language($language);
         }
-        if (message_send($message)) {
-            $record->timenotified = time();
-        }
-    }
-
-    /**
-     * Returns whether a user can sign in and open a course.
-     *
-     * @param \stdClass $user
-     * @param \stdClass $course
-     * @return bool
-     */
-    private static function can_take(\stdClass $user, \stdClass $course): bool {
-        return !$user->suspended && $user->auth !== 'nologin' && $course->visible
-            && is_enrolled(\context_course::instance($course->id), $user, onlyactive: true);
-    }
-
-    /**
-     * Returns the message.
-     *
-     * @param \stdClass $user
-     * @param \stdClass $course
-     * @param \stdClass $record the record that says how long they are trained
-     * @return \core\message\message
-     */
-    private static function create_message(\stdClass $user, \stdClass $course, \stdClass $record): \core\message\message {
-        $context = \context_course::instance($course->id);
-        $values = [
-            'firstname' => $user->firstname,
-            'course' => format_string($course->fullname, true, ['context' => $context, 'escape' => false]),
-            'dates' => training_page::describe($record),
-            'link' => $context->get_url()->out(false),
-        ];
-        $message = new \core\message\message();
-        $message->component = 'local_esrbridge';
-        $message->name = 'reset';
+        $message = learner_message::create('reset', $user, $subject, $text, [$values['link']]);
         $message->courseid = $course->id;
-        $message->userfrom = \core_user::get_noreply_user();
-        $message->userto = $user;
-        $message->subject = get_string('resetsubject', 'local_esrbridge', $values);
-        $message->smallmessage = $message->subject;
-        $message->fullmessage = get_string('resettext', 'local_esrbridge', $values);
-        $message->fullmessageformat = FORMAT_PLAIN;
-        $message->fullmessagehtml = '';
         $message->contexturl = $values['link'];
         $message->contexturlname = $values['course'];
         return $message;

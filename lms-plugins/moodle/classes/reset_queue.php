@@ -94,8 +94,7 @@ final class reset_queue {
      * @return array
      */
     public static function select_allowed(array $due): array {
-        $allowed = array_filter(array_unique(array_column($due, 'courseid')), resets::are_allowed(...));
-        return array_filter($due, fn($row) => in_array($row['courseid'], $allowed));
+        return resets::are_allowed() ? $due : [];
     }
 
     /**

@@ -56,7 +56,7 @@ final class resets {
     public static function perform(ledger $ledger, \stdClass $record): void {
         global $DB;
         [$userid, $courseid] = [$ledger->userid, $ledger->course->id];
-        if (!self::are_allowed($courseid)) {
+        if (!self::are_allowed()) {
             throw new \coding_exception('This course may not be reset.');
         }
         $work = new work($userid, $courseid);
@@ -76,7 +76,6 @@ final class resets {
         if (work::list_rows(array_diff_key($content, ['course' => 0])) || !$DB->record_exists(self::TABLE, $key)) {
             self::add($ledger, $record->timecompleted, self::DONE, $content, $renewal->list_shifts());
         }
-        reset_message::send($ledger, $record);
         $ledger->timeshown = 0;
         foreach ($ledger->get_present() as $other) {
             if ($other->origin !== 'bridge') {
@@ -89,13 +88,12 @@ final class resets {
     }
 
     /**
-     * Returns whether the plugin may reset a course: the site wants that, and the plugin knows the tables that it would rewrite.
+     * Returns whether the site lets the plugin reset courses.
      *
-     * @param int $courseid
      * @return bool
      */
-    public static function are_allowed(int $courseid): bool {
-        return site_options::is_on(site_options::RESETS) && !known_columns::load()->find_in_course($courseid);
+    public static function are_allowed(): bool {
+        return site_options::is_on(site_options::RESETS);
     }
 
     /**
@@ -106,7 +104,7 @@ final class resets {
      * @param \stdClass $record
      */
     public static function clear_removed(ledger $ledger, \stdClass $record): void {
-        if (self::are_allowed($ledger->course->id)) {
+        if (self::are_allowed()) {
             self::perform($ledger, $record);
             return;
         }
@@ -151,13 +149,14 @@ final class resets {
      */
     public static function perform_by_hand(int $userid, int $courseid): bool {
         $ledger = comparison::run([$userid])[$userid][$courseid] ?? null;
-        $record = self::are_allowed($courseid) ? $ledger?->get_due() : null;
+        $record = self::are_allowed() ? $ledger?->get_due() : null;
         if ($record) {
             writes::run_atomically(function () use ($ledger, $record): void {
                 self::perform($ledger, $record);
                 course_progress::apply($ledger);
                 event\reset_changed::create_for($ledger, 'reset')->trigger();
             });
+            reset_message::send($ledger, $record);
         }
         return (bool) $record;
     }
@@ -253,7 +252,7 @@ final class resets {
         }
         $newer = $work->take($current, $attempts, $content);
         if (early_renewal::is_start($reset)) {
-            unset($newer['course']); // Or this archive would look like another start.
+            $newer['course'] = ['course_completions' => []] + $newer['course']; // Or it would look like another start.
         }
         if (work::has_progress($newer, $reset->timecreated)) {
             self::add($ledger, 0, self::DONE, $newer);

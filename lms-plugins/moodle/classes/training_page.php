@@ -44,12 +44,9 @@ final class training_page {
      */
     public static function load_ledgers(int $userid): array {
         global $DB;
-        try {
-            return writes::run_locked(fn() => comparison::run([$userid]), 0)[$userid] ?? [];
-        } catch (\moodle_exception $error) {
-            if ($error->errorcode !== 'locktimeout') {
-                throw $error;
-            }
+        $compared = work_checks::compare_if_free([$userid]);
+        if ($compared !== null) {
+            return $compared[$userid] ?? [];
         }
         $rows = [];
         foreach ($DB->get_records(ledger::TABLE, ['userid' => $userid]) as $row) {
@@ -89,15 +86,20 @@ final class training_page {
         foreach ($ledgers as $courseid => $ledger) {
             $context = \context_course::instance($courseid);
             $cancorrect = has_capability('local/esrbridge:correct', $context);
-            $canreset = $cancorrect && resets::are_allowed($courseid);
+            $canreset = $cancorrect && resets::are_allowed();
+            $ischecking = self::is_being_checked($ledger);
             foreach ($ledger->get_present() as $record) {
+                $status = get_string(self::name_status($ledger, $record), 'local_esrbridge');
+                if ($ischecking && $record === $ledger->get_leading()) {
+                    $status = get_string('statuschecking', 'local_esrbridge', $status);
+                }
                 $correcturl = new \moodle_url('/local/esrbridge/correct.php', ['id' => $record->id]);
                 $reseturl = new \moodle_url('/local/esrbridge/reset.php', ['record' => $record->id]);
                 $completions[] = self::export_dates($record) + [
                     'name' => format_string($ledger->course->fullname, true, ['context' => $context, 'escape' => false]),
                     'url' => (new \moodle_url('/course/view.php', ['id' => $courseid]))->out(false),
                     'origin' => get_string(self::name_source($record), 'local_esrbridge'),
-                    'status' => get_string(self::name_status($ledger, $record), 'local_esrbridge'),
+                    'status' => $status,
                     'correcturl' => $cancorrect ? $correcturl->out(false) : '',
                     'reseturl' => $canreset && $record === $ledger->get_due() ? $reseturl->out(false) : '',
                 ];
@@ -114,6 +116,22 @@ final class training_page {
             'evidence' => $evidence,
             'hasevidence' => (bool) $evidence,
         ];
+    }
+
+    /**
+     * Returns whether work that could renew a ledger's training has yet to be judged.
+     *
+     * @param ledger $ledger
+     * @return bool
+     */
+    private static function is_being_checked(ledger $ledger): bool {
+        if (!$ledger->get_leading() || !(new renewal_rule($ledger, $ledger->criteria))->is_open()) {
+            return false;
+        }
+        if ($ledger->iscompared) {
+            return (bool) late_results::list_parts($ledger);
+        }
+        return work_checks::is_queued($ledger->userid) || work_checks::may_have_missed_work($ledger);
     }
 
     /**
@@ -140,6 +158,7 @@ final class training_page {
                 'completed' => $isreset && $reset->timecompleted ? clock::display($reset->timecompleted) : '',
                 'archived' => clock::display($reset->timecreated),
                 'lines' => $work->describe($content, has_capability('moodle/grade:viewhidden', $context)),
+                'readurl' => archive_page::load($reset->id)?->get_url()->out(false) ?? '',
                 'haschanged' => $mayundo && !$canundo,
                 'undourl' => (self::get_start_undo_url($ledger, $reset) ?? $undourl)?->out(false) ?? '',
             ];
@@ -157,8 +176,9 @@ final class training_page {
     private static function get_start_undo_url(?ledger $ledger, \stdClass $reset): ?\moodle_url {
         global $USER;
         $context = \context_course::instance($reset->courseid);
-        $mayundo = $reset->userid == $USER->id || has_capability('local/esrbridge:correct', $context);
-        if (!$mayundo || !$ledger || !early_renewal::is_start($reset) || !isset(early_renewal::list_undoable($ledger)[$reset->id])) {
+        $ismanager = has_capability('local/esrbridge:correct', $context);
+        $mayundo = $ledger && early_renewal::is_start($reset) && ($ismanager || $reset->userid == $USER->id);
+        if (!$mayundo || !isset(early_renewal::list_undoable($ledger, $ismanager)[$reset->id])) {
             return null;
         }
         return new \moodle_url('/local/esrbridge/renew.php', ['id' => $reset->courseid, 'undo' => 1, 'userid' => $reset->userid]);
@@ -183,13 +203,20 @@ final class training_page {
      * @return string
      */
     private static function name_status(ledger $ledger, \stdClass $record): string {
-        return match (true) {
-            $record->timecompleted < $ledger->get_leading()->timecompleted => 'statusearlier',
-            $record !== $ledger->get_leading() && $record->origin === 'bridge' => 'statusoutlasted',
-            ledger::get_site_rules()->has_expired($record) => 'statusexpired',
-            $record === $ledger->choose_valid() && $ledger->get_current() => 'statuscomplete',
-            default => 'statusdue',
-        };
+        if ($record->timecompleted < $ledger->get_leading()->timecompleted) {
+            return 'statusearlier';
+        }
+        if ($record !== $ledger->get_leading() && $record->origin === 'bridge') {
+            return 'statusoutlasted';
+        }
+        $rules = ledger::get_site_rules();
+        if ($record === $ledger->choose_valid()) {
+            return $record->basis === basis::UNKNOWN ? 'statusunexplained' : 'statuscomplete';
+        }
+        if (!due_courses::includes($ledger)) {
+            return $rules->has_expired($record) ? 'statusexpirednotdue' : 'statusnotdue';
+        }
+        return $rules->has_expired($record) ? 'statusexpired' : 'statusdue';
     }
 
     /**

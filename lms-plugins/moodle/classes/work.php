@@ -84,6 +84,7 @@ final class work {
     /** @var array The files that belong to a table's rows: the pattern for their areas, by component. */
     public const FILES = [
         'grade_grades' => ['grade' => 'feedback'],
+        'customcert_issues' => ['mod_customcert' => 'issues'],
         'lesson_attempts' => ['mod_lesson' => 'essay%'],
         'question_attempt_steps' => ['question' => 'response%'],
         'assign_submission' => [
@@ -149,16 +150,6 @@ final class work {
     }
 
     /**
-     * Returns the tables that hold the rows of parts, whether or not the site has them.
-     *
-     * @param array $parts
-     * @return string[]
-     */
-    public function list_tables(array $parts): array {
-        return array_keys(array_merge(...array_map($this->list_conditions(...), array_values($parts))));
-    }
-
-    /**
      * Returns a part's activity.
      *
      * @param string $part
@@ -215,7 +206,6 @@ final class work {
     /**
      * Returns whether earlier content still fits the course. Moodle lets teachers rebuild an activity without attempts.
      *
-     * It does not while an upgrade has left its tables with unknown columns.
      *
      * @param array $content
      * @return bool
@@ -226,8 +216,10 @@ final class work {
         if (array_diff(array_keys(array_filter($content, 'array_filter')), $this->list_parts())) {
             return false;
         }
-        if (known_columns::load()->find_in_tables(array_keys(array_merge(...array_values($content))))) {
-            return false;
+        foreach (array_intersect_key($tables, $DB->get_tables()) as $table => $rows) {
+            if (!self::can_store(current($rows), $DB->get_columns($table))) {
+                return false;
+            }
         }
         foreach (array_intersect_key(self::REFERENCES, $tables) as $table => [$column, $target]) {
             $ids = array_unique(array_column($tables[$table], $column));
@@ -242,6 +234,21 @@ final class work {
             }
         }
         return true;
+    }
+
+    /**
+     * Returns whether a table can take an archived row again. A row is archived whole, so only a later upgrade can prevent that:
+     * by adding a column that needs a value, or by what may be a renaming, which would lose one.
+     *
+     * @param array $row
+     * @param \database_column_info[] $columns the table's, by name
+     * @return bool
+     */
+    public static function can_store(array $row, array $columns): bool {
+        $added = array_diff_key($columns, $row);
+        $dropped = array_diff_key($row, $columns);
+        $needsvalue = array_filter($added, fn($column) => $column->not_null && !$column->has_default);
+        return !$needsvalue && !($added && $dropped);
     }
 
     /**

@@ -19,7 +19,7 @@ namespace local_esrbridge;
 use core\event\base as event;
 
 /**
- * Compares a learner soon after their work or marks have changed, so that their course page is right without doing that itself.
+ * Compares a learner soon after their work or marks have changed, so that their course page seldom has to.
  * It happens at the end of the request if the lock is free, and otherwise in cron.
  *
  * @package    local_esrbridge
@@ -44,6 +44,9 @@ final class work_checks {
     /** @var int A teacher is back in the gradebook within this time of saving it. */
     private const SAVING_SECONDS = 120;
 
+    /** @var int Each night compares everyone, so older work has been judged. */
+    private const RECENT_SECONDS = 2 * DAYSECS;
+
     /** @var int The user who is checked when this request ends, or 0. A teacher must not wait for a whole class. */
     private static int $userid = 0;
 
@@ -67,40 +70,62 @@ final class work_checks {
         $userid = (int) ($event->relateduserid ?: $event->userid);
         $isfirst = $event instanceof \core\event\course_completed && links::list_managed([$userid]);
         if ($isfirst || work_recorder::has_training($userid, $event->courseid)) {
-            self::request($userid, $event->courseid);
+            self::request($userid);
         }
     }
 
     /**
-     * Asks for a user to be checked because of a change in a course.
+     * Asks for a user to be checked.
      *
      * @param int $userid
-     * @param int $courseid
      */
-    public static function request(int $userid, int $courseid): void {
+    public static function request(int $userid): void {
         if (CLI_SCRIPT && writes::is_running()) {
             return; // The nightly resets regrade thousands of learners, and compare them afterwards.
         }
         if (CLI_SCRIPT || WS_SERVER || (self::$userid && self::$userid !== $userid)) {
-            self::queue($userid, $courseid);
+            self::queue($userid);
         } else if (!self::$userid) {
             self::$userid = $userid;
-            \core_shutdown_manager::register_function(self::finish_request(...), [$userid, $courseid]);
+            \core_shutdown_manager::register_function(self::finish_request(...), [$userid]);
         }
     }
 
     /**
-     * Returns whether a check waits for cron.
+     * Returns whether a check of a user waits for cron. Work in one course can renew another, so any counts.
      *
      * @param int $userid
-     * @param int $courseid
      * @return bool
      */
-    public static function is_queued(int $userid, int $courseid): bool {
+    public static function is_queued(int $userid): bool {
         global $DB;
         $where = 'classname = ? AND ' . $DB->sql_compare_text('customdata', 100) . ' = ?';
-        $task = self::create_task($userid, $courseid);
+        $task = self::create_task($userid);
         return $DB->record_exists_select('task_adhoc', $where, ['\\' . $task::class, $task->get_custom_data_as_string()]);
+    }
+
+    /**
+     * Returns whether a user may have done something in a course, or its modules, that no check has seen.
+     * Moodle raises no event for a package's time or bookmark, a tick of the whole course, or a rating that changes no grade.
+     *
+     * @param ledger $ledger
+     * @return bool
+     */
+    public static function may_have_missed_work(ledger $ledger): bool {
+        global $DB;
+        $israted = 'w.kind = ? AND EXISTS (SELECT 1 FROM {context} x JOIN {rating} r ON r.contextid = x.id
+                     WHERE x.contextlevel = ? AND x.instanceid = w.cmid AND r.itemid = w.itemid AND r.timemodified > ?)';
+        $sql = "SELECT 1
+                  FROM {course} c
+                 WHERE (c.id = ? OR c.id IN (SELECT courseinstance FROM {course_completion_criteria} WHERE course = ?))
+                       AND (EXISTS (SELECT 1 FROM {local_esrbridge_result} w
+                                     WHERE w.userid = ? AND w.courseid = c.id AND (w.timecreated > ? OR ($israted)))
+                            OR EXISTS (SELECT 1 FROM {course_completion_crit_compl} m
+                                        WHERE m.userid = ? AND m.course = c.id AND m.timecompleted > ?))";
+        $since = time() - self::RECENT_SECONDS;
+        $rating = [recorded_work::CONTRIBUTION, CONTEXT_MODULE, $since];
+        $params = [$ledger->course->id, $ledger->course->id, $ledger->userid, $since, ...$rating, $ledger->userid, $since];
+        return $DB->record_exists_sql($sql, $params);
     }
 
     /**
@@ -124,17 +149,41 @@ final class work_checks {
      * Checks a user now if that means no waiting. Cron reports any other failure, where it cannot spoil a page.
      *
      * @param int $userid
-     * @param int $courseid
+     * @return bool false if it is left to cron
      */
-    private static function finish_request(int $userid, int $courseid): void {
-        global $DB;
-        if ($DB->is_transaction_started()) {
-            return; // The request failed, and is about to be rolled back.
-        }
+    public static function run_or_queue(int $userid): bool {
         try {
             self::run($userid, 0);
+            return true;
         } catch (\Throwable) {
-            self::queue($userid, $courseid);
+            self::queue($userid);
+            return false;
+        }
+    }
+
+    /**
+     * Compares users for a page, unless that would mean waiting for the bridge.
+     *
+     * @param array $userids
+     * @return array|null as comparison::run() returns them
+     */
+    public static function compare_if_free(array $userids): ?array {
+        try {
+            return writes::run_locked(fn() => comparison::run($userids), 0);
+        } catch (\moodle_exception $error) {
+            return $error->errorcode === 'locktimeout' ? null : throw $error;
+        }
+    }
+
+    /**
+     * Checks a user at the end of a request, unless that has failed and is about to be rolled back.
+     *
+     * @param int $userid
+     */
+    private static function finish_request(int $userid): void {
+        global $DB;
+        if (!$DB->is_transaction_started()) {
+            self::run_or_queue($userid);
         }
     }
 
@@ -155,7 +204,7 @@ final class work_checks {
                  WHERE i.courseid = ?";
         $since = time() - self::SAVING_SECONDS;
         foreach ($DB->get_fieldset_sql($sql, [$since, $since, $courseid]) as $userid) {
-            self::request($userid, $courseid);
+            self::request($userid);
         }
     }
 
@@ -169,7 +218,7 @@ final class work_checks {
         global $DB;
         $where = 'sessionid = ? AND userid IN (SELECT userid FROM {local_esrbridge_record} WHERE courseid = ?)';
         foreach ($DB->get_fieldset_select('facetoface_signups', 'userid', $where, [$sessionid, $courseid]) as $userid) {
-            self::request($userid, $courseid);
+            self::request($userid);
         }
     }
 
@@ -177,22 +226,20 @@ final class work_checks {
      * Leaves a check to cron, unless it has the same one already.
      *
      * @param int $userid
-     * @param int $courseid
      */
-    private static function queue(int $userid, int $courseid): void {
-        \core\task\manager::queue_adhoc_task(self::create_task($userid, $courseid), true);
+    private static function queue(int $userid): void {
+        \core\task\manager::queue_adhoc_task(self::create_task($userid), true);
     }
 
     /**
      * Returns the task for a check.
      *
      * @param int $userid
-     * @param int $courseid
      * @return task\check_completion
      */
-    private static function create_task(int $userid, int $courseid): task\check_completion {
+    private static function create_task(int $userid): task\check_completion {
         $task = new task\check_completion();
-        $task->set_custom_data(['userid' => $userid, 'courseid' => $courseid]);
+        $task->set_custom_data(['userid' => $userid]);
         return $task;
     }
 }

@@ -52,12 +52,12 @@ final class work_recorder {
         $key = recorded_work::create_key($userid, $event->courseid, "cm$event->contextinstanceid", $kind);
         match ($kind) {
             recorded_work::VIEW => self::record_view($event, $key),
-            recorded_work::LAUNCH => self::record_launch($event, $key),
+            recorded_work::SITTING => self::record_sitting($event, $key),
             recorded_work::PASS => self::record_report($event, $key),
             recorded_work::CONTRIBUTION => self::record_contribution($event, $key),
         };
-        if ($kind === recorded_work::VIEW ? self::is_awaited($event) : $kind !== recorded_work::LAUNCH) {
-            work_checks::request($userid, $event->courseid);
+        if ($kind === recorded_work::VIEW ? self::is_awaited($event) : $kind !== recorded_work::SITTING) {
+            work_checks::request($userid);
         }
     }
 
@@ -91,7 +91,7 @@ final class work_recorder {
         $isnew = $event->crud === 'c' && $event->edulevel == event::LEVEL_PARTICIPATING;
         return match (true) {
             $event instanceof \mod_scorm\event\cmielement_submitted => recorded_work::PASS,
-            $event instanceof \mod_scorm\event\sco_launched => recorded_work::LAUNCH,
+            $event instanceof \mod_scorm\event\sco_launched => recorded_work::SITTING,
             $event instanceof \mod_book\event\chapter_viewed, $event instanceof \mod_wiki\event\page_viewed => recorded_work::VIEW,
             $event instanceof \core\event\course_module_viewed => $event->component === 'mod_book' ? '' : recorded_work::VIEW,
             attempts::can_read(substr($event->component, strlen('mod_'))) => '',
@@ -136,6 +136,20 @@ final class work_recorder {
         if ($event->component === 'mod_scorm') {
             self::record_launch($event, ['kind' => recorded_work::LAUNCH] + $key);
         }
+    }
+
+    /**
+     * Records that a package was entered, so that its report is awaited.
+     *
+     * @param event $event
+     * @param array $key
+     */
+    private static function record_sitting(event $event, array $key): void {
+        global $DB;
+        $DB->delete_records(recorded_work::TABLE, $key);
+        $values = ['itemid' => $event->objectid, 'timecreated' => $event->timecreated];
+        $DB->insert_record(recorded_work::TABLE, $key + $values, false);
+        self::record_launch($event, ['kind' => recorded_work::LAUNCH] + $key);
     }
 
     /**

@@ -38,6 +38,7 @@ $observers = [
     ['eventname' => '\core\event\course_completion_updated', 'callback' => '\local_esrbridge\callbacks::queue_course_check'],
     ['eventname' => '\mod_quiz\event\attempt_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_attempt'],
     ['eventname' => '\mod_scorm\event\attempt_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_attempt'],
+    ['eventname' => '\core\event\email_failed', 'callback' => '\local_esrbridge\learner_message::note_failure'],
     // They run after the learner's transaction, so that a fault in them cannot lose their work.
     ['eventname' => '*', 'callback' => '\local_esrbridge\work_recorder::observe', 'internal' => false],
     ['eventname' => '*', 'callback' => '\local_esrbridge\work_checks::observe', 'internal' => false],

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8" ?>
-<XMLDB PATH="local/esrbridge/db" VERSION="20270108" COMMENT="Tables of the ESR Bridge plugin"
+<XMLDB PATH="local/esrbridge/db" VERSION="20270110" COMMENT="Tables of the ESR Bridge plugin"
     xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
     xsi:noNamespaceSchemaLocation="../../../lib/xmldb/xmldb.xsd"
 >
@@ -19,6 +19,7 @@
         <FIELD NAME="earned" TYPE="int" LENGTH="1" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Whether a criterion was met at the time of completion"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When it was added or removed, in milliseconds"/>
         <FIELD NAME="timenotified" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When the learner was last asked to renew it, or 0"/>
+        <FIELD NAME="timeunsent" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When the e-mail that asks for that failed, until it has been sent; or 0"/>
         <FIELD NAME="basis" TYPE="char" LENGTH="12" NOTNULL="true" DEFAULT="unchecked" SEQUENCE="false" COMMENT="What it rests on; see the class basis"/>
         <FIELD NAME="timecleared" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When someone first reset its work, or 0"/>
         <FIELD NAME="timeuncounted" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The time of later work that may have renewed it, or 0"/>

@@ -91,7 +91,24 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         }
         upgrade_plugin_savepoint(true, 2027010800, 'local', 'esrbridge');
     }
+    if ($oldversion < 2027011000) {
+        local_esrbridge_upgrade_tables();
+        local_esrbridge_upgrade_mappings();
+        upgrade_plugin_savepoint(true, 2027011000, 'local', 'esrbridge');
+    }
     return true;
+}
+
+/**
+ * Gives the stored lists of mappings today's values. Without a digest, the bridge sends each list again.
+ */
+function local_esrbridge_upgrade_mappings(): void {
+    foreach ((array) get_config('local_esrbridge') as $name => $value) {
+        if (str_starts_with($name, 'mappings_') && $list = json_decode($value, true)) {
+            $mappings = array_map(fn($mapping) => $mapping + ['name' => '', 'state' => '', 'successors' => []], $list['mappings']);
+            set_config($name, json_encode(['digest' => '', 'mappings' => $mappings, 'questions' => []] + $list), 'local_esrbridge');
+        }
+    }
 }
 
 /**

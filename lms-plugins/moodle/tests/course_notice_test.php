@@ -38,7 +38,7 @@ final class course_notice_test extends tests\testcase {
             $this->take_quiz($nurse, $this->add_quiz($course));
         }
         $this->pass_days(320);
-        $this->read($nurse, $course);
+        $this->read_notice($nurse, $course);
         $this->run_night();
         $this->start_request();
         $this->setUser($nurse);
@@ -89,7 +89,7 @@ final class course_notice_test extends tests\testcase {
         $this->run_night();
         $this->hand_in($nurse, $assignment, 'New answers');
         $this->assertStringContainsString('being checked', course_notice::load($nurse->id, $course->id)->render());
-        $notice = $this->read($nurse, $course);
+        $notice = $this->read_notice($nurse, $course);
         $this->assertStringContainsString('waiting to be marked', $notice);
         $this->assertDoesNotMatchRegularExpression('/Still to do|take this/', $notice);
         $this->pass_days(2);
@@ -98,7 +98,7 @@ final class course_notice_test extends tests\testcase {
         $item->update_final_grade($nurse->id, $mark, 'gradebook');
         \gradereport_grader\event\grade_report_viewed::create(['context' => \context_course::instance($course->id)])->trigger();
 
-        $this->assertDoesNotMatchRegularExpression('/waiting to be marked|saved again/', $this->read($nurse, $course));
+        $this->assertDoesNotMatchRegularExpression('/waiting to be marked|saved again/', $this->read_notice($nurse, $course));
         $this->assertSame($renews, in_array(self::day(-2), $this->list_trained_days($nurse)));
     }
 
@@ -111,28 +111,12 @@ final class course_notice_test extends tests\testcase {
         $this->run_night();
 
         $this->view_page($nurse, $page);
-        $this->assertMatchesRegularExpression('/does not by itself renew.*Start my renewal/s', $this->read($nurse, $course));
+        $this->assertMatchesRegularExpression('/does not by itself renew.*Start my renewal/s', $this->read_notice($nurse, $course));
         $this->pass_days(1);
         $this->assertTrue(early_renewal::start($nurse->id, $course->id));
         $this->assertSame([self::day(-201)], $this->list_trained_days($nurse));
 
         $this->view_page($nurse, $page);
         $this->assertSame([self::day(-201), self::day(0)], $this->list_trained_days($nurse));
-    }
-
-    /**
-     * Returns the notice once cron has done the checks that wait.
-     *
-     * @param \stdClass $user
-     * @param \stdClass $course
-     * @return string
-     */
-    private function read(\stdClass $user, \stdClass $course): string {
-        global $DB;
-        foreach ($DB->get_records('task_adhoc', ['component' => 'local_esrbridge']) as $row) {
-            \core\task\manager::adhoc_task_from_record($row)->execute();
-            $DB->delete_records('task_adhoc', ['id' => $row->id]);
-        }
-        return course_notice::load($user->id, $course->id)->render();
     }
 }

@@ -27,46 +27,23 @@ namespace local_esrbridge;
  */
 final class no_resets_test extends tests\testcase {
     /**
-     * Returns why the plugin may not.
-     *
-     * @return array
-     */
-    public static function reasons_provider(): array {
-        return ['the site\'s choice' => [false], 'an unknown column' => [true]];
-    }
-
-    /**
      * Nothing takes work out of a course, not even removing the completion that it earned.
-     *
-     * @dataProvider reasons_provider
-     * @param bool $hascolumn
      */
-    public function test_work_stays_whatever_happens(bool $hascolumn): void {
-        global $DB;
+    public function test_work_stays_whatever_happens(): void {
         $course = $this->create_course();
         $nurse = $this->create_learner();
         $this->take_quiz($nurse, $this->add_quiz($course));
         $this->pass_days(400);
         $before = $this->read_tables(['quiz_attempts', 'quiz_grades']);
-        $table = new \xmldb_table('quiz_grades');
-        $field = new \xmldb_field('tutor', XMLDB_TYPE_INTEGER, 10);
-        $hascolumn ? $DB->get_manager()->add_field($table, $field) : site_options::set(site_options::RESETS, false);
-        try {
-            $this->run_night();
-            $this->assertSame([], $this->call('preview_resets', ['rows' => [['user' => $nurse->idnumber]]]));
-            $this->assertFalse(early_renewal::start($nurse->id, $course->id));
-            $this->assertFalse(resets::perform_by_hand($nurse->id, $course->id));
-            $problems = array_column($this->call('get_site')['problems'], 'detail', 'code');
-            $this->assertSame($hascolumn ? 'quiz_grades.tutor' : null, $problems['columns-unknown'] ?? null);
+        site_options::set(site_options::RESETS, false);
 
-            $this->assertSame('withdrawn', $this->withdraw($nurse, $course, -400));
-            $this->run_completion_task();
-            $this->run_night();
-        } finally {
-            if ($hascolumn) {
-                $DB->get_manager()->drop_field($table, $field);
-            }
-        }
+        $this->run_night();
+        $this->assertSame([], $this->call('preview_resets', ['rows' => [['user' => $nurse->idnumber]]]));
+        $this->assertFalse(early_renewal::start($nurse->id, $course->id));
+        $this->assertFalse(resets::perform_by_hand($nurse->id, $course->id));
+        $this->assertSame('withdrawn', $this->withdraw($nurse, $course, -400));
+        $this->run_completion_task();
+        $this->run_night();
 
         $this->assertSame(['', []], [$this->get_shown_day($nurse, $course), $this->list_trained_days($nurse)]);
         $this->assertEquals($before, $this->read_tables(['quiz_attempts', 'quiz_grades']));

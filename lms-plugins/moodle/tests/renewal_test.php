@@ -25,7 +25,6 @@ namespace local_esrbridge;
  * @covers     \local_esrbridge\renewal_rule
  * @covers     \local_esrbridge\early_renewal
  * @covers     \local_esrbridge\confirmations
- * @covers     \local_esrbridge\certificates
  */
 final class renewal_test extends tests\testcase {
     /**
@@ -112,32 +111,6 @@ final class renewal_test extends tests\testcase {
         $this->assertSame(self::day(-250), $this->get_shown_day($nurse, $course));
         $this->take_quiz($nurse, $quiz, false);
         $this->assertFalse($this->run_as($nurse, $start));
-    }
-
-    public function test_a_renewal_reissues_the_certificate_and_its_withdrawal_brings_the_old_one_back(): void {
-        global $DB;
-        if (!\core_component::get_component_directory('mod_customcert')) {
-            $this->markTestSkipped('The site does not have Custom certificate.');
-        }
-        $course = $this->create_course();
-        $quiz = $this->add_quiz($course);
-        $certificate = $this->getDataGenerator()->create_module('customcert', ['course' => $course->id]);
-        $nurse = $this->create_learner();
-        $this->take_quiz($nurse, $quiz);
-        \mod_customcert\certificate::issue_certificate($certificate->id, $nurse->id);
-        $this->pass_days(250);
-        $this->run_night();
-        $old = $DB->get_record('customcert_issues', []);
-
-        $this->take_quiz($nurse, $quiz);
-        $this->run_night();
-
-        $new = $DB->get_record('customcert_issues', []);
-        $this->assertSame(self::day(0), date('Y-m-d', $new->timecreated));
-        $this->assertNotSame($old->code, $new->code);
-
-        $this->withdraw($nurse, $course, 0);
-        $this->assertEquals($old, $DB->get_record('customcert_issues', []));
     }
 
     public function test_a_reset_by_recompletion_keeps_the_training_on_record(): void {

@@ -62,14 +62,7 @@ final class renewal_undo_test extends tests\testcase {
     public function test_it_is_refused_once_things_have_moved_on(string $ending): void {
         [$nurse, $course, $assignment, $quiz] = $this->create_trained();
         $this->start($nurse, $course);
-        $quizzes = $this->getDataGenerator()->get_plugin_generator('mod_quiz');
-        match ($ending) {
-            'handed in' => $this->hand_in($nurse, $assignment, 'New answers'),
-            'begun' => $this->run_as($nurse, fn() => $quizzes->create_attempt($quiz->id, $nurse->id)),
-            'failed' => $this->take_quiz($nurse, $quiz, false),
-            'marked' => $this->mark($nurse, $assignment, 10),
-            'reset' => $this->pass_days(120),
-        };
+        $this->move_on($nurse, $assignment, $quiz, $ending);
         $this->run_night();
         $before = $this->read_tables(self::TABLES);
 
@@ -86,6 +79,78 @@ final class renewal_undo_test extends tests\testcase {
      */
     public static function endings_provider(): array {
         return [['handed in'], ['begun'], ['failed'], ['marked'], ['reset']];
+    }
+
+    /**
+     * A manager can undo it after new work, which is archived in place of the old.
+     *
+     * @dataProvider endings_provider
+     * @param string $ending
+     */
+    public function test_a_manager_undoes_it_after_new_work(string $ending): void {
+        global $DB;
+        [$nurse, $course, $assignment, $quiz] = $this->create_trained();
+        $before = array_map(array_keys(...), $this->read_tables(self::TABLES));
+        $this->start($nurse, $course);
+        $this->take_quiz($nurse, $quiz, false);
+        $this->move_on($nurse, $assignment, $quiz, $ending);
+        $this->run_night();
+        if ($ending === 'reset') {
+            $this->assertTrue(writes::run_locked(fn() => resets::undo_by_hand($this->list_archives($nurse)[1]->id)));
+        }
+        $newer = $this->read_tables(['quiz_attempts', 'assign_submission', 'assign_grades']);
+        $listlinks = fn() => preg_grep('/renew\.php/', array_column(training_page::export($nurse->id)['archives'], 'undourl'));
+        $this->assertSame([], $this->run_as($nurse, $listlinks));
+        $this->assertCount(1, $this->run_as($this->create_staff('manager'), $listlinks));
+
+        $this->assertTrue(early_renewal::undo($nurse->id, $course->id, despitenewwork: true));
+        $this->aggregate_criteria();
+        $this->run_night();
+
+        $this->assertSame('My workbook', $this->read_workbook($nurse, $assignment));
+        $this->assertEquals(100, $this->get_grade($nurse, 'quiz', $quiz));
+        $this->assertEquals($before, array_map(array_keys(...), $this->read_tables(self::TABLES)));
+        $this->assertCount(1, $this->list_trained_days($nurse));
+        [$archive] = $this->list_archives($nurse);
+        $archived = array_intersect_key(work::list_rows(resets::read_content($archive)), $newer);
+        $this->assertEquals(array_map(array_keys(...), array_filter($newer)), array_map(array_keys(...), $archived));
+        $this->assertSame($ending === 'handed in', $this->is_workbook_stored('New answers'));
+        $this->assertTrue($DB->record_exists('question_usages', ['id' => reset($newer['quiz_attempts'])->uniqueid]));
+    }
+
+    public function test_a_tick_of_the_course_since_the_start_is_archived(): void {
+        $course = $this->create_course();
+        $nurse = $this->create_learner();
+        $this->enrol($nurse, $course->id);
+        foreach ([COMPLETION_CRITERIA_TYPE_ROLE, COMPLETION_CRITERIA_TYPE_SELF] as $type) {
+            $this->add_criterion($course, $type);
+            $this->meet_criterion($nurse, $course, $type);
+        }
+        $this->aggregate_criteria();
+        $this->pass_days(200);
+        $this->start($nurse, $course);
+        $this->meet_criterion($nurse, $course, COMPLETION_CRITERIA_TYPE_SELF);
+
+        $this->assertTrue(early_renewal::undo($nurse->id, $course->id));
+
+        $this->assertCount(1, $this->list_archives($nurse));
+        $this->assertTrue(early_renewal::start($nurse->id, $course->id));
+    }
+
+    public function test_putting_back_only_the_start_after_a_failure_and_the_reset_renews_nobody(): void {
+        [$nurse, $course, $assignment, $quiz] = $this->create_trained();
+        $this->start($nurse, $course);
+        $this->take_quiz($nurse, $quiz, false);
+        $this->pass_days(120);
+        $this->run_night();
+
+        $this->assertTrue(writes::run_locked(fn() => resets::undo_by_hand($this->list_archives($nurse)[0]->id)));
+        $this->aggregate_criteria();
+        $this->run_night();
+
+        $this->assertSame('My workbook', $this->read_workbook($nurse, $assignment));
+        $this->assertSame([self::day(-321)], $this->list_trained_days($nurse));
+        $this->assertCount(1, work::list_rows(resets::read_content($this->list_archives($nurse)[0]))['quiz_attempts']);
     }
 
     public function test_putting_back_the_reset_that_followed_an_idle_start_returns_the_work(): void {
@@ -150,5 +215,24 @@ final class renewal_undo_test extends tests\testcase {
     private function start(\stdClass $user, \stdClass $course): void {
         $this->assertTrue(early_renewal::start($user->id, $course->id));
         $this->pass_days(1);
+    }
+
+    /**
+     * Does one of the things that may follow the start.
+     *
+     * @param \stdClass $nurse
+     * @param \stdClass $assignment
+     * @param \stdClass $quiz
+     * @param string $ending
+     */
+    private function move_on(\stdClass $nurse, \stdClass $assignment, \stdClass $quiz, string $ending): void {
+        $quizzes = $this->getDataGenerator()->get_plugin_generator('mod_quiz');
+        match ($ending) {
+            'handed in' => $this->hand_in($nurse, $assignment, 'New answers'),
+            'begun' => $this->run_as($nurse, fn() => $quizzes->create_attempt($quiz->id, $nurse->id)),
+            'failed' => $this->take_quiz($nurse, $quiz, false),
+            'marked' => $this->mark($nurse, $assignment, 10),
+            'reset' => $this->pass_days(120),
+        };
     }
 }

@@ -131,6 +131,31 @@ final class undo_test extends tests\testcase {
         $this->assertCount(1, $this->list_archives($nurse));
     }
 
+    public function test_another_plugins_column_is_archived_and_comes_back(): void {
+        global $DB;
+        $nurse = $this->create_learner();
+        $this->take_quiz($nurse, $this->add_quiz($this->create_course()));
+        $this->pass_days(320);
+        $table = new \xmldb_table('quiz_grades');
+        $field = new \xmldb_field('tutor', XMLDB_TYPE_INTEGER, 10);
+        $DB->get_manager()->add_field($table, $field);
+        try {
+            $DB->set_field('quiz_grades', 'tutor', 7);
+            $this->run_night();
+            $this->assertFalse($DB->record_exists('quiz_grades', []));
+
+            // An upgrade has renamed it, so putting the row back would lose its value.
+            $DB->get_manager()->rename_field($table, $field, 'mentor');
+            $undone = $this->undo_resets();
+            $DB->get_manager()->rename_field($table, new \xmldb_field('mentor', XMLDB_TYPE_INTEGER, 10), 'tutor');
+
+            $this->assertSame([0, 1], [$undone, $this->undo_resets()]);
+            $this->assertEquals(7, $DB->get_field('quiz_grades', 'tutor', []));
+        } finally {
+            $DB->get_manager()->drop_field($table, $field);
+        }
+    }
+
     public function test_another_trusts_resets_stay(): void {
         $nurse = $this->create_learner('RX2-1');
         $this->reset_after_a_pass($nurse, $this->add_quiz($this->create_course()));

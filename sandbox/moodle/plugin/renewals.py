@@ -3,6 +3,7 @@
 from sandbox.moodle.plugin import work
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
 from sandbox.moodle.plugin.context import Context
+from sandbox.moodle.plugin.due_courses import can_be_due
 from sandbox.moodle.plugin.ledger import Ledger
 
 
@@ -12,7 +13,7 @@ def start_early(ledger: Ledger) -> bool:
     halfway = ledger.leading.halfway if ledger.leading else 0
     if not own or own.cleared or not 0 < halfway <= ledger.context.caller.now:
         return False
-    if not ledger.context.is_managed(ledger.user):
+    if not ledger.context.is_managed(ledger.user) or not can_be_due(ledger):
         return False
     work.start_renewal(ledger, own)
     return True

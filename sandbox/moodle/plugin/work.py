@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from typing import Final
 
 from sandbox.moodle import mail
-from sandbox.moodle.courses import FORUM, SIGN_OFF, WORKBOOK, is_enrolled, load_criteria
+from sandbox.moodle.courses import FORUM, SIGN_OFF, WORKBOOK, load_criteria
 from sandbox.moodle.plugin.criteria import ASSESSED
+from sandbox.moodle.plugin.due_courses import can_be_due
 from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger, Record
 from shared.common.json_types import Json
 
@@ -116,8 +117,7 @@ def _list_old_parts(ledger: Ledger, record: Record, name: str, passed: int) -> l
 def _notify_learner(ledger: Ledger, record: Record) -> None:
     db, key = ledger.context.db, (ledger.user, ledger.course.id, record.completed)
     is_enabled = db.execute("select 1 from meta where name = ?", (MESSAGE_ENABLED,)).fetchone()
-    can_open = not ledger.course.is_hidden and is_enrolled(db, ledger.course.id, ledger.user)
-    if not (is_enabled and record.is_present and can_open):
+    if not (is_enabled and record.is_present and can_be_due(ledger)):
         return
     was_sent = db.execute("select 1 where (?, ?, ?) in plugin_notified", key).fetchone()
     if not was_sent and mail.send(db, ledger.user, mail.COURSE_RESET.format(course=ledger.course.name)):

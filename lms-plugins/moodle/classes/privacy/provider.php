@@ -47,7 +47,7 @@ final class provider implements
         'record' => [
             'userid', 'courseid', 'timecompleted', 'timeexpires', 'origin', 'basis',
             'timecleared', 'timeuncounted', 'uncountedbasis', 'timedecided', 'timenotified', 'progress',
-            'timejudged', 'keepscertificate',
+            'timejudged', 'keepscertificate', 'timeunsent',
         ],
         'result' => ['userid', 'courseid', 'cmid', 'part', 'kind', 'itemid', 'timecreated', 'amount'],
         'evidence' => ['userid', 'name', 'timecompleted', 'timeexpires'],

@@ -25,6 +25,7 @@ use local_esrbridge\links;
 use local_esrbridge\recorded_work;
 use local_esrbridge\reminders;
 use local_esrbridge\renewal_obstacles;
+use local_esrbridge\reset_message;
 use local_esrbridge\reset_queue;
 use local_esrbridge\resets;
 use local_esrbridge\setup;
@@ -70,6 +71,7 @@ final class expire_training extends \core\task\scheduled_task {
         foreach (array_chunk(comparison::list_users(), self::USERS_PER_BATCH) as $userids) {
             $due += writes::run_locked(fn() => $this->update_users($userids), self::LOCK_WAIT_SECONDS);
         }
+        reset_message::retry();
         $due = reset_queue::select_allowed($due);
         $admitted = writes::run_locked(fn() => reset_queue::admit($due), self::LOCK_WAIT_SECONDS);
         foreach (array_chunk(array_unique(array_column($admitted, 'userid')), self::USERS_PER_BATCH) as $userids) {
@@ -109,10 +111,14 @@ final class expire_training extends \core\task\scheduled_task {
     private function reset_users(array $userids, array $admitted): void {
         foreach (comparison::list_ledgers(links::list_managed($userids)) as $ledger) {
             if (array_intersect_key(reset_queue::list_due([$ledger]), $admitted)) {
-                $this->write($ledger, function (ledger $ledger): void {
-                    resets::perform($ledger, $ledger->get_due());
+                $record = $ledger->get_due();
+                $isdone = $this->write($ledger, function (ledger $ledger) use ($record): void {
+                    resets::perform($ledger, $record);
                     course_progress::apply($ledger);
                 });
+                if ($isdone) {
+                    reset_message::send($ledger, $record);
+                }
             }
         }
         comparison::run($userids); // Their course pages now have more to list.
@@ -123,13 +129,16 @@ final class expire_training extends \core\task\scheduled_task {
      *
      * @param ledger $ledger
      * @param callable $function
+     * @return bool whether it succeeded
      */
-    private function write(ledger $ledger, callable $function): void {
+    private function write(ledger $ledger, callable $function): bool {
         try {
             writes::run_atomically(fn() => $function($ledger));
+            return true;
         } catch (\Throwable $error) {
             mtrace("User $ledger->userid, course {$ledger->course->id}: " . get_class($error) . " in {$error->getFile()}");
             $this->failures++;
+            return false;
         }
     }
 }

@@ -16,7 +16,9 @@
 
 namespace local_esrbridge\tests;
 
+use local_esrbridge\course_notice;
 use local_esrbridge\courses;
+use local_esrbridge\training_page;
 
 /**
  * What teachers and learners do in courses, through Moodle's own functions. It needs site_steps.
@@ -188,6 +190,71 @@ trait course_steps {
         } finally {
             ob_end_clean();
         }
+    }
+
+    /**
+     * Returns what a course's page tells a learner, once cron has done the checks that wait.
+     *
+     * @param \stdClass $user
+     * @param \stdClass $course
+     * @return string
+     */
+    protected function read_notice(\stdClass $user, \stdClass $course): string {
+        global $DB;
+        foreach ($DB->get_records('task_adhoc', ['component' => 'local_esrbridge']) as $row) {
+            \core\task\manager::adhoc_task_from_record($row)->execute();
+            $DB->delete_records('task_adhoc', ['id' => $row->id]);
+        }
+        return $this->run_as($user, fn() => course_notice::load($user->id, $course->id)->render());
+    }
+
+    /**
+     * Returns the status of the newest completion in each course, as "My training" shows it.
+     *
+     * @param \stdClass $user
+     * @return string[] by the course's name
+     */
+    protected function read_statuses(\stdClass $user): array {
+        $page = $this->run_as($user, fn() => training_page::export($user->id));
+        return array_column(array_reverse($page['completions']), 'status', 'name');
+    }
+
+    /**
+     * Adds a criterion that is no activity, such as a teacher's sign-off.
+     *
+     * @param \stdClass $course
+     * @param int $type
+     */
+    protected function add_criterion(\stdClass $course, int $type): void {
+        global $DB;
+        $roleid = $DB->get_field('role', 'id', ['shortname' => 'teacher']);
+        $DB->insert_record('course_completion_criteria', ['course' => $course->id, 'criteriatype' => $type, 'role' => $roleid]);
+    }
+
+    /**
+     * Marks such a criterion as met, as Moodle's pages do. That raises no event.
+     *
+     * @param \stdClass $user
+     * @param \stdClass $course
+     * @param int $type
+     * @return bool false if Moodle refuses, because it is met already
+     */
+    protected function meet_criterion(\stdClass $user, \stdClass $course, int $type): bool {
+        $completion = (new \completion_info($course))->get_completion($user->id, $type);
+        if ($completion->is_complete()) {
+            return false;
+        }
+        $completion->mark_complete();
+        return true;
+    }
+
+    /**
+     * Has Moodle complete the courses whose criteria are met, as its next runs of cron would.
+     */
+    protected function aggregate_criteria(): void {
+        global $DB;
+        $DB->set_field_select('course_completions', 'reaggregate', time() - 1, 'reaggregate > 0');
+        $this->run_completion_task();
     }
 
     /**
