@@ -147,6 +147,7 @@ MAPPING_STATE: Final = Table(
     Column("mapped_number", BigInteger, nullable=False, server_default="0"),
     Column("framework", Text, nullable=False, server_default="", comment="the checksum of a trust's own framework"),
     Column("competences", JSONB, nullable=False, server_default="[]", comment="the mappings last published"),
+    Column("questions", JSONB, nullable=False, server_default="[]", comment="the open questions last published"),
     Column("approved", JSONB, nullable=False, server_default="[]", comment="digests that an approver was shown"),
 )
 

@@ -300,6 +300,7 @@ TOTARA_READS: Final = Table(
     Column("unmappable", JSONB, nullable=False, server_default="[]", comment="the rest of the last list"),
     Column("links", JSONB, nullable=False, server_default="[]", comment="the certifications' keys"),
     Column("competences", JSONB, comment="the mappings to show"),
+    Column("questions", JSONB, nullable=False, server_default="[]", comment="the open questions to show"),
 )
 
 LMS_ASSIGNMENTS: Final = Table(

@@ -257,6 +257,24 @@ class MappedCompetence(msgspec.Struct, frozen=True, gc=False):
     direction: str
     starts: str = ""
     until: str = ""
+    subject: str = ""
+    """The same for all versions of the competence."""
+    name: str = ""
+    """The certification's last known name in the LMS."""
+    state: str = ""
+    """``replaced``, or ``ended`` if it has left the LMS and the trust has accepted that. Empty while it is in use."""
+    successors: tuple[str, ...] = ()
+    """The certifications in use that have replaced it."""
+
+
+class CatalogueQuestion(msgspec.Struct, frozen=True, gc=False):
+    """An open question about an entry of the LMS's catalogue, or about one of ESR's competences."""
+
+    key: str
+    text: str
+    """What is asked, and how many people it affects."""
+    mapped: tuple[str, ...] = ()
+    """The mapped certifications that it concerns."""
 
 
 class CertificationsMapped(Event, frozen=True, kw_only=True):
@@ -267,3 +285,5 @@ class CertificationsMapped(Event, frozen=True, kw_only=True):
     certifications: tuple[str, ...]
     competences: tuple[MappedCompetence, ...] | None = None
     """The mappings, for the LMS to show. None leaves those that it shows."""
+    questions: tuple[CatalogueQuestion, ...] = ()
+    """The LMS shows these with the mappings."""

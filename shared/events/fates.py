@@ -17,6 +17,7 @@ class FateRule(StrEnum):
     """These five are no rules: the record's fate is known otherwise, or not at all."""
 
     LOCAL = "local"
+    PART = "part"
     DECLARED = "declared"
     ONE_WAY = "one-way"
     MAPPING_DATES = "mapping-dates"

@@ -134,6 +134,8 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     """Its ID number in the LMS, if that is no longer ``idnumber``."""
     content: str = ""
     """A digest of its activities, which a copy shares. Empty if the LMS gives none."""
+    parts: tuple[int, ...] = ()
+    """The IDs of the courses of which it is made. They are listed as entries only once they belong to nothing."""
 
 
 class CertificationLink(msgspec.Struct, frozen=True, gc=False):
@@ -162,12 +164,18 @@ class UnmappableEntry(msgspec.Struct, frozen=True, gc=False):
     is_hidden: bool = False
     content: str = ""
     """As in ``ListedCertification``."""
+    needs_certification: bool = False
+    """Whether only a certification that contains it could be mapped, as for a course in Totara."""
 
 
 class UnmappableWork(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """An account's assignment to an ``UnmappableEntry``, or its pass there, from the last 400 days."""
 
     kind: str
+    """That of the entry, or ``part`` for a pass in a course of something larger, which it has not completed.
+
+    Such a pass is ``superseded`` if ESR's training for the whole is as new.
+    """
     id: int
     completed_on: date | None = None
     """None while it is still to be done."""
@@ -207,6 +215,16 @@ class ListedAssignment(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     """Whether an administrator answered Totara's exception with "Do not assign", or only a record is left."""
 
 
+class BlockedAssignment(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """An assignment or enrolment that its learner does not see."""
+
+    reason: str
+    """``hidden``, ``inactive`` for an enrolment that is not in force or, in Totara, ``exception`` or ``dismissed``."""
+    title: str
+    certification: str = ""
+    """Its ID number, if it can be mapped."""
+
+
 class AssignmentsChanged(Event, frozen=True, kw_only=True):
     """All assignments of an LMS account, published when a read finds that any of them has changed."""
 
@@ -226,6 +244,10 @@ class AssignmentsChanged(Event, frozen=True, kw_only=True):
     """Only for an account with a person. These are no requirements, and ``assignments`` may be empty."""
     sees_training: bool | None = None
     """Whether the person finds any training in the LMS. None if ``assignments`` implies the answer."""
+    blocked: tuple[BlockedAssignment, ...] = ()
+    """Only for an account with a person: its unresolved exceptions and, if it shows no training, the other causes."""
+    unlinked_passes: int = 0
+    """The number of passes in an account without a person, if one of the last 400 days may be for ESR."""
 
 
 class AssignmentsRead(Event, frozen=True, kw_only=True):
@@ -238,6 +260,9 @@ class AssignmentsRead(Event, frozen=True, kw_only=True):
     """The sum of the last ``AssignmentsChanged.number`` of each user and person. A lower sum means missing events."""
     assigned: tuple[int, ...] | None = None
     """The LMS's IDs of the people's accounts that show them training, apart from what only the bridge assigned."""
+    blocked: dict[int, tuple[BlockedAssignment, ...]] = msgspec.field(default_factory=dict)
+    unlinked_passes: dict[int, int] = msgspec.field(default_factory=dict)
+    """These two are by the LMS's user ID, for the accounts that have any. See ``AssignmentsChanged``."""
 
 
 class ArchivePurged(Event, frozen=True, kw_only=True):

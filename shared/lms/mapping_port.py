@@ -1,6 +1,6 @@
 """An optional operation of readers whose plugin shows the trust's mappings in the LMS (ADR 93).
 
-The plugin only displays them. Its feed returns the digest of its list, so one is sent only if it differs.
+Its feed returns the digest of its list, so one is sent only if it differs.
 """
 
 import hashlib
@@ -22,16 +22,32 @@ class ShownMapping(msgspec.Struct, frozen=True):
     direction: str
     starts: str
     until: str
+    subject: str
+    name: str
+    state: str
+    successors: tuple[str, ...]
+    """``MappedCompetence`` describes these four."""
     unlisted_id: int = 0
     """Without an ``id``, the ID of the one that last had the key. It may be deleted, or have lost its ID number."""
     unlisted_created: int = 0
     """When that one was created, because a replaced site uses its IDs again."""
 
 
+class ShownQuestion(msgspec.Struct, frozen=True):
+    """An open question about the catalogue, and the pages that are to mention it."""
+
+    text: str
+    ids: tuple[int, ...]
+    """The LMS's own IDs of the certifications or courses that can be mapped."""
+    entry: str
+    """The key of what it asks about if that cannot be mapped, such as ``course:12``. Otherwise empty."""
+
+
 class MappingList(msgspec.Struct, frozen=True):
     """All that a plugin is told about one trust's mappings."""
 
     mappings: tuple[ShownMapping, ...]
+    questions: tuple[ShownQuestion, ...]
     console: str
     """The URL of the page where they are changed, or empty if the console has no address."""
     follows_ids: Literal[True] = True
@@ -51,5 +67,5 @@ class ShowsMappings(Protocol):
     """A reader that can tell its plugin the mappings."""
 
     async def show_mappings(self, mappings: MappingList) -> None:
-        """Replace the trust's list, unless the last ``read`` found the same one."""
+        """Replace the trust's list, unless a ``read`` has found the same one."""
         ...

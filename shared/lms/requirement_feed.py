@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from shared.common.clock import LONDON
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.events import ListedAssignment, UnmappableWork
+from shared.events import BlockedAssignment, ListedAssignment, UnmappableWork
 
 log = structlog.get_logger(__name__)
 
@@ -28,6 +28,8 @@ class ListedAccount(msgspec.Struct, frozen=True, gc=False):
     deleted_on: date | None
     unmappable: tuple[UnmappableWork, ...] = ()
     sees_training: bool | None = None
+    blocked: tuple[BlockedAssignment, ...] = ()
+    unlinked_passes: int = 0
 
 
 class AccountPage(NamedTuple):

@@ -340,6 +340,10 @@ class Channel(Protocol):
         ...
 
 
+EXCEPTION_UNRESOLVED: Final = "exception-unresolved"
+"""The code of a ``SiteProblem``: the LMS holds back someone's assignment until an administrator has decided."""
+
+
 @dataclass(frozen=True, slots=True)
 class SiteProblem:
     """Something in the LMS that needs attention but, unlike a ``Finding``, does not stop the bridge from writing.

@@ -4,6 +4,7 @@ from functools import partial
 from typing import Final
 
 from services.ingest import backlogs
+from services.ingest.features.lms_feeds import build_pollers
 from services.ingest.features.resources import build_archive, build_sources
 from shared.platform.features.declaration import Feature
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -19,7 +20,8 @@ def _build_parts(context: Context) -> Parts:
     work = context.work
     archive = context.share(build_archive)
     rebuilder = dead_letter_rebuilder.DeadLetterRebuilder(work.ledger, context.share(build_sources), archive.path)
-    on_events = partial(event_handler.on_events, work, is_embedded=context.embedded)
+    pollers = context.share(build_pollers)
+    on_events = partial(event_handler.on_events, work, is_embedded=context.embedded, pollers=pollers)
     return Parts(
         consumers=(
             Consumer(context.broker, QUEUE, FileAccountant(work).on_outcomes, work.dead_letter, lanes=context.lanes),

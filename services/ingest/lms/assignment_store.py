@@ -17,7 +17,7 @@ from shared.common.clock import LONDON
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.events import AssignmentsChanged, AssignmentsRead
+from shared.events import AssignmentsChanged, AssignmentsRead, BlockedAssignment
 from shared.events.terms import NO_CAUSE
 from shared.lms.requirement_feed import AccountPage, AssignmentRead, ListedAccount
 
@@ -32,6 +32,7 @@ THEN CAST(replace(CAST(content AS text), '\u0000', '\u0020') AS jsonb) @? '$ ? (
 ELSE strpos(CAST(content AS text), '"assignments":[{') > 0 END
 """)
 """Few accounts need to be parsed. A title in the LMS may contain a NUL, which jsonb refuses."""
+_HAS_NOTES: Final = text(r"""CAST(content AS text) ~ '"(blocked"[:]\[\{|unlinked_passes"[:][1-9])'""")
 
 
 class DatabaseAssignmentStore:
@@ -99,6 +100,8 @@ class DatabaseAssignmentStore:
             deleted_on=account.deleted_on,
             unmappable=account.unmappable if person_id else (),
             sees_training=None if is_implied else account.sees_training,
+            blocked=tuple(map(_remove_nul, account.blocked)) if person_id else (),
+            unlinked_passes=0 if person_id else account.unlinked_passes,
         )
 
 
@@ -128,17 +131,29 @@ def _find_changes(
         comparable = replace(new, number=old.number, ended_on=old.ended_on)
         if comparable == old:
             del changed[old.user_id]
-        elif replace(comparable, unmappable=old.unmappable, sees_training=old.sees_training) == old:
+        elif _keep_requirements(comparable) == _keep_requirements(old):
             changed[old.user_id] = replace(new, ended_on={})  # no requirement has changed, so none has ended
     yield from changed.values()
 
 
 def _has_training(account: AssignmentsChanged) -> bool:
-    return bool(account.assignments or account.unmappable or account.sees_training)
+    has_notes = account.blocked or account.unlinked_passes
+    return bool(account.assignments or account.unmappable or account.sees_training or has_notes)
+
+
+def _keep_requirements(account: AssignmentsChanged) -> AssignmentsChanged:
+    return replace(account, unmappable=(), sees_training=None, blocked=(), unlinked_passes=0)
 
 
 def _clear(account: AssignmentsChanged) -> AssignmentsChanged:
-    return replace(account, name="", assignments=(), unmappable=(), sees_training=None)
+    return replace(_keep_requirements(account), name="", assignments=())
+
+
+def _remove_nul(blocked: BlockedAssignment) -> BlockedAssignment:
+    """``outbound`` stores these as jsonb."""
+    return replace(
+        blocked, title=blocked.title.replace("\0", " "), certification=blocked.certification.replace("\0", " ")
+    )
 
 
 async def _load_published(uow: UnitOfWork, vpd: str, condition: ColumnElement[bool]) -> list[AssignmentsChanged]:
@@ -156,9 +171,11 @@ async def _publish_end_if_complete(uow: UnitOfWork, vpd: str, reads: FromClause)
     checksum = select(func.sum(ACCOUNTS.c.number)).where(ACCOUNTS.c.vpd == vpd).scalar_subquery()
     assigned = select(func.array_agg(ACCOUNTS.c.user_id))
     assigned = assigned.where(ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id != "", _SEES_TRAINING)
-    query = select(reads.c.number, reads.c.read_at, checksum, assigned.scalar_subquery())
+    noted = select(func.array_agg(cast(ACCOUNTS.c.content, Text))).where(ACCOUNTS.c.vpd == vpd, _HAS_NOTES)
+    query = select(reads.c.number, reads.c.read_at, checksum, assigned.scalar_subquery(), noted.scalar_subquery())
     query = query.where(reads.c.vpd == vpd, reads.c.last_user_id.is_(None))
-    for number, read_at, total, user_ids in await uow.connection.execute(query):
+    for number, read_at, total, user_ids, contents in await uow.connection.execute(query):
+        accounts = sorted(map(_DECODER.decode, contents or ()), key=lambda account: account.user_id)
         event = AssignmentsRead(
             vpd=vpd,
             cause=NO_CAUSE,
@@ -166,5 +183,7 @@ async def _publish_end_if_complete(uow: UnitOfWork, vpd: str, reads: FromClause)
             read_at=read_at,
             checksum=int(total or 0),
             assigned=tuple(sorted(user_ids or ())),
+            blocked={account.user_id: account.blocked for account in accounts if account.blocked},
+            unlinked_passes={item.user_id: item.unlinked_passes for item in accounts if item.unlinked_passes},
         )
         uow.emit(event, number)

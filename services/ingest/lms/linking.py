@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from shared.events import CertificationLink, ListedAssignment, ListedCertification
+from shared.events import BlockedAssignment, CertificationLink, ListedAssignment, ListedCertification
 from shared.lms.catalogue_links import CatalogueKeys, have_idnumbers_moved
 from shared.lms.files import GONE, HISTORY, REMOVED
 from shared.lms.reader_port import ReadStatus
@@ -62,7 +62,17 @@ def link_assignments(page: AccountPage, links: Links) -> AccountPage:
         key = (keys.by_id.get(assignment.id) or keys.to_key(assignment.certification)).strip()
         return assignment if key == assignment.certification else replace(assignment, certification=key)
 
-    accounts = [replace(account, assignments=tuple(map(link, account.assignments))) for account in page.accounts]
+    def link_blocked(blocked: BlockedAssignment) -> BlockedAssignment:
+        return replace(blocked, certification=keys.to_key(blocked.certification)) if blocked.certification else blocked
+
+    accounts = [
+        replace(
+            account,
+            assignments=tuple(map(link, account.assignments)),
+            blocked=tuple(map(link_blocked, account.blocked)),
+        )
+        for account in page.accounts
+    ]
     return page._replace(accounts=accounts)
 
 

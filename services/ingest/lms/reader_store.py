@@ -21,7 +21,13 @@ from services.ingest.lms.mapping_list import build_mapping_list
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.events import CertificationLink, CertificationsListed, CertificationsMapped, MappedCompetence
+from shared.events import (
+    CatalogueQuestion,
+    CertificationLink,
+    CertificationsListed,
+    CertificationsMapped,
+    MappedCompetence,
+)
 from shared.lms.catalogue_links import CatalogueKeys, link_entries, to_entries
 from shared.lms.files import FIELDS, GONE, HISTORY, REMOVED
 from shared.lms.mapping_port import MappingList
@@ -54,6 +60,7 @@ class DatabaseReaderStore:
         self._feed = feed
         self._mapped: Sequence[str] = ()
         self._competences: Sequence[MappedCompetence] | None = None
+        self._questions: Sequence[CatalogueQuestion] = ()
         self._last_list: CertificationsListed | None = None
         self.links: Sequence[CertificationLink] = ()
         """Those of the catalogue that this poll has saved."""
@@ -63,12 +70,13 @@ class DatabaseReaderStore:
 
     async def load_cursor(self) -> str:
         """Return the trust's cursor."""
-        query = select(TOTARA_READS.c.cursor, TOTARA_READS.c.mapped, TOTARA_READS.c.competences, *LIST_COLUMNS)
+        query = select(*TOTARA_READS.c["cursor", "mapped", "competences", "questions"], *LIST_COLUMNS)
         async with self._work.reading() as connection:
             row = (await connection.execute(query.where(TOTARA_READS.c.vpd == self._vpd))).first()
         self._last_list = to_list(row)
         self._mapped = row.mapped if row else ()
         self._competences = msgspec.convert(row.competences, list[MappedCompetence] | None) if row else None
+        self._questions = msgspec.convert(row.questions, list[CatalogueQuestion]) if row else ()
         return row.cursor if row else ""
 
     def get_mapped(self, entries: Sequence[CertificationLink]) -> Sequence[str]:
@@ -77,10 +85,11 @@ class DatabaseReaderStore:
         return [keys.to_idnumber(key) for key in self._mapped]
 
     def build_mapping_list(self, console: str) -> MappingList | None:
-        """Return the mappings for the catalogue that this poll has saved, or None until they have been published."""
+        """Return the mappings for the catalogue that was last saved, or None until they have been published."""
         if self._competences is None:
             return None
-        return build_mapping_list(self._competences, self.links, console=console)
+        links = self.links or self._list_known_links()
+        return build_mapping_list(self._competences, self._questions, links, console=console)
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
@@ -208,6 +217,7 @@ async def save_mapped(connection: AsyncConnection, event: CertificationsMapped) 
     values = {"mapped": list(event.certifications), "mapped_number": event.number}
     if event.competences is not None:
         values["competences"] = msgspec.to_builtins(event.competences)
+        values["questions"] = msgspec.to_builtins(event.questions)
     row = insert(TOTARA_READS).values(vpd=event.vpd, cursor="", **values)
     is_latest = TOTARA_READS.c.mapped_number <= event.number
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values, where=is_latest))

@@ -1,6 +1,7 @@
 """Polls the feeds registered by LMS products, for each trust that has enabled them."""
 
 import asyncio
+import math
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
@@ -25,6 +26,7 @@ from shared.lms.contexts import ReaderContext
 from shared.lms.finding import Finding
 from shared.lms.mapping_port import ShowsMappings
 from shared.lms.product import Feed, FeedContent, ReadLock
+from shared.lms.reader_port import Reader
 from shared.lms.registry import PRODUCTS
 from shared.lms.requirement_feed import AccountPage, AssignmentRead, AssignmentStore
 from shared.lms.throttle import RateLimitedTransport
@@ -93,7 +95,10 @@ class FeedPoller:
         """For a feed of training, when each trust's last complete read by this process began."""
         if feed.reads & (FeedContent.COMPLETIONS | FeedContent.STATUSES):
             self.training_read_at = {target.vpd: None for target in polls}
-        self._poller = ConnectionPoller(feed.name, polls, pace or PollSettings(max_transfers=2), work.metrics, versions)
+        self._pace = pace or PollSettings(max_transfers=2)
+        self._next_reads: dict[str, float] = {}
+        """When each trust's feed is to be read again, by the pace's clock. An earlier poll only sends the mappings."""
+        self._poller = ConnectionPoller(feed.name, polls, self._pace, work.metrics, versions)
 
     def get_waiting(self) -> Mapping[str, str]:
         """Return the code of the last failure for each trust whose poll is waiting to be retried."""
@@ -101,16 +106,25 @@ class FeedPoller:
 
     def make_due(self, vpd: str = "") -> None:
         """Let the next ``run`` poll a trust, or every trust, without waiting for its interval."""
+        for due in [vpd] if vpd else list(self._next_reads):
+            self._next_reads.pop(due, None)
         self._poller.make_due(vpd)
+
+    def show_mappings_soon(self, vpd: str) -> None:
+        """Let the next ``run`` send a trust's new mappings, so that the LMS's pages do not wait for the next read."""
+        if vpd in self._next_reads:
+            self._poller.make_due(vpd)
 
     def inherit(self, previous: Self) -> None:
         """Keep the schedules of the trusts whose settings are unchanged."""
         unchanged = self._poller.inherit(previous._poller)
         # Running polls still use the previous locks and times, so both are shared.
         self._local_locks = previous._local_locks
+        self._next_reads = previous._next_reads
         read_at = previous.training_read_at
-        for vpd in read_at.keys() - {target.vpd for target in unchanged}:
-            del read_at[vpd]
+        for vpd in (read_at.keys() | self._next_reads.keys()) - {target.vpd for target in unchanged}:
+            read_at.pop(vpd, None)
+            self._next_reads.pop(vpd, None)
         for vpd in self.training_read_at:
             read_at.setdefault(vpd, None)
         self.training_read_at = read_at
@@ -138,28 +152,46 @@ class FeedPoller:
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
             if not is_held:
                 return PollResult(0, interval_seconds, is_skipped=True)
-            began_at = self._work.clock.now()
             reader = self._feed.create_reader(context)
+            showing = reader if context.is_live and isinstance(reader, ShowsMappings) else None
+            seconds_left = self._next_reads.get(trust.vpd, -math.inf) - self._pace.clock()
             try:
-                has_more = await reader.read() or store.needs_full_read
-                if context.is_live and not has_more and isinstance(reader, ShowsMappings):
-                    await self._show_mappings(trust.vpd, reader, store)
-            except LmsMisconfiguredError as error:
-                await self._save_finding(trust.vpd, Finding(error.finding, error.sentence))
-                raise
-            except (LmsUnavailableError, ConfigurationError):  # an earlier finding is no longer the cause
-                await self._save_finding(trust.vpd, None)
-                raise
+                if showing and seconds_left > 0:
+                    await store.load_cursor()
+                    await self._show_mappings(trust.vpd, showing, store)
+                    return PollResult(0, seconds_left)
+                if showing:
+                    self._next_reads[trust.vpd] = self._pace.clock() + interval_seconds
+                has_more = await self._read(trust.vpd, reader, store)
+                if showing and not has_more:
+                    await self._show_mappings(trust.vpd, showing, store)
             finally:
                 await reader.close()
-            await self._save_finding(trust.vpd, None)
-        if not has_more and trust.vpd in self.training_read_at:
-            self.training_read_at[trust.vpd] = began_at
         # A poll that must begin again may have no file, and a one-shot run would end before it.
         return PollResult(max(store.file_count, int(has_more)), 0.0 if has_more else interval_seconds)
 
+    async def _read(self, vpd: str, reader: Reader, store: DatabaseReaderStore) -> bool:
+        """Read the feed, and return whether there is more to read."""
+        began_at = self._work.clock.now()
+        has_more = True
+        try:
+            has_more = await reader.read() or store.needs_full_read
+        except LmsMisconfiguredError as error:
+            await self._save_finding(vpd, Finding(error.finding, error.sentence))
+            raise
+        except (LmsUnavailableError, ConfigurationError):  # an earlier finding is no longer the cause
+            await self._save_finding(vpd, None)
+            raise
+        finally:
+            if has_more:
+                self._next_reads.pop(vpd, None)
+        await self._save_finding(vpd, None)
+        if not has_more and vpd in self.training_read_at:
+            self.training_read_at[vpd] = began_at
+        return has_more
+
     async def _show_mappings(self, vpd: str, reader: ShowsMappings, store: DatabaseReaderStore) -> None:
-        """The list is only displayed, so a failure must not delay training. The next poll tries again."""
+        """A failure must not delay training. The next poll tries again."""
         mappings = store.build_mapping_list(self._console and f"{self._console}/trusts/{vpd}/mappings")
         if mappings is None:
             return

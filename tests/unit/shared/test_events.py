@@ -67,6 +67,8 @@ def sample_value(kind: Any, number: int) -> Any:
         return next(filter(None, get_args(kind)))
     if get_origin(kind) is tuple:
         return [sample_value(get_args(kind)[0], number)]
+    if get_origin(kind) is dict and get_args(kind)[0] is int:
+        return {str(number): sample_value(get_args(kind)[1], number)}
     if issubclass(kind, msgspec.Struct):
         return sample_json(kind, optional=True)
     return {str: f"text {number}", int: number, bool: True, dict[str, int]: {"key": number}}[kind]

@@ -14,7 +14,7 @@ from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import ONLY_FOR_A_COPY, Decision
 from services.competency.training.translation.recall_rulings import RECALLED
-from services.competency.training.translation.unsettled import is_entry_key
+from services.competency.training.translation.unsettled import PART_RULES, is_entry_key
 from shared.events.fates import FateRule, FormerKey, TrainingCoverage, UncopiedAchievement, UnsentPass
 from shared.facts import Fact
 
@@ -122,6 +122,8 @@ def _describe_passes(
 def _choose_pass_rule(certification: str, decision: Decision | None, catalogue: Catalogue) -> FateRule:
     if decision and decision.verdict == "not_for_esr":
         return explain_unsent(decision, catalogue)
+    if decision is None and (rule := PART_RULES.get(certification.partition(":")[0])):
+        return rule
     if certification in catalogue.mapping_set.not_for_esr:
         return FateRule.DECLARED
     if catalogue.list_rows(certification):

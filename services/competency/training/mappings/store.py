@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 from sqlalchemy import Row, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import MAPPING_STATE, MAPPING_VERSIONS
+from services.competency.schema import HAS_GAPS, MAPPING_STATE, MAPPING_VERSIONS
 from services.competency.training.mappings.replaced import CopiedTraining, ReplacedMapping
 from services.competency.training.store.definitions import select_catalogue
 from shared.common.json_types import Json
@@ -78,6 +78,8 @@ class MappedList(NamedTuple):
     number: int
     competences: Sequence[Json]
     """The mappings, with the fields of ``MappedCompetence``."""
+    questions: Sequence[Json]
+    """With the fields of ``CatalogueQuestion``."""
 
 
 class ChangedMappings(NamedTuple):
@@ -87,22 +89,24 @@ class ChangedMappings(NamedTuple):
     mappings: MappingSet
     basis: str
     """A digest of all that the list depends on."""
+    may_have_questions: bool
 
 
 async def lock_changed_mappings(connection: AsyncConnection) -> list[ChangedMappings]:
-    """Return the trusts whose mappings, framework, competences or course names have changed since their last list."""
+    """Return the trusts whose mappings, framework, competences, courses or questions are not as in their last list."""
     return [
-        ChangedMappings(row.vpd, mappings_from_json(row.content or {}), row.basis)
+        ChangedMappings(row.vpd, mappings_from_json(row.content or {}), row.basis, row.may_have_questions)
         for row in await connection.execute(_LOCK_CHANGED)
     ]
 
 
 async def save_mapped_list(
-    connection: AsyncConnection, changed: ChangedMappings, competences: Sequence[Json]
+    connection: AsyncConnection, changed: ChangedMappings, competences: Sequence[Json], questions: Sequence[Json]
 ) -> MappedList:
     """Store and return a trust's next list. It has one of ``competences`` for each mapping."""
     entries = [competence | {"basis": changed.basis} for competence in competences]
-    saved = await connection.execute(_SAVE_LIST, {"vpd": changed.vpd, "competences": to_json(entries)})
+    values = {"vpd": changed.vpd, "competences": to_json(entries), "questions": to_json(questions)}
+    saved = await connection.execute(_SAVE_LIST, values)
     return MappedList(*saved.one())
 
 
@@ -110,7 +114,7 @@ async def load_mapped_list(connection: AsyncConnection, vpd: str) -> MappedList 
     """Return a trust's last list, if it has had one."""
     query = select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd, MAPPING_STATE.c.mapped_number > 0)
     row = (await connection.execute(query)).first()
-    return MappedList(vpd, row.mapped, row.mapped_number, row.competences) if row else None
+    return MappedList(vpd, row.mapped, row.mapped_number, row.competences, row.questions) if row else None
 
 
 _COPIED: Final = text("""
@@ -144,8 +148,14 @@ FROM competency.mapping_state s WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND {_AC
 
 _MAPPED: Final = f"jsonb_path_query_array({_ACTIVE}, '$.mappings[*].certification')"
 
+_QUESTIONS: Final = f"""concat(
+    (SELECT NULLIF(c.unsettled, '[]') FROM competency.catalogue_checks c WHERE c.vpd = s.vpd),
+    (SELECT NULLIF(count(*), 0) FROM competency.people p, jsonb_path_query(p.coverage, '$.gaps[*].entry')
+        WHERE p.vpd = s.vpd AND {HAS_GAPS}))"""
+"""SQL for a text that changes with the open questions and the people whom they affect. Empty if there are none."""
+
 # SQL cannot tell a mapping's real direction, so an idle night compares only what that depends on.
-_BASIS: Final = f"""md5(concat_ws('/', {_ACTIVE}, s.framework, (
+_BASIS: Final = f"""md5(concat_ws('/', {_ACTIVE}, s.framework, {_QUESTIONS}, (
     SELECT string_agg(concat_ws('/', f.key, f.data ->> 'competence_name', f.data ->> 'date_from'), '/' ORDER BY f.key)
     FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
     WHERE f.vpd = s.vpd AND f.owner = '' AND f.entity = 'competence'
@@ -161,12 +171,13 @@ HAS_NEWLY_MAPPED: Final = has_rows("competency.mapping_state s", _HAS_CHANGED)
 
 # A trust whose mappings are in use is left for the next run.
 _LOCK_CHANGED: Final = text(f"""
-SELECT s.vpd, {_ACTIVE} AS content, {_BASIS} AS basis FROM competency.mapping_state s
-WHERE {_HAS_CHANGED} FOR UPDATE SKIP LOCKED
+SELECT s.vpd, {_ACTIVE} AS content, {_BASIS} AS basis, {_QUESTIONS} <> '' AS may_have_questions
+FROM competency.mapping_state s WHERE {_HAS_CHANGED} FOR UPDATE SKIP LOCKED
 """)
 
 _SAVE_LIST: Final = text(f"""
 UPDATE competency.mapping_state s
-SET mapped = {_MAPPED}, competences = CAST(:competences AS jsonb), mapped_number = mapped_number + 1
-WHERE vpd = :vpd RETURNING vpd, mapped, mapped_number, competences
+SET mapped = {_MAPPED}, competences = CAST(:competences AS jsonb), questions = CAST(:questions AS jsonb),
+    mapped_number = mapped_number + 1
+WHERE vpd = :vpd RETURNING vpd, mapped, mapped_number, competences, questions
 """)

@@ -4,8 +4,13 @@ from typing import Final
 
 import msgspec
 
+from shared.events.fates import FateRule
+
 COMPETENCE_PREFIX: Final = "competence:"
 """Begins the key of an unmapped competence in ESR, which is asked about like an entry."""
+
+PART_RULES: Final = {"part": FateRule.PART, "superseded": FateRule.IN_ESR}
+"""The fate of each kind of pass in a course that is only a part of an entry. Nobody is asked about those."""
 
 
 class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
@@ -24,6 +29,10 @@ class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The same for all entries of one change. Empty for those that were there before the first check."""
     unmappable_kind: str = ""
     """What it is, if no mapping can name it."""
+    needs_certification: bool = False
+    """As in ``UnmappableEntry``."""
+    former_whole: str = ""
+    """The mapped certification whose only course it was."""
     is_doubtful: bool = False
     """Whether only a part of its name points to ESR."""
     has_taken_over: bool = False
@@ -52,4 +61,4 @@ def make_entry_key(kind: str, lms_id: int) -> str:
 def is_entry_key(key: str) -> bool:
     """Whether a key is the result of ``make_entry_key``."""
     kind, _, lms_id = key.partition(":")
-    return kind in ("certification", "programme", "course") and lms_id.isdecimal()
+    return kind in ("certification", "programme", "course", *PART_RULES) and lms_id.isdecimal()

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from shared.lms.writer_port import SiteProblem
+from shared.lms.writer_port import EXCEPTION_UNRESOLVED, SiteProblem
 
 VIEW_NAMES: Final = "moodle/site:viewfullnames"
 VIEW_HIDDEN_FIELDS: Final = "moodle/user:viewhiddendetails"
@@ -47,7 +47,7 @@ _CERTIFICATION_SENTENCES: Final[Mapping[str, str]] = {
         "Certification {} has no active period, or a renewal window that is longer than it. Correct its periods."
     ),
     "certification-duplicated": "Several certifications have the ID number {}. Leave it on only one of them.",
-    "exception-unresolved": (
+    EXCEPTION_UNRESOLVED: (
         "Certification {} has unresolved exceptions, so Totara does not ask those people to do it. Resolve them in "
         "its Exception Report."
     ),

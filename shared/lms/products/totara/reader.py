@@ -74,7 +74,8 @@ class StatusReader:
         except msgspec.DecodeError:
             raise LmsUnavailableError("the plugin's catalogue cannot be read") from None
         certifications = [replace(item, counts_early_renewals=True) for item in listed.certifications]
-        return Catalogue(certifications, listed.unmappable)
+        unmappable = [replace(item, needs_certification=item.kind == "course") for item in listed.unmappable]
+        return Catalogue(certifications, unmappable)
 
 
 class _ListedCatalogue(msgspec.Struct, frozen=True):

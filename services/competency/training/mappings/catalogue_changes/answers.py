@@ -150,11 +150,10 @@ def describe_remedy(entry: UnsettledEntry) -> str:
     if entry.unmappable_kind == "certification":
         return "To map it, first give it an ID number in the LMS."
     if entry.unmappable_kind == "programme":
-        return "A programme cannot be mapped. Put its courses in a certification, and enter its passes there by hand."
-    return (
-        "To map it in Moodle, first give it an ID number and turn on completion tracking. In Totara, put it in a "
-        "certification, and enter its passes there by hand."
-    )
+        return "A programme cannot be mapped. To send its passes, put its courses in a mapped certification."
+    if entry.needs_certification:
+        return "To send its passes, put it in a mapped certification. If nobody should take it, hide it."
+    return "To map it, first give it an ID number and turn on completion tracking."
 
 
 def _forget_answer(entry: UnsettledEntry, active: Catalogue, draft: MappingSet) -> list[MappingRow]:

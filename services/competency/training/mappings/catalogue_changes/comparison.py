@@ -43,7 +43,8 @@ class _Comparison:
         unsettled: list[UnsettledEntry] = []
         if self._mapped and self._catalogue.definitions:  # otherwise the task is to map anything at all
             finder = SuccessorFinder(self._observed, self._memory, self._entries, self._mapped)
-            found = list(finder.find_unmapped(unmapped))
+            independent = [entry for entry in unmapped if not self._entries.get_former_whole(entry)]
+            found = [*finder.find_unmapped(independent), *finder.find_released(unmapped)]
             found += [*finder.find_one_way(found), *self._list_deleted(found)]
             unsettled = group_changes(found, self._entries.earlier)
         has_one_way = any(self._catalogue.is_one_way(key, self._day) for key in self._mapped)
@@ -87,5 +88,6 @@ class _Comparison:
             listed=frozenset(listed),
             mapped=mapped,
             former_idnumbers=list_other_idnumbers(self._catalogue.listed, memory),
+            wholes=self._entries.list_wholes(),
             stirred_on=self._day if has_changed else memory.stirred_on,
         )

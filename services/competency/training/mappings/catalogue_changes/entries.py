@@ -6,7 +6,12 @@ from datetime import date
 from typing import Final
 
 from services.competency.training.mappings.catalogue_changes.learner_moves import RECENT
-from services.competency.training.mappings.catalogue_changes.model import CatalogueEntry, CatalogueMemory, Learners
+from services.competency.training.mappings.catalogue_changes.model import (
+    CatalogueEntry,
+    CatalogueMemory,
+    Learners,
+    Whole,
+)
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.unsettled import UnsettledEntry, is_entry_key, make_entry_key
 from shared.events import UnmappableEntry
@@ -66,6 +71,19 @@ class Entries:
         is_taken = self._has_lost_idnumber(entry) and not self._catalogue.lacks(self._memory.keys_by_id[entry.lms_id])
         return is_taken or (bool(entry.unmappable_kind) and self.get_earlier(entry).has_passed_on_idnumber)
 
+    def get_former_whole(self, entry: CatalogueEntry) -> Whole | None:
+        """Return the mapped certification that a course has been taken out of, or has outlasted."""
+        whole = self._memory.wholes.get(entry.lms_id) if entry.unmappable_kind == "course" else None
+        return whole if whole and whole.key in self._mapped else None
+
+    def list_wholes(self) -> dict[int, Whole]:
+        """Return what the next comparison is to remember of the mapped certifications' courses."""
+        wholes = {entry.lms_id: whole for entry in self.by_key.values() if (whole := self.get_former_whole(entry))}
+        for key, item in (self._catalogue.listed or {}).items():
+            if key in self._mapped:
+                wholes |= dict.fromkeys(item.parts, Whole(key, has_other_parts=len(item.parts) > 1))
+        return wholes
+
     def _find_first_seen(self, entry: CatalogueEntry) -> date | None:
         memory = self._memory
         if memory.began_on is None or self._observed.is_planning or not memory.mapped or entry.key in self._mapped:
@@ -108,7 +126,14 @@ def _list_entries(observed: Observation) -> dict[str, CatalogueEntry]:
     for other in observed.unmappable:
         key = make_entry_key(other.kind, other.id)
         entries[key] = CatalogueEntry(
-            key, other.name, other.idnumber, other.id, other.kind, other.is_hidden, content=other.content
+            key,
+            other.name,
+            other.idnumber,
+            other.id,
+            other.kind,
+            other.is_hidden,
+            content=other.content,
+            needs_certification=other.needs_certification,
         )
     # Someone's work in an entry may be reported for a day after it has gone, or has been given an ID number.
     stale = [key for key, entry in entries.items() if not entry.is_listed and is_entry_key(key)]

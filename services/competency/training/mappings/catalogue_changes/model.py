@@ -41,6 +41,7 @@ class CatalogueEntry:
     """A digest of its activities, if the LMS gives one."""
     terms: tuple[str, ...] = ()
     """How it is renewed, if it is: the method, the active period and the window."""
+    needs_certification: bool = False
 
 
 class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -65,6 +66,13 @@ class MappedMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     """When a copy last took its ID number."""
 
 
+class Whole(msgspec.Struct, frozen=True):
+    """The mapped certification of which a course is, or last was, a part."""
+
+    key: str
+    has_other_parts: bool
+
+
 class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     """What the last comparison found."""
 
@@ -81,5 +89,7 @@ class CatalogueMemory(msgspec.Struct, frozen=True, omit_defaults=True):
     mapped: dict[str, MappedMemory] = {}
     former_idnumbers: dict[str, str] = {}
     """The certification that each edited ID number stood for."""
+    wholes: dict[int, Whole] = {}
+    """By the course's ID."""
     stirred_on: date | None = None
     """When the catalogue last changed."""

@@ -67,6 +67,14 @@ class SuccessorFinder:
                 found = list(self._judge(entry, reading, names[entry.key], takeovers, parts))
                 yield from found or self._judge_lookalike(entry, originals)
 
+    def find_released(self, entries: Sequence[CatalogueEntry]) -> Iterator[UnsettledEntry]:
+        """Yield the courses that were all of a mapped certification. They replace nothing, but can still be passed."""
+        for entry in entries:
+            whole = self._entries.get_former_whole(entry)
+            if whole and not whole.has_other_parts and (subjects := list_subjects(whole.key, self._catalogue)):
+                found = self._describe(entry, (), subjects, is_change=True)
+                yield replace(found, change=found.change and whole.key, former_whole=whole.key, is_asked=False)
+
     def _judge_lookalike(self, entry: CatalogueEntry, originals: OriginalFinder) -> Iterator[UnsettledEntry]:
         earlier, original = self._entries.get_earlier(entry), originals.find(entry)
         if earlier.is_lookalike and earlier.predecessors[0] in self._mapped and not self._observed.is_planning:
@@ -191,6 +199,7 @@ class SuccessorFinder:
             retired=tuple(key for key in self._finder.list_retired(subjects) if key != entry.key),
             change=change,
             unmappable_kind=entry.unmappable_kind,
+            needs_certification=entry.needs_certification,
             has_passed_on_idnumber=self._entries.has_passed_on_idnumber(entry),
             mapped_as=self._find_mapped_key(entry),
             is_hidden=entry.is_hidden,

@@ -20,6 +20,7 @@ from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.tasks import TaskCause
 from shared.contracts.training.catalogue import CatalogueChange, ChangedEntry, EntryAnswer
 from shared.db.engine import Connection
+from shared.events import CatalogueQuestion
 from shared.formats.cstf import format_competence_name
 
 _NAMED_IN_A_TASK: Final = 3
@@ -38,7 +39,7 @@ class OpenChanges:
         self._day = day
         entries = list_unsettled(catalogue, day)
         self._changes: dict[str, list[UnsettledEntry]] = defaultdict(list)
-        for entry in sorted(entries, key=lambda entry: (not entry.competence_ids, -len(self._list_people([entry])))):
+        for entry in sorted(entries, key=self._rank):
             if entry.is_asked or entry.key in affected:
                 self._changes[entry.change].append(entry)
 
@@ -63,6 +64,15 @@ class OpenChanges:
             sentences.append(" ".join((f"{_quote(key, names.get(key, ''))} {verdict}.", *effects)))
         return sentences
 
+    def list_questions(self) -> list[CatalogueQuestion]:
+        """Return a question for each entry, for the LMS's own pages."""
+        questions = []
+        for entry in (entry for _, entries in sorted(self._changes.items()) for entry in entries):
+            effects = _describe_effects(self._affected.get(entry.key, _NOBODY))
+            text = " ".join((f"{self._state(entry)}.", *effects))
+            questions.append(CatalogueQuestion(entry.key, text, entry.predecessors))
+        return questions
+
     def list_tasks(self) -> list[TaskCause]:
         """Return one task for each change."""
         tasks = []
@@ -86,6 +96,10 @@ class OpenChanges:
             tasks.append(task)
         return tasks
 
+    def _rank(self, entry: UnsettledEntry) -> tuple[bool, bool, int]:
+        """A successor comes before the deletion that it explains, and a deletion before the course that it left."""
+        return bool(entry.former_whole), not entry.competence_ids, -len(self._list_people([entry]))
+
     def _list_people(self, entries: Sequence[UnsettledEntry]) -> list[str]:
         groups = [self._affected.get(entry.key, _NOBODY) for entry in entries]
         return sorted({person_id for group in groups for person_id in (*group.passed, *group.repeating)})
@@ -106,15 +120,18 @@ class OpenChanges:
         if not entry.competence_ids:
             return f"{_quote(entry.key, entry.name)} is mapped, but is no longer in the LMS"
         label = f"'{entry.name}'" if entry.unmappable_kind else _quote(entry.key, entry.name)
-        if loss := _describe_lost_idnumber(entry, mapped):
-            return f"{label} {loss}"
+        return f"{label} {_describe_lost_idnumber(entry, mapped) or self._describe_role(entry, mapped)}"
+
+    def _describe_role(self, entry: UnsettledEntry, mapped: str) -> str:
+        if entry.former_whole:
+            return f"was the course of {self._name_mapped(entry.former_whole)}, and is no longer a part of anything"
         if entry.is_one_way:
-            return f"{label} gets no training from ESR, and seems to replace {mapped}"
+            return f"gets no training from ESR, and seems to replace {mapped}"
         if mapped and entry.change:
             verb = "seems to replace" if set(entry.retired) & set(entry.predecessors) else "may replace"
-            return f"{label} is not mapped, and {verb} {mapped}"
+            return f"is not mapped, and {verb} {mapped}"
         subjects = " and ".join(self._list_competences(entry).values())
-        return f"{label} is not mapped, and {'may teach' if entry.is_doubtful else 'seems to teach'} {subjects}"
+        return f"is not mapped, and {'may teach' if entry.is_doubtful else 'seems to teach'} {subjects}"
 
     def _name_mapped(self, key: str) -> str:
         listed = (self._catalogue.listed or {}).get(key)

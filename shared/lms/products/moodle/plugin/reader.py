@@ -104,6 +104,7 @@ def _to_certification(course: Course) -> ListedCertification:
         created=course.created,
         is_hidden=not course.visible,
         content=course.activities,
+        parts=course.parts,
     )
     return replace(listed, renewal="completion", window_period="1 day") if course.period else listed
 

@@ -60,6 +60,7 @@ class Course(msgspec.Struct, frozen=True):
     visible: bool
     mappable: bool
     activities: str = ""
+    parts: tuple[int, ...] = ()
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):
