@@ -23,7 +23,7 @@ from shared.contracts.lms import accounts as contract
 
 
 def _list_answers(match: Json) -> list[str]:
-    if match["reason"] != "number-moved":
+    if match["reason"] not in ("number-moved", "same-name"):
         return []
     return [
         "  Both are theirs: link with --previous own",

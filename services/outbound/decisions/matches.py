@@ -14,7 +14,6 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import (
     CONFLICT_REASONS,
     DOUBTFUL_LINK,
-    NUMBER_MOVED,
     OWN_ACCOUNT,
     RELINK_REASONS,
     SECOND_ACCOUNT,
@@ -264,8 +263,8 @@ def _is_in_effect(match: StoredMatch, decision: MatchDecision) -> bool:
 
 
 def _apply_verdict(match: StoredMatch, account: MatchSubject, decision: MatchDecision) -> StoredMatch:
-    if (match.state, match.reason) == ("asked", NUMBER_MOVED):
-        return _answer_moved_number(match, account, decision)
+    if match.offers_other_account:
+        return _answer_other_account(match, account, decision)
     is_linked = match.is_linked
     is_doubtful = is_linked and match.reason == DOUBTFUL_LINK
     if is_doubtful and decision.verdict == "link" and decision.lms_id == match.lms_id:
@@ -305,7 +304,7 @@ def _apply_link(match: StoredMatch, account: MatchSubject, decision: MatchDecisi
     return replace(chosen, state="returning", reason=reason, next_lms_id=lms_id)
 
 
-def _answer_moved_number(match: StoredMatch, account: MatchSubject, decision: MatchDecision) -> StoredMatch:
+def _answer_other_account(match: StoredMatch, account: MatchSubject, decision: MatchDecision) -> StoredMatch:
     """The question says that linking the other account keeps the person's training, unless the operator objects."""
     link = match.drop_question("decided")
     offered = {option.lms_id for option in match.options}

@@ -111,10 +111,10 @@ async def _list_findings(request: StatusRequest) -> Json:
     return {"findings": [{"code": finding.code, "sentence": finding.sentence} for finding in findings]}
 
 
-async def _find_unrenewable(connection: AsyncConnection, trust: TrustConfig, _: datetime) -> list[TaskCause]:
-    from services.outbound.store.reports.site_causes import find_unrenewable
+async def _find_site_causes(connection: AsyncConnection, trust: TrustConfig, _: datetime) -> list[TaskCause]:
+    from services.outbound.store.reports.site_causes import find_site_causes
 
-    return await find_unrenewable(connection, trust.vpd)
+    return await find_site_causes(connection, trust)
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:
@@ -135,7 +135,7 @@ def _build_erasure(context: Context) -> Erasure:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(IssueCheck(issue_store.find_site_issues),),
-    task_causes=(_find_unrenewable,),
+    task_causes=(_find_site_causes,),
     backlogs=(backlogs.MISSING_ACCOUNTS, backlogs.OTHER_CHANGES),
     status=(StatusPart(_count_by_state), StatusPart(_list_findings, site_store.HAS_FINDINGS, {"findings": []})),
     add_routes=_add_routes,

@@ -69,6 +69,7 @@ FEATURE: Final = Feature(
     issues=(
         IssueQuery(IssueKind.OUTCOME_FAILING, reports.FAILING, reports.select_trusts),
         IssueQuery(IssueKind.OUTCOME_MISSED, reports.UNEXPLAINED, reports.select_trusts),
+        IssueQuery(IssueKind.LMS_UNHEALTHY, reports.HIDDEN_BY_EXCEPTIONS, reports.select_trusts),
         IssueQuery(IssueKind.RENEWAL_UNCOUNTED, reports.UNCOUNTED, reports.select_trusts),
     ),
     task_causes=(_find_misses,),

@@ -5,14 +5,14 @@ in through the directory or by registering, or to which an administrator has mov
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.keys import make_idnumber, make_unlinked_idnumber
 from services.outbound.rules.accounts.ownership import is_working_address
-from shared.formats.names import normalise_name
+from shared.formats.names import normalise_name, split_name
 from shared.lms.writer_port import Account, Candidate
 
 Identifier = tuple[str, str]
@@ -96,6 +96,8 @@ class SecondAccountIndex:
     def __init__(self) -> None:
         self._listed_keys: set[str] = set()
         self.strays: dict[Identifier, list[Candidate]] = defaultdict(list)
+        self.trained: list[Candidate] = []
+        """The strays that have completed anything."""
 
     def add(self, accounts: Iterable[Candidate]) -> None:
         """Take note of some of the site's accounts."""
@@ -105,6 +107,23 @@ class SecondAccountIndex:
             elif account.username != make_unlinked_idnumber(account):
                 for identifier in _list_identifiers(account) | {("idnumber", account.lms_idnumber.lower())}:
                     self.strays[identifier].append(account)
+                if account.learning_records:
+                    self.trained.append(account)
+
+    def add_namesakes(self, lms_ids: Collection[str]) -> None:
+        """Let these trained accounts be found by their last names."""
+        for account in self.trained:
+            if account.lms_id in lms_ids:
+                for word in set(split_name(account.last_name)):
+                    self.strays["last_name", word].append(account)
+
+    def list_by_last_name(self, vpd: str, row: AccountRow) -> list[Candidate]:
+        """Return those that share a word of a person's last names, while the person's own account is there too."""
+        if make_idnumber(vpd, row.person_id) not in self._listed_keys:
+            return []
+        words = split_name(f"{row.person.last_name} {row.person.previous_last_name}")
+        found = {item.lms_id: item for word in words for item in self.strays.get(("last_name", word), ())}
+        return [item for _, item in sorted(found.items())]
 
     def list_accounts(self, owner: AccountOwner) -> list[Candidate]:
         """Return the accounts that may be this person's second."""

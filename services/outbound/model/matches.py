@@ -28,6 +28,7 @@ MatchReason = Literal[
     "email-taken",
     "second-account",
     "number-moved",
+    "same-name",
     "account-gone",
     "account-not-found",
     "link-refused",
@@ -54,7 +55,10 @@ SECOND_ACCOUNT: Final = "second-account"
 """The reason of a question about a person who already has an account from the bridge."""
 
 NUMBER_MOVED: Final = "number-moved"
-"""The reason of a question about a linked person whose number is on another account. The link holds meanwhile."""
+SAME_NAME: Final = "same-name"
+OTHER_ACCOUNT_REASONS: Final = (NUMBER_MOVED, SAME_NAME)
+"""Why a linked person is asked about another account: it has their number, or their name and recent training. The link
+holds meanwhile."""
 
 OWN_ACCOUNT: Final = "own-account"
 WRONG_LINK: Final = "wrong-link"
@@ -90,12 +94,17 @@ class StoredMatch:
     @property
     def is_linked(self) -> bool:
         """Whether an existing account has been chosen, and is not being given back."""
-        return self.state in ("linked", "chosen") or (self.state, self.reason) == ("asked", NUMBER_MOVED)
+        return self.state in ("linked", "chosen") or self.offers_other_account
+
+    @property
+    def offers_other_account(self) -> bool:
+        """Whether it is a link, and a question about a further account."""
+        return self.state == "asked" and self.reason in OTHER_ACCOUNT_REASONS
 
     @property
     def options(self) -> tuple[Candidate, ...]:
         """The accounts that a question is about."""
-        if self.reason != NUMBER_MOVED:
+        if self.reason not in OTHER_ACCOUNT_REASONS:
             return self.candidates
         return tuple(account for account in self.candidates if account.lms_id != self.lms_id)
 
@@ -110,7 +119,7 @@ class StoredMatch:
         return replace(self, candidates=(), evidence={})
 
     def drop_question(self, reason: str) -> "StoredMatch":
-        """Return the link without its question about a number that has moved."""
+        """Return the link without its question about another account."""
         present = self.candidate(self.lms_id)
         return replace(self, state="linked", reason=reason, candidates=(present,) if present else ())
 

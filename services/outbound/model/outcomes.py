@@ -1,7 +1,7 @@
 """The inputs and results of judging the four outcomes."""
 
 from collections.abc import Mapping, Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, datetime
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -13,6 +13,7 @@ from services.outbound.model.drift import PersonRecords
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.attention.outcomes import ON_ITS_WAY, MissDetail, MissReason, Outcome
 from shared.contracts.attention.states import CompletionState, CopyState
+from shared.events import BlockedAssignment
 from shared.lms.writer_port import ObservedTraining
 
 RECENT_DAYS: Final = 30
@@ -111,6 +112,8 @@ class UnlinkedAccounts(NamedTuple):
     training: Sequence[ObservedTraining] = ()
     has_unread_training: bool = False
     """Whether one of them has completions that could not be read."""
+    passes: int = 0
+    """How many passes the LMS counts in them, read or not."""
 
     def list_passes(self) -> list[ObservedTraining]:
         """Return the completions that are not the bridge's copies, oldest first."""
@@ -146,6 +149,8 @@ class SiteFacts:
     """None if that is not known."""
     assigned: Set[str] | None = None
     """The accounts to which it assigns something. None without a recent read."""
+    blocked: Mapping[str, Sequence[BlockedAssignment]] = field(default_factory=dict)
+    """What that read found each account to have been given, and not to show."""
     settled: Set[str] = frozenset()
     """The employees' accounts that were already open on a day before that read."""
     for_esr: Set[str] = frozenset()
@@ -251,6 +256,8 @@ class StoredInputs(msgspec.Struct, frozen=True):
     figures: Sequence[Figures] = ()
     assigned: Sequence[int] = ()
     assigned_on: date | None = None
+    blocked: Mapping[str, Sequence[BlockedAssignment]] = {}
+    unlinked_passes: Mapping[str, int] = {}
     misses: Sequence[Miss] = ()
     completions: Sequence[CompletionProgress] = ()
     for_esr: frozenset[str] = frozenset()

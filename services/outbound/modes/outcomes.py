@@ -83,5 +83,5 @@ class OutcomeJudge(SiteObserver):
         tally = OutcomeTally(self._trust, stored, read, now, has_own_completions=self._lists_own_completions)
         if stored.has_questions and not read.accounts_reason:
             reader = UnlinkedAccountReader(self._context)
-            tally.note_unlinked(await reader.read(has_training=not read.training_reason))
+            tally.note_unlinked(await reader.read(stored.unlinked_passes, has_training=not read.training_reason))
         return tally

@@ -143,10 +143,10 @@ class Reconciler(SiteObserver):
         started = 0
         if may_write:
             started = await self._repair(run, result)
-        if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
-            await second_accounts.SecondAccountFinder(self._context).check_site(holds)
         if outcomes and not started:
             await judge.finish(outcomes)
+        if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
+            await second_accounts.SecondAccountFinder(self._context).check_site(holds)
         async with self._work.unit() as uow:
             connection = uow.connection
             if holds[pending.HAS_ACCEPTANCES]:

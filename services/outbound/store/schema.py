@@ -462,6 +462,8 @@ OUTCOME_CHECKS: Final = _define_table(
     _defaulted("memory", JSONB, "{}"),
     _defaulted("assigned", JSONB, "[]"),
     Column("assigned_at", DateTime(timezone=True)),
+    _defaulted("blocked", JSONB, "{}", comment="by the LMS's user ID"),
+    _defaulted("unlinked_passes", JSONB, "{}", comment="by the LMS's user ID"),
     _flag("has_news"),
     Column("rests_until", DateTime(timezone=True)),
     _defaulted("sources", JSONB, "{}", comment="how far ingest has applied each source"),

@@ -21,8 +21,11 @@ _Training = Mapping[str, Sequence[ObservedTraining]]
 class UnlinkedAccountReader(SyncWorker):
     """Stores nothing, because the accounts may be other people's."""
 
-    async def read(self, *, has_training: bool) -> dict[str, UnlinkedAccounts]:
-        """Return what the offered accounts hold now, by person ID. Those that the bridge manages are left out."""
+    async def read(self, passes: Mapping[str, int], *, has_training: bool) -> dict[str, UnlinkedAccounts]:
+        """Return what the offered accounts hold now, by person ID. Those that the bridge manages are left out.
+
+        ``passes`` has the LMS's own count for the accounts that have a recent pass.
+        """
         async with self._work.reading() as connection:
             questions = await match_store.list_by_state(connection, self._vpd, "asked", None)
         prefix = make_idnumber(self._vpd, "")
@@ -33,7 +36,7 @@ class UnlinkedAccountReader(SyncWorker):
         for question in questions:
             accounts = [current[account.lms_id] for account in question.options if account.lms_id in current]
             if accounts:
-                unlinked[question.person_id] = _describe(accounts, training)
+                unlinked[question.person_id] = _describe(accounts, training, passes)
         return unlinked
 
     async def _read_again(self, accounts: Sequence[Candidate]) -> dict[str, Candidate]:
@@ -64,9 +67,10 @@ class UnlinkedAccountReader(SyncWorker):
         return training
 
 
-def _describe(accounts: Sequence[Candidate], training: _Training) -> UnlinkedAccounts:
+def _describe(accounts: Sequence[Candidate], training: _Training, passes: Mapping[str, int]) -> UnlinkedAccounts:
     return UnlinkedAccounts(
         is_in_use=any(not account.suspended and account.last_login != "" for account in accounts),
         training=[record for account in accounts for record in training.get(account.idnumber, ())],
         has_unread_training=any(account.learning_records for account in accounts if account.idnumber not in training),
+        passes=sum(passes.get(account.lms_id, 0) for account in accounts),
     )

@@ -71,6 +71,11 @@ class MissDetail(StrEnum):
     """An account that is in use may be theirs, and a question about it is open."""
     FUTURE_RECORD = "future-record"
     """ESR has declined the training, because it has a record that is dated in the future."""
+    EXCEPTION = "exception"
+    DISMISSED = "dismissed"
+    HIDDEN = "hidden"
+    INACTIVE = "inactive"
+    """These four say why they do not see the training that they were given, as ``BlockedAssignment`` does."""
 
 
 ON_ITS_WAY: Final = "on-its-way"
@@ -106,6 +111,10 @@ _PHRASES_BY_DETAIL: Final[dict[tuple[MissReason, str], str]] = {
         MissDetail.UNLINKED,
     ): "may have training in an unlinked account that is not sent to ESR",
     (MissReason.REJECTED, MissDetail.FUTURE_RECORD): "has training that ESR declined for a record dated in the future",
+    (MissReason.NOTHING_ASSIGNED, MissDetail.EXCEPTION): "has no training, because their assignment has an exception",
+    (MissReason.NOTHING_ASSIGNED, MissDetail.DISMISSED): "has no training, because their assignment was dismissed",
+    (MissReason.NOTHING_ASSIGNED, MissDetail.HIDDEN): "has no training, because what they were given is hidden",
+    (MissReason.NOTHING_ASSIGNED, MissDetail.INACTIVE): "has no training, because their enrolment is not active",
 }
 
 
@@ -222,7 +231,10 @@ class OutcomeMiss(ResponseModel):
     is_upcoming: bool = Field(description="Whether the person has yet to start. The figures leave them out.")
     detail: str = Field(
         default="",
-        description="not-hired, unlinked or future-record. An unlinked entry without a subject counts as not verified.",
+        description=(
+            "not-hired, unlinked, future-record, exception, dismissed, hidden or inactive. An unlinked entry without a "
+            "subject counts as not verified."
+        ),
     )
     cursor: str
 

@@ -55,11 +55,18 @@ MATCH_REASONS: Final = {
     "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
     "username-taken": f"A new account could not be created because the username is already in use. {_NOT_SHOWN}",
     "email-taken": f"A new account could not be created because the e-mail address is already in use. {_NOT_SHOWN}",
-    "second-account": "This may be a second account of the same person. If you link it, the first is suspended.",
+    "second-account": (
+        "This may be a second account of the same person, whose training does not reach ESR. If you link it, the first "
+        "is suspended."
+    ),
     "number-moved": (
         "Another account now has this person's number, and its training does not reach ESR. If both accounts are "
         "theirs, link it: their training follows them, and ESR keeps it. If the present account is someone else's, say "
         "so when you link, and its training is withdrawn from ESR."
+    ),
+    "same-name": (
+        "Another account has this person's name and recent training, which does not reach ESR. If both accounts are "
+        "theirs, link it: their training follows them, and ESR gets it. If it is a namesake's, keep the present one."
     ),
     "doubtful-link": (
         "A rule linked this account, but it may be a relative's. It stays linked until you decide. Link "

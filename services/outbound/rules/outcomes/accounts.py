@@ -137,7 +137,7 @@ def _judge_assignments(facts: PersonFacts, site: SiteFacts, first_day: date | No
     account = facts.records.observed_account
     known = [miss for miss in facts.earlier_misses if miss.reason is MissReason.NOTHING_ASSIGNED]
     if site.assigned is None or account is None:
-        return replace(verdict, misses=[replace(miss, cause="", detail="") for miss in known], is_verified=False)
+        return replace(verdict, misses=[_name_block(miss, account, site) for miss in known], is_verified=False)
     if account.lms_id in site.assigned or site.assigns_training is False:
         return verdict
     # The LMS assigns an account or a job that has been put back as late as a new one.
@@ -145,7 +145,16 @@ def _judge_assignments(facts: PersonFacts, site: SiteFacts, first_day: date | No
     if site.assigns_training is None or account.lms_id not in site.settled or (is_rebuilt and not known):
         return replace(verdict, is_verified=False)
     miss = Miss(facts.row.person_id, verdict.outcome, MissReason.NOTHING_ASSIGNED, first_day or site.day, site.now)
-    return replace(verdict, misses=[miss])
+    return replace(verdict, misses=[_name_block(miss, account, site)])
+
+
+def _name_block(miss: Miss, account: Candidate | None, site: SiteFacts) -> Miss:
+    """Say why someone does not see the training that they were given, if they were given any."""
+    blocked = site.blocked.get(account.lms_id, ()) if account else ()
+    exceptions = [item for item in blocked if item.reason == MissDetail.EXCEPTION]
+    if exceptions:
+        return replace(miss, cause=IssueKind.LMS_UNHEALTHY, detail=MissDetail.EXCEPTION)
+    return replace(miss, cause="", detail=blocked[0].reason if blocked else "")
 
 
 def _parse_day(text: str) -> date | None:

@@ -44,7 +44,14 @@ def count_passes(facts: PersonFacts, site: SiteFacts, missed: Collection[_Pass])
     gone = set(records.coverage.deleted).difference(records.coverage.unnumbered)
     fates = {key: fate for key, fate in fates.items() if key[0] not in gone or fate in (Fate.MISS, Fate.ON_ITS_WAY)}
     _merge_passes(fates, records.coverage.former_keys)
-    return Counter(fates.values())
+    return Counter(fates.values()) + _count_unlisted(facts, site)
+
+
+def _count_unlisted(facts: PersonFacts, site: SiteFacts) -> Counter[str]:
+    """Count the passes in an unlinked account that the LMS gives only as a number."""
+    if facts.unlinked is None or not site.has_training:
+        return Counter()
+    return Counter({FateRule.UNKNOWN: facts.unlinked.passes - len(facts.unlinked.list_passes())})
 
 
 def _merge_passes(fates: dict[_Pass, str], former_keys: Iterable[FormerKey]) -> None:

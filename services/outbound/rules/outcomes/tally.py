@@ -78,7 +78,7 @@ class OutcomeTally:
             self._completions.get(person_id, ()),
             self._earlier.get(person_id, ()),
             self._kept_back.get(person_id, ()),
-            None if records.observed_account else self._unlinked.get(person_id),
+            self._unlinked.get(person_id),
             self._repairs.get(person_id, ()),
         )
         verdicts = judge_person(facts, self._site)
@@ -199,6 +199,7 @@ def _describe_site(
         has_own_completions=has_own_completions,
         assigns_training=assigns_training,
         assigned=assigned,
+        blocked=stored.blocked,
         settled=settled,
         for_esr=stored.for_esr | configured,
         withholds_leavers=trust.completions.leavers == "withhold",

@@ -37,7 +37,7 @@ def judge_esr_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
     """Judge an employee who has valid training, or whom the LMS wrongly shows as valid."""
     if facts.row.person.state != "employee":
         return None
-    if facts.unlinked:
+    if facts.unlinked and not facts.records.observed_account:
         return _judge_unlinked(facts, facts.unlinked, site)
     records = facts.records
     valid = _list_valid(records, site)

@@ -5,14 +5,14 @@ from datetime import date, datetime, timedelta
 from typing import Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.outcomes import RECENT_DAYS, Obstacles, StoredInputs
 from services.outbound.rules.outcomes.tally import Judgement
 from services.outbound.store.conditions import HAS_WAY_IN
 from services.outbound.store.outcomes.news import IS_DUE
-from services.outbound.store.schema import CANNOT_SIGN_IN, IS_QUESTION
+from services.outbound.store.schema import CANNOT_SIGN_IN, IS_QUESTION, OUTCOME_CHECKS
 from services.outbound.store.states import (
     COMPLETION_STATE,
     COPY_STATE,
@@ -39,6 +39,11 @@ async def begin(connection: AsyncConnection, vpd: str, day: date) -> StoredInput
     params = {"vpd": vpd, "day": day, "too_old": too_old.isoformat()}
     inputs = await connection.scalar(_BEGIN, params)
     return msgspec.json.decode(inputs, type=StoredInputs)
+
+
+async def load_unlinked_passes(connection: AsyncConnection, vpd: str) -> dict[str, int]:
+    """Return the number of passes in each account without a person that has a recent one, by the LMS's user ID."""
+    return await connection.scalar(select(OUTCOME_CHECKS.c.unlinked_passes).where(OUTCOME_CHECKS.c.vpd == vpd)) or {}
 
 
 async def load_obstacles(
@@ -106,6 +111,7 @@ INSERT INTO outbound.outcome_checks (vpd, begun_on) VALUES (:vpd, :day)
 ON CONFLICT (vpd) DO UPDATE SET begun_on = :day, has_news = false
 RETURNING CAST(json_build_object(
     'memory', memory, 'figures', figures, 'assigned', assigned, 'sources', sources,
+    'blocked', blocked, 'unlinked_passes', unlinked_passes,
     'has_questions', EXISTS (SELECT FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'),
     'assigned_on', date(assigned_at AT TIME ZONE 'Europe/London'),
     'misses', ARRAY(SELECT to_json(m) FROM outbound.outcome_misses m WHERE m.vpd = :vpd),

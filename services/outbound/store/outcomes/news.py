@@ -30,6 +30,7 @@ async def note_events(engine: AsyncEngine, received: Sequence[events.Event], tod
     for event in received:
         if isinstance(event, events.AssignmentsRead) and event.assigned is not None:
             values = {"vpd": event.vpd, "day": today, "assigned": to_json(event.assigned), "read_at": event.read_at}
+            values |= {"blocked": to_json(event.blocked), "passes": to_json(event.unlinked_passes)}
             async with autocommit(engine) as connection:
                 await connection.execute(_SAVE_ASSIGNED, values)
         elif isinstance(event, events.SourcesApplied):
@@ -59,7 +60,7 @@ async def note_news(connection: AsyncConnection, vpd: str, today: date) -> None:
 
 
 async def end_rest(connection: AsyncConnection, vpd: str) -> None:
-    """Have the next news judged at once, because someone who has decided something looks for its result."""
+    """Have the next news judged at once, because someone is about to look for the result of a decision or question."""
     await connection.execute(
         text("UPDATE outbound.outcome_checks SET rests_until = NULL WHERE vpd = :vpd"), {"vpd": vpd}
     )
@@ -104,9 +105,11 @@ WHERE COALESCE(held.sources->'failed_at', '0') < excluded.sources->'failed_at'
 """)
 
 _SAVE_ASSIGNED: Final = text("""
-INSERT INTO outbound.outcome_checks AS held (vpd, assigned, assigned_at)
-VALUES (:vpd, CAST(CAST(:assigned AS text) AS jsonb), :read_at)
+INSERT INTO outbound.outcome_checks AS held (vpd, assigned, assigned_at, blocked, unlinked_passes)
+VALUES (:vpd, CAST(CAST(:assigned AS text) AS jsonb), :read_at, CAST(CAST(:blocked AS text) AS jsonb),
+    CAST(CAST(:passes AS text) AS jsonb))
 ON CONFLICT (vpd) DO UPDATE SET assigned = excluded.assigned, assigned_at = excluded.assigned_at,
+    blocked = excluded.blocked, unlinked_passes = excluded.unlinked_passes,
     has_news = held.has_news OR held.begun_on IS NOT DISTINCT FROM :day
 WHERE held.assigned_at IS NULL OR held.assigned_at <= excluded.assigned_at
 """)

@@ -14,6 +14,7 @@ from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.attention.fates import describe_fates
 from shared.contracts.attention.outcomes import (
+    MissDetail,
     MissQuery,
     MissReason,
     Outcome,
@@ -23,6 +24,7 @@ from shared.contracts.attention.outcomes import (
     describe_miss,
     describe_outcome,
 )
+from shared.lms.writer_port import EXCEPTION_UNRESOLVED
 
 
 async def load_figures(
@@ -121,6 +123,14 @@ UNEXPLAINED: Final = f"""
 SELECT vpd, outcome AS code, count(DISTINCT person_id) AS number, min(since) AS since, max(since) AS latest
 FROM outbound.outcome_misses WHERE {HAS_OUTCOME_ISSUES} AND cause = '' GROUP BY 1, 2
 """
+
+HIDDEN_BY_EXCEPTIONS: Final = f"""
+SELECT vpd, '{EXCEPTION_UNRESOLVED}' AS code, count(*) AS number FROM outbound.outcome_misses m
+WHERE {HAS_OUTCOME_ISSUES} AND detail = '{MissDetail.EXCEPTION}' AND NOT EXISTS (
+    SELECT FROM outbound.sites s WHERE s.vpd = m.vpd AND strpos(CAST(s.problems AS text), '{EXCEPTION_UNRESOLVED}') > 0)
+GROUP BY vpd
+"""
+"""The site's health has only the exceptions in mapped certifications. Another matters if it leaves someone nothing."""
 
 UNCOUNTED_WORK: Final = f"""
 SELECT m.vpd, m.person_id, m.since, work.certification, work.basis

@@ -28,8 +28,20 @@ _BY_DETAIL: Final[dict[str, dict[str, str]]] = {
         "meaning": "ESR has a record of this competence that is dated in the future",
         "advice": "Correct that record's Date From in ESR, or delete it. The bridge then sends the training again.",
     },
+    MissDetail.DISMISSED: {
+        "meaning": "an administrator has answered their exception with 'Do not assign'",
+        "advice": "Assign them the right training in Totara. Its completion editor can override a dismissal.",
+    },
+    MissDetail.HIDDEN: {
+        "meaning": "the training that they were given is hidden or unavailable",
+        "advice": "Show that training in the LMS, or give them the current version.",
+    },
+    MissDetail.INACTIVE: {
+        "meaning": "their enrolment is suspended, has ended or has yet to start",
+        "advice": "Correct the enrolment's status or dates in the course's list of participants.",
+    },
 }
-"""The tasks that are not the learning team's."""
+"""The tasks that have a cause of their own."""
 
 _QUESTIONS: Final = {
     "mark": "Where the same mark was saved again, ask the assessor whether it was a new assessment.",

@@ -16,7 +16,7 @@ PREVIOUS_ACCOUNT_CHOICES: Final = (
     ("wrong", "Someone else's. Its training is withdrawn from ESR"),
 )
 
-_SECOND_ACCOUNT_REASONS: Final = ("second-account", "number-moved")
+_SECOND_ACCOUNT_REASONS: Final = ("second-account", "number-moved", "same-name")
 _ALTERNATIVES: Final = dict.fromkeys(_SECOND_ACCOUNT_REASONS, "Keep the present account") | {
     "doubtful-link": "Undo the link"
 }
