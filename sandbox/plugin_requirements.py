@@ -1,6 +1,7 @@
 """The list of who must do what, which the plugins of both LMSs page in the same way."""
 
 import json
+import re
 import sqlite3
 from collections.abc import Callable
 from typing import Final
@@ -8,6 +9,12 @@ from typing import Final
 from shared.common.json_types import Json
 
 USERS_PER_PAGE: Final = 1_000
+
+
+def has_person(db: sqlite3.Connection, userid: int) -> bool:
+    """Whether an account has the key of someone in any trust."""
+    (key,) = db.execute("select key from plugin_user where id = ?", (userid,)).fetchone()
+    return re.match(r"\d{3,4}-", key) is not None
 
 
 def list_page(db: sqlite3.Connection, cursor: str, describe: Callable[[int], Json]) -> Json:

@@ -8,7 +8,7 @@
 defined('MOODLE_INTERNAL') || die();
 
 $plugin->component = 'local_esrbridge';
-$plugin->version = 2027010800;
+$plugin->version = 2027011000;
 $plugin->release = '8.0.0';
 $plugin->requires = 2017111309; // Totara 13.1.
 $plugin->maturity = MATURITY_STABLE;

@@ -94,6 +94,11 @@ class RealSite(RealProduct, Site):
     def delete(self, entry):
         self.act("delete", entry=entry)
 
+    def name_released_course(self):
+        used = "SELECT courseid FROM {prog_courseset_course}"
+        (course,) = self.select(f"SELECT idnumber FROM {{course}} WHERE idnumber LIKE 'Part%' AND id NOT IN ({used})")
+        return course["idnumber"]
+
     def unassign_groups(self, certification):
         self.act("unassign_groups", certification=certification)
 

@@ -74,6 +74,11 @@ class SimulatedSite(Site):
     def delete(self, entry):
         self.totara.delete(entry)
 
+    def name_released_course(self):
+        with self._transaction() as db:
+            ((idnumber,),) = db.execute("select idnumber from learning where idnumber like 'Part%'")
+        return idnumber
+
     def unassign_groups(self, certification):
         self.totara.unassign_groups(certification)
 

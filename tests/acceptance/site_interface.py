@@ -144,6 +144,10 @@ class Site(ABC):
         """Delete an entry with its assignments, records and history."""
 
     @abstractmethod
+    def name_released_course(self) -> str:
+        """Return the ID number of the course that the only deleted certification has left behind."""
+
+    @abstractmethod
     def unassign_groups(self, certification: str) -> None:
         """Remove every audience, organisation and position. ``run_cron`` unassigns their people."""
 

@@ -1,57 +1,26 @@
 """When the LMS's catalogue changes, nobody misses out unseen, and one answer puts it right."""
 
-from collections import Counter
 from datetime import timedelta
 
 import pytest
 
 from shared.common.clock import find_day_end, find_month_end
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
+from tests.support.acceptance.catalogue import (
+    CAUSE,
+    TO_ESR,
+    TO_LMS,
+    assign,
+    count_fates,
+    get_only_task,
+    list_misses,
+    list_tasks,
+    replace,
+    settle,
+)
 from tests.support.acceptance.holds import WHY
 
-TO_LMS, TO_ESR = "esr-training-counts", "lms-training-reaches-esr"
-CAUSE = "catalogue-changed"
 SAFEGUARDING_2 = "3100016"
-
-
-def list_tasks(trust):
-    return trust.run("tasks list", "--json")["tasks"]
-
-
-def get_only_task(trust):
-    tasks = list_tasks(trust)
-    assert [task["what"] for task in tasks] == [CAUSE], [task["text"] for task in tasks]
-    return tasks[0]
-
-
-def list_misses(trust):
-    misses = trust.run("reports outcomes", "--json")
-    return {(miss["person_id"], miss["outcome"], miss["subject"], miss["cause"]) for miss in misses}
-
-
-def count_fates(trust, outcome):
-    (figures,) = [item for item in trust.report["trusts"][trust.vpd]["outcomes"] if item["outcome"] == outcome]
-    fates = Counter({item["rule"] or item["fate"]: item["number"] for item in figures["fates"]})
-    assert fates.total() == figures["records"]
-    return dict(fates)
-
-
-def settle(trust, *answers):
-    for answer in answers:
-        trust.run("mappings settle", *answer.split(), *WHY)
-    assert not trust.run("mappings apply", *WHY).get("questions")
-
-
-def assign(trust, people, *certifications):
-    for person in people:
-        for certification in certifications:
-            trust.lms.assign(trust.account(person), certification)
-
-
-def replace(trust, people, old, new):
-    for person in people:
-        trust.lms.unassign(trust.account(person), old)
-    assign(trust, people, new)
 
 
 def test_successor_is_one_task_and_its_answer_certifies_and_sends_what_waited(trust):
@@ -436,3 +405,28 @@ def test_combined_course_joins_the_training_of_a_returners_two_records(trust):
     trust.run("people same", leaver, returner, *WHY)
     trust.run_nights(3)
     assert trust.lms.completions(account, "BASICS") == {trust.ago(300)}
+
+
+def test_deleted_certifications_own_course_replaces_nothing_and_is_asked_about_only_for_a_new_pass(trust):
+    trust.lms.rename("FIRE", "Fire Safety")
+    *people, late = staff = [trust.employ() for _ in range(5)]
+    trust.run_nights()
+    assign(trust, staff, "RESUS")
+    for person in people:
+        trust.lms.complete_course(trust.account(person), "FIRE", trust.ago(20), "activity")
+    trust.run_nights(2)
+    trust.lms.delete("FIRE")
+    trust.lms.run_whole_cron()
+    trust.run_nights()
+    assert get_only_task(trust)["text"] == "'Fire Safety' (FIRE) is mapped, but is no longer in the LMS."
+    assert count_fates(trust, TO_ESR) == {"in-esr": 4}
+    settle(trust, "FIRE ended")
+    trust.run_nights()
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())
+
+    trust.lms.pass_learning(trust.account(late), trust.lms.name_released_course(), trust.ago(1))
+    trust.run_nights()
+    task = get_only_task(trust)
+    assert task["text"].startswith("'Fire Safety' was the course of 'Fire Safety' (FIRE)")
+    assert (task["person_id"], "Moodle" in task["advice"]) == (late, False)
+    assert "put it in a mapped certification" in task["advice"]

@@ -6,6 +6,7 @@ import pytest
 
 from sandbox import database, plugin_mappings
 from tests.acceptance.trust import FIRE
+from tests.support.acceptance.catalogue import assign, replace, settle
 
 pytestmark = pytest.mark.own_bridge
 
@@ -53,3 +54,32 @@ def test_each_live_trust_has_its_own_list_which_follows_its_mappings_and_a_resto
     assert read_list(trust) == first
     trust.run_nights()
     assert read_list(trust) == changed
+
+
+def list_states(trust, key):
+    return {(row["state"], *row["successors"]) for row in read_list(trust)["mappings"] if row["key"] == key}
+
+
+def test_the_lms_hears_of_a_question_on_the_night_that_it_is_asked_and_then_of_its_answer(trust):
+    people = [trust.employ() for _ in range(3)]
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(100))
+    trust.run_nights()
+    assign(trust, people, "FIRE")
+    trust.run_nights()
+    assert read_list(trust)["questions"] == []
+
+    trust.lms.add_certification("C0412", 2, name="Fire Safety 2027")
+    replace(trust, people, "FIRE", "C0412")
+    trust.lms.hide("FIRE")
+    trust.run_nights()
+    (question,) = read_list(trust)["questions"]
+    assert question["text"].startswith("'Fire Safety 2027' (C0412) is not mapped, and seems to replace 'FIRE")
+    assert question["text"].endswith(". 3 people would repeat training.")
+
+    settle(trust, "C0412 replaces")
+    trust.run_nights()
+    shown = read_list(trust)
+    assert sorted(question["ids"]) == sorted({row["id"] for row in shown["mappings"] if "Fire" in row["title"]})
+    assert (shown["questions"], list_states(trust, "FIRE")) == ([], {("replaced", "C0412")})
+    assert list_states(trust, "C0412") == {("",)}

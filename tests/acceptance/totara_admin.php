@@ -451,7 +451,7 @@ final class admin_actions {
 
     public function study() {
         $hasseminar = isset(test_course::REGISTER[$this->input['route']]) || $this->input['route'] === 'scorm';
-        $course = new test_course($this->name_course(), $hasseminar ? 0 : 2);
+        $course = new test_course($this->name_course(), $hasseminar ? 0 : 2, $this->program->fullname);
         $course->add_to($this->program->id);
         $course->complete($this->user, $this->input['time'], $this->input['route']);
     }

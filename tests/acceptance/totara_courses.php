@@ -14,12 +14,12 @@ final class test_course {
     public $course;
 
     /** Finds a course, or creates it with activities that must all be completed. With none, it has a seminar. */
-    public function __construct(string $name, int $activities = 2) {
+    public function __construct(string $name, int $activities = 2, string $title = '') {
         global $DB;
         if ($this->course = $DB->get_record('course', ['idnumber' => $name])) {
             return;
         }
-        $this->course = create_course((object) ['fullname' => $name, 'shortname' => $name, 'idnumber' => $name,
+        $this->course = create_course((object) ['fullname' => $title ?: $name, 'shortname' => $name, 'idnumber' => $name,
             'enablecompletion' => 1, 'category' => $DB->get_field('course_categories', 'MIN(id)', ['issystem' => 0])]);
         if (!$activities) {
             $settings = ['completionstatusrequired' => '{"100":1}', 'multiplesessions' => 1, 'approvaltype' => 0];

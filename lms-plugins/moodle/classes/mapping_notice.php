@@ -17,7 +17,7 @@
 namespace local_esrbridge;
 
 /**
- * Tells teachers and managers which competences a course is mapped to, and what renaming or deleting it will do.
+ * Tells teachers and managers which competences a course is mapped to, and any open question about it.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -25,27 +25,56 @@ namespace local_esrbridge;
  */
 final class mapping_notice {
     /**
-     * Returns the notice as HTML, or an empty text if the course is not mapped. The caller decides who may see it.
+     * Returns the notice as HTML, or an empty text if there is nothing to say. The caller decides who may see it.
      *
      * @param int $courseid
      * @return string
      */
     public static function describe(int $courseid): string {
         $lists = mappings::list_for_course($courseid);
-        if (!$lists) {
-            return '';
+        $paragraphs = [self::describe_mappings(array_filter($lists, fn($list) => $list->mappings))];
+        foreach ($lists as $list) {
+            $link = $list->console ? ' ' . \html_writer::link($list->console, self::get_text('answer')) : '';
+            foreach ($list->questions as $question) {
+                $paragraphs[] = \html_writer::tag('strong', self::get_text('question', s($question->text))) . $link;
+            }
         }
-        $competences = [];
+        return implode(\html_writer::empty_tag('br'), array_filter($paragraphs));
+    }
+
+    /**
+     * Says what a course is mapped to, and what a change to it will do or what has replaced it.
+     *
+     * @param \stdClass[] $lists by the trust's VPD
+     * @return string
+     */
+    private static function describe_mappings(array $lists): string {
+        $competences = $sentences = [];
         foreach ($lists as $vpd => $list) {
             foreach ($list->mappings as $mapping) {
                 $competences[] = self::describe_mapping($mapping, count($lists) > 1 ? (string) $vpd : '');
+                $sentences[] = self::describe_state($mapping, $list->names);
             }
         }
-        return implode(' ', [
-            self::get_text('mapped', implode('; ', array_unique($competences))),
-            self::get_text('rename'),
-            self::get_text('delete'),
-        ]);
+        if (!$competences) {
+            return '';
+        }
+        return implode(' ', [self::get_text('mapped', implode('; ', array_unique($competences))), ...array_unique($sentences)]);
+    }
+
+    /**
+     * Says what has replaced a course or, if nothing has, what renaming or deleting it will do.
+     *
+     * @param \stdClass $mapping
+     * @param string[] $names of the mapped courses, by key
+     * @return string
+     */
+    private static function describe_state(\stdClass $mapping, array $names): string {
+        if ($mapping->state !== 'replaced') {
+            return self::get_text('rename') . ' ' . self::get_text('delete');
+        }
+        $successors = array_map(fn($key) => s(($names[$key] ?? '') ?: $key), $mapping->successors);
+        return self::get_text('replaced', implode(', ', $successors) ?: self::get_text('another'));
     }
 
     /**
@@ -56,13 +85,14 @@ final class mapping_notice {
      * @return string
      */
     private static function describe_mapping(\stdClass $mapping, string $vpd): string {
-        $limits = array_filter([
-            $vpd === '' ? '' : self::get_text('trust', $vpd),
+        $fortrust = $vpd === '' ? [] : [self::get_text('trust', $vpd)];
+        // A replaced course's directions and dates only wind it down.
+        $limits = $mapping->state ? [] : array_filter([
             in_array($mapping->direction, ['to-lms', 'to-esr'], true) ? self::get_text($mapping->direction) : '',
             self::describe_day('starts', $mapping->starts),
             self::describe_day('until', $mapping->until),
         ]);
-        return implode(', ', [\html_writer::tag('strong', s($mapping->title)), ...$limits]);
+        return implode(', ', [\html_writer::tag('strong', s($mapping->title)), ...$fortrust, ...$limits]);
     }
 
     /**

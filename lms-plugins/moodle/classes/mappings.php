@@ -28,7 +28,7 @@ final class mappings {
     private const MAX_SILENCE_SECONDS = 30 * DAYSECS;
 
     /** @var string[] The values of a mapping, besides its course's id. */
-    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until', 'state'];
+    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until', 'name', 'state'];
 
     /** @var string[] The states of a course that nobody is asked to take any more. */
     private const RETIRED_STATES = ['replaced', 'ended'];
@@ -50,6 +50,7 @@ final class mappings {
             'digest' => hash('sha256', $content),
             'console' => preg_match('~^https?://~', $console) ? clean_param($console, PARAM_URL) : '',
             'mappings' => array_map(self::read_mapping(...), array_values($sent['mappings'])),
+            'questions' => array_map(self::read_question(...), self::read_list($sent, 'questions')),
         ];
         set_config("mappings_$vpd", json_encode($list), 'local_esrbridge');
         set_config("timecalled_$vpd", time(), 'local_esrbridge');
@@ -75,10 +76,10 @@ final class mappings {
     }
 
     /**
-     * Returns the lists that name a course, each with only that course's mappings. Cached settings need no query.
+     * Returns the lists that name a course, each with only that course's mappings and questions. Cached settings need no query.
      *
      * @param int $courseid
-     * @return \stdClass[] console and mappings, by the trust's VPD
+     * @return \stdClass[] console, mappings, questions and names (of all mapped courses, by key), by the trust's VPD
      */
     public static function list_for_course(int $courseid): array {
         $settings = (array) get_config('local_esrbridge');
@@ -86,9 +87,12 @@ final class mappings {
         foreach (preg_grep('/^mappings_\d+$/D', array_keys($settings)) as $name) {
             $vpd = substr($name, strlen('mappings_'));
             $list = json_decode($settings[$name]);
+            $list->names = array_column($list->mappings, 'name', 'key');
             $list->mappings = array_filter($list->mappings, fn($mapping) => $mapping->id === $courseid);
+            $isconcerned = fn($question) => in_array($courseid, $question->ids, true) || $question->entry === "course:$courseid";
+            $list->questions = array_filter($list->questions, $isconcerned);
             $isactive = ($settings["timecalled_$vpd"] ?? 0) > time() - self::MAX_SILENCE_SECONDS;
-            if ($list->mappings && $isactive) {
+            if (($list->mappings || $list->questions) && $isactive) {
                 $lists[$vpd] = $list;
             }
         }
@@ -119,7 +123,29 @@ final class mappings {
         foreach (self::TEXTS as $name) {
             $mapping[$name] = self::read_text($sent, $name);
         }
-        return $mapping;
+        return $mapping + ['successors' => array_values(array_filter(self::read_list($sent, 'successors'), 'is_string'))];
+    }
+
+    /**
+     * Returns a question with exactly the known values.
+     *
+     * @param mixed $sent
+     * @return array
+     */
+    private static function read_question(mixed $sent): array {
+        $ids = array_map('intval', self::read_list($sent, 'ids'));
+        return ['text' => self::read_text($sent, 'text'), 'entry' => self::read_text($sent, 'entry'), 'ids' => $ids];
+    }
+
+    /**
+     * Returns a value of decoded JSON as a list.
+     *
+     * @param mixed $sent
+     * @param string $name
+     * @return array
+     */
+    private static function read_list(mixed $sent, string $name): array {
+        return is_array($sent[$name] ?? null) ? array_values($sent[$name]) : [];
     }
 
     /**

@@ -78,6 +78,12 @@ final class requirements {
         foreach (unmappable::list_enrolled(array_filter($presentids, fn($id) => !$records[$id]['sees_training'])) as $id) {
             $records[$id]['sees_training'] = true;
         }
+        foreach (unmappable::list_blocked(array_filter($presentids, fn($id) => !$records[$id]['sees_training'])) as $id => $rows) {
+            $records[$id]['blocked'] = $rows;
+        }
+        foreach (unmappable::count_unlinked_passes($users, $work) as $id => $count) {
+            $records[$id]['unlinked_passes'] = $count;
+        }
         return [
             'records' => json_encode(array_values($records), JSON_INVALID_UTF8_SUBSTITUTE),
             'cursor' => (string) (array_key_last($users) ?? $cursor),

@@ -58,7 +58,7 @@ final class brought_training {
         $renewals = $records ? new renewals(array_column($records, 'userid')) : null;
         foreach ($records as $record) {
             $days = self::load_days($record);
-            if (!$renewals->renew($days)) {
+            if (!$renewals->renew($record, $days, true)) {
                 $renewals->keep_progress($days);
             }
         }
@@ -117,7 +117,7 @@ final class brought_training {
     }
 
     /**
-     * Returns the bridge's completions that wait for a first assignment.
+     * Returns the plugin's completions, from ESR or from the user's own courses, that wait for a first assignment.
      */
     private static function select_marked(string $where, array $params): array {
         global $DB;
@@ -125,7 +125,7 @@ final class brought_training {
                   FROM {certif_completion_history} h
                   JOIN {prog} p ON p.certifid = h.certifid
                   JOIN {local_esrbridge_day} d ON d.userid = h.userid AND d.historyid = h.id
-                       AND d.origin = 'bridge' AND d.state = 'present'
+                       AND (d.origin = 'bridge' OR d.priorstate > 0) AND d.state = 'present'
                  WHERE $where AND h.unassigned = 1
                        AND NOT EXISTS (SELECT 1 FROM {prog_completion} pc
                                         WHERE pc.userid = h.userid AND pc.programid = p.id AND pc.coursesetid = 0)";

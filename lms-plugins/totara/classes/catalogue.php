@@ -15,7 +15,15 @@ final class catalogue {
      * @return array records as JSON (see the GraphQL schema)
      */
     public static function list_all(array $input): array {
-        $records = ['certifications' => certifications::all([])['items'], 'unmappable' => []];
+        global $DB;
+        $parts = [];
+        foreach ($DB->get_recordset_sql(course_sets::COURSES_SQL . ' ORDER BY 1, 2') as $part) {
+            $parts[$part->programid][] = (int) $part->courseid;
+        }
+        $records = ['certifications' => [], 'unmappable' => []];
+        foreach (certifications::all([])['items'] as $item) {
+            $records['certifications'][] = $item + ['parts' => array_values(array_filter($parts[$item['id']] ?? []))];
+        }
         foreach (self::load_unmappable() as $row) {
             $records['unmappable'][] = [
                 'kind' => $row->kind,

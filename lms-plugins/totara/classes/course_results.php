@@ -54,6 +54,13 @@ final class course_results {
     }
 
     /**
+     * Returns whether a completed course with this text of RPL was passed, here or before an upload.
+     */
+    public static function is_pass(string $rpl): bool {
+        return $rpl === '' || self::classify_rpl($rpl) === basis::UPLOAD;
+    }
+
+    /**
      * Loads the current completions.
      */
     public function __construct(array $userids) {

@@ -37,7 +37,7 @@ final class feed {
             $userids = self::select_users($prefix, $cursor->compareduserid);
             $days = comparison::run($userids, [], true);
             if (isset($input['renew'])) {
-                self::renew($days, $prefix, (array) $input['renew']);
+                self::renew($days, $userids, $input);
             }
             $cursor->compareduserid = count($userids) < comparison::USERS_PER_BATCH ? cursor::ALL_COMPARED : end($userids);
         }
@@ -63,16 +63,17 @@ final class feed {
     /**
      * Brings the records of the trust's users up to date. Those who no longer have its prefix are left alone.
      */
-    private static function renew(array $days, string $prefix, array $idnumbers): void {
+    private static function renew(array $days, array $comparedids, array $input): void {
         global $DB;
-        if (!$days) {
+        if (!$comparedids) {
             return;
         }
-        [$in, $ids] = $DB->get_in_or_equal(array_keys($days));
-        [$hasprefix, $params] = people::prefix_condition($prefix);
-        $userids = $DB->get_fieldset_sql("SELECT u.id FROM {user} u WHERE u.id $in AND $hasprefix", array_merge($ids, $params));
+        [$in, $ids] = $DB->get_in_or_equal($comparedids);
+        [$hasprefix, $params] = people::prefix_condition((string) ($input['prefix'] ?? ''));
+        $sql = "SELECT u.id FROM {user} u WHERE u.id $in AND u.deleted = 0 AND $hasprefix";
+        $userids = $DB->get_fieldset_sql($sql, array_merge($ids, $params));
         brought_training::unmark_expired($userids);
-        comparison::run(renewals::update(array_intersect_key($days, array_flip($userids)), $idnumbers));
+        comparison::run(own_work::count($days, $userids, (array) $input['renew'], mappings::load($input)->mappings ?? []));
     }
 
     /**

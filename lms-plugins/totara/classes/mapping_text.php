@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Describes mappings to administrators. Every result is HTML.
+ * Describes mappings to administrators. A result is HTML unless it says otherwise.
  */
 final class mapping_text {
     /**
@@ -15,31 +15,67 @@ final class mapping_text {
     public static function describe_certification(int $programid): string {
         global $DB;
         $byvpd = [];
-        foreach (mappings::list_trusts() as $trust) {
-            foreach ($trust->is_visible() && !$trust->has_left() ? $trust->mappings ?? [] : [] as $mapping) {
+        foreach (self::list_trusts() as $trust) {
+            foreach ($trust->mappings as $mapping) {
                 if ($mapping->id === $programid) {
-                    $byvpd[$trust->vpd][] = $mapping;
+                    $byvpd[$trust->vpd][] = [$trust, $mapping];
                 }
             }
         }
-        $competences = [];
-        foreach ($byvpd as $vpd => $mappings) {
+        $competences = $states = [];
+        foreach ($byvpd as $vpd => $pairs) {
             $fortrust = count($byvpd) > 1 ? get_string('mappingtrust', 'local_esrbridge', $vpd) : '';
-            foreach ($mappings as $mapping) {
+            foreach ($pairs as [$trust, $mapping]) {
                 $title = \html_writer::tag('strong', s($mapping->title));
-                $competences[] = implode(', ', array_filter([$title, $fortrust, self::describe_limits($mapping)]));
+                $limits = $mapping->state ? '' : self::describe_limits($mapping);
+                $competences[] = implode(', ', array_filter([$title, $fortrust, $limits]));
+                $states[] = s(self::describe_state($trust, $mapping, false));
             }
         }
         if (!$competences) {
             return '';
         }
-        $lacksidnumber = (string) $DB->get_field('prog', 'idnumber', ['id' => $programid]) === '';
-        return implode(' ', array_filter([
-            get_string('mapped', 'local_esrbridge', implode('; ', array_unique($competences))),
-            $lacksidnumber ? \html_writer::tag('strong', get_string('idnumbermissing', 'local_esrbridge')) : '',
-            get_string('mappedrename', 'local_esrbridge'),
-            get_string('mappeddelete', 'local_esrbridge'),
-        ]));
+        $sentences = array_merge([get_string('mapped', 'local_esrbridge', implode('; ', array_unique($competences)))], $states);
+        if (in_array('', $states, true)) {
+            $lacksidnumber = (string) $DB->get_field('prog', 'idnumber', ['id' => $programid]) === '';
+            $sentences[] = $lacksidnumber ? \html_writer::tag('strong', get_string('idnumbermissing', 'local_esrbridge')) : '';
+            $sentences[] = get_string('mappedrename', 'local_esrbridge');
+            $sentences[] = get_string('mappeddelete', 'local_esrbridge');
+        }
+        return implode(' ', array_unique(array_filter($sentences)));
+    }
+
+    /**
+     * Returns the open questions about a program or course, or an empty text.
+     *
+     * @param string $kind programme (which may be a certification) or course
+     */
+    public static function describe_questions(string $kind, int $id): string {
+        $entries = $kind === 'course' ? ["course:$id"] : ["programme:$id", "certification:$id"];
+        $lines = [];
+        foreach (self::list_trusts() as $trust) {
+            $link = $trust->console ? \html_writer::link($trust->console, get_string('questionlink', 'local_esrbridge')) : '';
+            foreach ($trust->questions as $question) {
+                if (in_array($question->entry, $entries, true) || ($kind !== 'course' && in_array($id, $question->ids, true))) {
+                    $lines[] = trim(get_string('question', 'local_esrbridge', s($question->text)) . " $link");
+                }
+            }
+        }
+        return implode(\html_writer::empty_tag('br'), $lines);
+    }
+
+    /**
+     * Says in plain text that a mapping's certification is out of use. Empty while it is in use.
+     */
+    public static function describe_state(trust $trust, \stdClass $mapping, bool $isdeleted): string {
+        if ($mapping->state === 'replaced') {
+            $successors = implode(', ', $trust->list_successors($mapping)) ?: get_string('another', 'local_esrbridge');
+            return get_string($isdeleted ? 'statereplaceddeleted' : 'statereplaced', 'local_esrbridge', $successors);
+        }
+        if ($mapping->state === 'ended') {
+            return get_string('stateended', 'local_esrbridge');
+        }
+        return $isdeleted ? get_string('statedeleted', 'local_esrbridge') : '';
     }
 
     /**
@@ -54,5 +90,16 @@ final class mapping_text {
             }
         }
         return implode(', ', $limits);
+    }
+
+    /**
+     * Returns the trusts whose lists the current user is shown on a certification or course.
+     *
+     * @return trust[]
+     */
+    private static function list_trusts(): array {
+        return array_filter(mappings::list_trusts(), function (trust $trust) {
+            return $trust->mappings !== null && $trust->is_visible() && !$trust->has_left();
+        });
     }
 }

@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Stores each trust's list of mappings, and when it last called, in the plugin's settings. Both are only displayed.
+ * Stores each trust's list of mappings, and when it last called, in the plugin's settings.
  *
  * A setting's name has the service account's tenant, so that no tenant can replace another's list.
  */
@@ -17,7 +17,7 @@ final class mappings {
     /** Each change of a setting empties the cache of the plugin's settings. */
     private const CALL_PRECISION_SECONDS = MINSECS;
 
-    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until'];
+    private const TEXTS = ['key', 'competence', 'title', 'direction', 'starts', 'until', 'subject', 'name', 'state'];
 
     /**
      * Replaces a trust's list.
@@ -36,6 +36,7 @@ final class mappings {
             'digest' => hash('sha256', $content),
             'console' => preg_match('~^https?://~', $console) ? clean_param($console, PARAM_URL) : '',
             'mappings' => array_map([self::class, 'read_mapping'], array_values($sent['mappings'])),
+            'questions' => array_map([self::class, 'read_question'], self::read_list($sent, 'questions')),
         ];
         set_config("mappings_$suffix", json_encode($list), 'local_esrbridge');
         return ['outcomes' => [operations::outcome('updated')]];
@@ -45,8 +46,14 @@ final class mappings {
      * Returns the digest of the list for an input's prefix, or an empty text if there is none.
      */
     public static function get_digest(array $input): string {
-        $list = json_decode((string) get_config('local_esrbridge', 'mappings_' . self::to_suffix($input)));
-        return $list->digest ?? '';
+        return self::load($input)->digest ?? '';
+    }
+
+    /**
+     * Returns the list for an input's prefix, if there is one.
+     */
+    public static function load(array $input): ?\stdClass {
+        return json_decode((string) get_config('local_esrbridge', 'mappings_' . self::to_suffix($input)));
     }
 
     /**
@@ -82,7 +89,18 @@ final class mappings {
         foreach (self::TEXTS as $name) {
             $mapping[$name] = self::read_text($sent, $name);
         }
+        $mapping['waslisted'] = $mapping['id'] || self::read_text($sent, 'unlisted_id');
+        $mapping['successors'] = array_values(array_filter(self::read_list($sent, 'successors'), 'is_string'));
         return $mapping;
+    }
+
+    private static function read_question($sent): array {
+        $ids = array_map('intval', self::read_list($sent, 'ids'));
+        return ['text' => self::read_text($sent, 'text'), 'entry' => self::read_text($sent, 'entry'), 'ids' => $ids];
+    }
+
+    private static function read_list($sent, string $name): array {
+        return is_array($sent[$name] ?? null) ? array_values($sent[$name]) : [];
     }
 
     /**

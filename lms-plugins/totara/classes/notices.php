@@ -26,9 +26,14 @@ final class notices {
         $training = new training((int) ($page->url->get_param('userid') ?: $USER->id));
         switch ($path) {
             case '/totara/program/edit.php':
+            case '/totara/program/edit_assignments.php':
             case '/totara/program/delete.php':
             case '/totara/certification/edit_certification.php':
                 self::add_mappings($id);
+                break;
+            case '/course/view.php':
+            case '/course/edit.php':
+                self::add_course_questions($id);
                 break;
             case '/totara/program/required.php':
             case '/totara/program/view.php':
@@ -51,8 +56,15 @@ final class notices {
 
     private static function add_mappings(int $programid): void {
         $text = mapping_text::describe_certification($programid);
-        $context = $text ? \context_program::instance($programid, IGNORE_MISSING) : null;
+        $questions = mapping_text::describe_questions('programme', $programid);
+        $context = $text || $questions ? \context_program::instance($programid, IGNORE_MISSING) : null;
         if (!$context || !has_any_capability(self::EDITING_CAPABILITIES, $context)) {
+            return;
+        }
+        if ($questions) {
+            \core\notification::warning($questions);
+        }
+        if (!$text) {
             return;
         }
         if (has_capability(mappings::CAPABILITY, \context_system::instance())) {
@@ -60,6 +72,14 @@ final class notices {
             $text .= ' ' . \html_writer::link($url, get_string('allmappings', 'local_esrbridge'));
         }
         \core\notification::info($text);
+    }
+
+    private static function add_course_questions(int $courseid): void {
+        $questions = mapping_text::describe_questions('course', $courseid);
+        $context = $questions ? \context_course::instance($courseid, IGNORE_MISSING) : null;
+        if ($context && has_capability('moodle/course:update', $context)) {
+            \core\notification::warning($questions);
+        }
     }
 
     /**

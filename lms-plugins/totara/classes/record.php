@@ -98,14 +98,15 @@ final class record {
      * @param bool $isfirst whether all earlier completions are the bridge's, which must not shorten this one
      */
     public function decide_renewal(\stdClass $row, bool $isfirst): ?\stdClass {
-        if (!$this->current || !$this->progress || certif_get_completion_errors($this->current, $this->progress)) {
+        if ($this->current && (!$this->progress || certif_get_completion_errors($this->current, $this->progress))) {
             return null;
         }
-        if ($this->get_state() == CERTIFCOMPLETIONSTATE_ASSIGNED || $this->current->timecompleted >= $row->time) {
+        if (($this->latest->timecompleted ?? 0) >= $row->time) {
             return null;
         }
         $completion = self::build_completion($row, $this->get_last_expiry());
-        $fresh = $isfirst ? self::build_completion($row, 0, withdrawal::calculate_due_date($this->progress)) : null;
+        $due = $isfirst && $this->current ? withdrawal::calculate_due_date($this->progress) : 0;
+        $fresh = $isfirst ? self::build_completion($row, 0, $due) : null;
         if ($completion && $fresh && $fresh->timeexpires > $completion->timeexpires) {
             $completion = $fresh;
         }
@@ -113,7 +114,7 @@ final class record {
             return null;
         }
         foreach (['timewindowopens', 'timeexpires', 'baselinetimeexpires'] as $name) { // Time that someone granted stays.
-            $completion->$name = max($completion->$name, (int) $this->current->$name);
+            $completion->$name = max($completion->$name, (int) ($this->latest->$name ?? 0));
         }
         return self::make_decision(operations::outcome('certified'), $completion);
     }

@@ -12,6 +12,9 @@ final class renewal_rule {
     /** Work this soon after the site's own training belongs to that training. */
     private const SAME_TRAINING_DAYS = 14;
 
+    /** Earlier than any work. The time of what was never done is 0. */
+    private const EVER = 1;
+
     /** @var \stdClass|null the last day of completion */
     public $last = null;
 
@@ -36,7 +39,7 @@ final class renewal_rule {
                 $this->unusedsince = max($this->unusedsince, self::end_day($day->timecompleted, self::SAME_TRAINING_DAYS));
             }
         }
-        $this->since = max($this->unusedsince, $this->last ? self::end_day($this->last->timecompleted) : 0);
+        $this->since = max($this->unusedsince, $this->last ? self::end_day($this->last->timecompleted) : self::EVER);
     }
 
     /**
@@ -56,7 +59,7 @@ final class renewal_rule {
             if (!$basis || $basis->time < $this->since || $this->is_practice($basis)) {
                 continue;
             }
-            if ($number === course_sets::PRIMARY_PATH || $basis->time <= $this->last->timeexpires) {
+            if ($number === course_sets::PRIMARY_PATH || $basis->time <= ($this->last->timeexpires ?? 0)) {
                 $found[] = $basis;
             }
         }
@@ -67,7 +70,8 @@ final class renewal_rule {
      * Over training from ESR everything counts, because it would have certified someone who brought none.
      */
     private function is_practice(basis $basis): bool {
-        if ($this->last->origin === 'bridge' || in_array($basis->name, [basis::ATTENDANCE, basis::UPLOAD], true)) {
+        $hasown = $this->last && $this->last->origin !== 'bridge';
+        if (!$hasown || in_array($basis->name, [basis::ATTENDANCE, basis::UPLOAD], true)) {
             return false;
         }
         return $basis->time < ($this->last->timecompleted + $this->last->timeexpires) / 2;

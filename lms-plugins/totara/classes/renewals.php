@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Certifies users from their own courses where Totara would not, because they were certified when they did them.
+ * Certifies users from their own courses where Totara would not, because they were certified already or not assigned.
  *
  * Such a day has the origin "lms", so that it reaches ESR, and a prior state, which no other day of that origin has.
  */
@@ -19,36 +19,6 @@ final class renewals {
 
     /** @var course_work[][] by user id and course id */
     private $work;
-
-    /**
-     * Renews and corrects a batch of users who have just been compared. Returns the ids of those who changed.
-     *
-     * @param array $days by user id, certification id and day
-     * @param string[] $idnumbers of the certifications that the trust has mapped. Others are left alone.
-     */
-    public static function update(array $days, array $idnumbers): array {
-        $candidates = $changed = [];
-        foreach (self::load_last_work(array_keys($days)) as $work) {
-            if (!in_array($work->idnumber, $idnumbers, true)) {
-                continue;
-            }
-            $rule = new renewal_rule($days[$work->userid][$work->certifid] ?? []);
-            if ($rule->last && ($work->timeworked >= $rule->since || ($work->wascorrected && self::is_renewal($rule->last)))) {
-                $candidates[] = $rule->last;
-            }
-        }
-        $renewals = $candidates ? new self(array_column($candidates, 'userid')) : null;
-        foreach ($candidates as $last) {
-            $own = $days[$last->userid][$last->certifid];
-            if ($renewals->revoke($last, $own)) {
-                $own = comparison::run([$last->userid])[$last->userid][$last->certifid];
-            }
-            if ($renewals->renew($own)) {
-                $changed[] = $last->userid;
-            }
-        }
-        return $changed;
-    }
 
     public function __construct(array $userids) {
         completions::load_libraries();
@@ -64,7 +34,7 @@ final class renewals {
     public function has_newer_first_completion(\stdClass $day): bool {
         $rule = new renewal_rule([$day]);
         $basis = $this->find_current_basis($day, course_sets::PRIMARY_PATH);
-        return $basis && $basis->time >= $rule->since && $this->find($rule);
+        return $basis && $basis->time >= $rule->since && $this->find($day, $rule);
     }
 
     /**
@@ -76,24 +46,29 @@ final class renewals {
     }
 
     /**
-     * Records an assigned user's newer training, and returns whether there was any.
+     * Records a user's newer training, and returns whether there was any.
      *
-     * @param \stdClass[] $days the user's days in one certification
+     * @param \stdClass $key userid and certifid
+     * @param \stdClass[] $days the user's days in that certification
+     * @param bool $isassigned whether Totara follows the user's courses, and so certifies them itself when they are due
      */
-    public function renew(array $days): bool {
+    public function renew(\stdClass $key, array $days, bool $isassigned): bool {
         $rule = new renewal_rule($days);
-        $basis = $this->find($rule);
-        $row = $basis ? $this->build_row($rule->last, $basis->time) : null;
+        $basis = $this->find($key, $rule);
+        $row = $basis ? $this->build_row($key, $basis->time) : null;
         if (!$row || self::was_entered($row, $days)) {
             return false;
         }
         [$record] = record::load([$row]);
+        if ($isassigned && (!$record->current || $record->get_state() == CERTIFCOMPLETIONSTATE_ASSIGNED)) {
+            return false;
+        }
         $decision = $record->decide_renewal($row, !$rule->unusedsince);
         if (!$decision) {
             return false;
         }
         $isdue = $record->get_state() != CERTIFCOMPLETIONSTATE_CERTIFIED;
-        if ($isdue && $this->find_current_basis($rule->last, $record->current->certifpath)) {
+        if ($isassigned && $isdue && $this->find_current_basis($key, $record->current->certifpath)) {
             return false; // Totara's own task is about to certify them.
         }
         $days[] = self::write($row, $record, $decision, $basis);
@@ -124,10 +99,13 @@ final class renewals {
     }
 
     /**
-     * Removes a renewal whose attendance has since been taken back, and returns whether it did.
+     * Removes the last completion if it is a renewal whose attendance has since been taken back, and returns whether it did.
+     *
+     * @param \stdClass[] $days the user's days in one certification
      */
-    private function revoke(\stdClass $last, array $days): bool {
+    public function revoke(array $days): bool {
         global $DB;
+        $last = (new renewal_rule($days))->last;
         $row = $this->build_row($last, $last->timecompleted);
         if (!$row || !self::is_renewal($last)) {
             return false;
@@ -147,12 +125,12 @@ final class renewals {
     }
 
     private function is_supported(\stdClass $day, renewal_rule $before): bool {
-        $basis = $this->find($before);
+        $basis = $this->find($day, $before);
         return $basis && $basis->is_on_day_of($day->timecompleted);
     }
 
-    private function find(renewal_rule $rule): ?basis {
-        return $rule->last ? $rule->find($this->paths[$rule->last->certifid] ?? [], $this->list_work($rule->last)) : null;
+    private function find(\stdClass $key, renewal_rule $rule): ?basis {
+        return $rule->find($this->paths[$key->certifid] ?? [], $this->list_work($key));
     }
 
     private function list_work(\stdClass $day): array {
@@ -175,7 +153,10 @@ final class renewals {
         return $program ? (object) ['user' => $user, 'program' => $program, 'time' => $time, 'day' => clock::day($time)] : null;
     }
 
-    private static function is_renewal(\stdClass $day): bool {
+    /**
+     * Returns whether this class wrote a day.
+     */
+    public static function is_renewal(\stdClass $day): bool {
         return $day->origin === 'lms' && $day->priorstate;
     }
 
@@ -190,7 +171,7 @@ final class renewals {
             }
         }
         $where = 'userid = ? AND programid = ? AND ' . $DB->sql_like('description', '?');
-        $pattern = "User certified%Completion date: %($row->time)</li>%";
+        $pattern = "%Completion date: %($row->time)</li>%";
         return $DB->record_exists_select('prog_completion_log', $where, [$row->user->id, $row->program->id, $pattern]);
     }
 
@@ -201,8 +182,8 @@ final class renewals {
         global $DB;
         $key = ['userid' => $row->user->id, 'certifid' => $row->program->certifid, 'timecompleted' => $row->time];
         $day = (object) ($key + [
-            'timeexpires' => $decision->completion->baselinetimeexpires, 'currentid' => $record->current->id,
-            'priorstate' => $record->get_state(), 'priortimedue' => $record->progress->timedue,
+            'timeexpires' => $decision->completion->baselinetimeexpires, 'currentid' => $record->current->id ?? 0,
+            'priorstate' => $record->get_state(), 'priortimedue' => $record->progress->timedue ?? 0,
             'noticedms' => clock::milliseconds(), 'basis' => $basis->name,
         ] + days::DEFAULTS);
         $DB->transaction(function () use ($DB, $row, $record, $decision, $key, $day) {
@@ -215,33 +196,5 @@ final class renewals {
             $DB->insert_record(days::TABLE, $day);
         });
         return $day;
-    }
-
-    /**
-     * Returns when each user last completed a course or was marked present in each certification, and whether a mark changed.
-     */
-    private static function load_last_work(array $userids): iterable {
-        global $DB;
-        if (!$userids) {
-            return [];
-        }
-        [$in, $params] = $DB->get_in_or_equal($userids);
-        $sql = "SELECT w.userid, p.certifid, p.idnumber, MAX(w.timecompleted) AS timeworked, MAX(w.superceded) AS wascorrected
-                  FROM (SELECT userid, course, timecompleted, 0 AS superceded
-                          FROM {course_completions} WHERE userid $in AND timecompleted > 0
-                         UNION ALL
-                        SELECT userid, courseid, timecompleted, 0 FROM {course_completion_history} WHERE userid $in
-                         UNION ALL
-                        SELECT b.userid, f.course, d.timefinish, t.superceded
-                          FROM {facetoface_signups} b
-                          JOIN {facetoface_signups_status} t ON t.signupid = b.id
-                          JOIN {facetoface_sessions} e ON e.id = b.sessionid
-                          JOIN {facetoface_sessions_dates} d ON d.sessionid = e.id
-                          JOIN {facetoface} f ON f.id = e.facetoface
-                         WHERE b.userid $in AND t.statuscode >= ?) w
-                  JOIN (" . course_sets::COURSES_SQL . ") c ON c.courseid = w.course
-                  JOIN {prog} p ON p.id = c.programid AND p.certifid > 0
-              GROUP BY w.userid, p.certifid, p.idnumber";
-        return $DB->get_recordset_sql($sql, array_merge($params, $params, $params, [seminars::PARTLY_ATTENDED]));
     }
 }

@@ -42,6 +42,8 @@ final class requirements {
         $ends = self::load_ends(array_keys($users), $since);
         $work = unmappable_work::load(array_keys($users));
         $seeing = array_flip(shown_training::find_users(array_keys($users)));
+        $blocked = shown_training::list_blocked(array_keys($users), array_keys($seeing));
+        $unlinked = unlinked_passes::count($users, $work);
         $records = [];
         foreach ($users as $user) {
             $records[] = [
@@ -54,6 +56,8 @@ final class requirements {
                 'deleted_on' => $user->deleted ? self::to_day($user->timemodified) : null,
                 'unmappable' => $user->deleted ? [] : $work[$user->id] ?? [],
                 'sees_training' => !$user->deleted && isset($seeing[$user->id]),
+                'blocked' => $user->deleted || $user->suspended ? [] : $blocked[$user->id] ?? [],
+                'unlinked_passes' => $user->deleted ? 0 : $unlinked[$user->id] ?? 0,
             ];
         }
         return $records;

@@ -36,6 +36,39 @@ final class shown_training {
     }
 
     /**
+     * Returns users' unresolved exceptions and, for those who see no training, all else that they were given, by user id.
+     *
+     * @param int[] $seeingids the result of find_users()
+     */
+    public static function list_blocked(array $userids, array $seeingids): array {
+        global $DB;
+        [$in, $params] = $DB->get_in_or_equal($userids);
+        [$emptyin, $emptyids] = $DB->get_in_or_equal(array_diff($userids, $seeingids) ?: [0]);
+        [$raised, $dismissed] = [PROGRAM_EXCEPTION_RAISED, PROGRAM_EXCEPTION_DISMISSED];
+        $sql = "SELECT ua.userid, p.fullname, CASE WHEN p.certifid > 0 THEN p.idnumber ELSE '' END AS idnumber,
+                       CASE ua.exceptionstatus WHEN $raised THEN 'exception' WHEN $dismissed THEN 'dismissed'
+                            ELSE 'hidden' END AS reason
+                  FROM {prog_user_assignment} ua
+                  JOIN {prog} p ON p.id = ua.programid AND " . tenant::program_condition('p.id') . "
+                 WHERE ua.userid $in AND (ua.exceptionstatus = $raised
+                       OR ua.userid $emptyin AND (ua.exceptionstatus = $dismissed OR " . self::assignment_condition() . "))
+                 UNION
+                SELECT ue.userid, c.fullname, '', CASE WHEN " . self::enrolment_condition() . " THEN 'hidden' ELSE 'inactive' END
+                  FROM {user_enrolments} ue
+                  JOIN {enrol} e ON e.id = ue.enrolid AND e.enrol <> 'totara_program'
+                  JOIN {course} c ON c.id = e.courseid AND " . catalogue::course_condition() . "
+                 WHERE ue.userid $emptyin
+              ORDER BY 1, 4, 2";
+        $blocked = [];
+        foreach ($DB->get_recordset_sql($sql, array_merge($params, $emptyids, $emptyids)) as $row) {
+            $title = certifications::to_plain_text((string) $row->fullname);
+            $idnumber = trim((string) $row->idnumber);
+            $blocked[$row->userid][] = ['reason' => $row->reason, 'title' => $title, 'certification' => $idnumber];
+        }
+        return $blocked;
+    }
+
+    /**
      * Returns SQL that is true if no exception hides the user assignment ua, and it is not the bridge's.
      *
      * Callers have used own_assignments::prepare_condition().

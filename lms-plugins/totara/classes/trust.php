@@ -20,8 +20,11 @@ final class trust {
     /** @var int */
     public $timecalled;
 
-    /** @var \stdClass[]|null id, key, competence, title, direction, starts and until; null until the bridge has sent them */
+    /** @var \stdClass[]|null as mappings::set() stores them; null until the bridge has sent them */
     public $mappings;
+
+    /** @var \stdClass[] the open questions about the catalogue: text, ids (of programs) and entry */
+    public $questions;
 
     /** @var string the URL at which the mappings are changed, or empty */
     public $console;
@@ -31,7 +34,20 @@ final class trust {
         $this->tenantid = $tenantid;
         $this->timecalled = $timecalled;
         $this->mappings = $list->mappings ?? null;
+        $this->questions = $list->questions ?? [];
         $this->console = $list->console ?? '';
+    }
+
+    /**
+     * Returns the names of the certifications that have replaced a mapping's.
+     *
+     * @return string[]
+     */
+    public function list_successors(\stdClass $mapping): array {
+        $names = array_column($this->mappings, 'name', 'key');
+        return array_map(function (string $key) use ($names) {
+            return ($names[$key] ?? '') ?: $key;
+        }, $mapping->successors);
     }
 
     /**

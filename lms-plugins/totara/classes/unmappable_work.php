@@ -10,25 +10,24 @@ defined('MOODLE_INTERNAL') || die();
  */
 final class unmappable_work {
     /** Long enough for annual training, and it keeps a site's older years out of the daily read. */
-    private const SECONDS = 400 * DAYSECS;
+    public const SECONDS = 400 * DAYSECS;
 
     /**
      * Returns each user's last pass in each entry, or else their open assignment to it, by user id.
      */
     public static function load(array $userids): array {
-        global $CFG;
-        require_once($CFG->dirroot . '/completion/completion_completion.php');
         $since = time() - self::SECONDS;
         $loaded = [
             'certification' => self::load_certifications($userids, $since),
             'programme' => self::load_programmes($userids, $since),
             'course' => self::load_courses($userids, $since),
+            'part' => part_passes::load($userids, $since),
         ];
         $work = [];
         foreach ($loaded as $kind => $rows) {
             foreach ($rows as $row) {
                 $day = requirements::to_day($row->timecompleted);
-                $work[$row->userid][] = ['kind' => $kind, 'id' => (int) $row->id, 'completed_on' => $day];
+                $work[$row->userid][] = ['kind' => $row->kind ?? $kind, 'id' => (int) $row->id, 'completed_on' => $day];
             }
         }
         return $work;
@@ -69,21 +68,25 @@ final class unmappable_work {
         global $DB;
         $courseids = implode(', ', array_keys(catalogue::load_plain_courses()));
         if (!$courseids) {
-            return [];
+            return;
         }
         [$in, $params] = $DB->get_in_or_equal($userids);
-        $sql = "SELECT cc.userid, cc.course AS id, cc.timecompleted
+        $sql = "SELECT cc.userid, cc.course AS id, cc.timecompleted, cc.rpl
                   FROM {course_completions} cc
                  WHERE cc.userid $in AND cc.course IN ($courseids) AND cc.timecompleted >= $since
-                       AND cc.status = " . COMPLETION_STATUS_COMPLETE . "
-                 UNION ALL
-                SELECT ue.userid, e.courseid, 0
+              ORDER BY cc.userid, cc.course";
+        foreach ($DB->get_recordset_sql($sql, $params) as $row) {
+            if (course_results::is_pass((string) $row->rpl)) {
+                yield $row;
+            }
+        }
+        $sql = "SELECT ue.userid, e.courseid AS id, 0 AS timecompleted
                   FROM {user_enrolments} ue
                   JOIN {enrol} e ON e.id = ue.enrolid AND e.courseid IN ($courseids)
                  WHERE ue.userid $in AND ue.timecreated >= $since AND " . shown_training::enrolment_condition() . '
                        AND NOT EXISTS (SELECT 1 FROM {course_completions} cc
                                         WHERE cc.userid = ue.userid AND cc.course = e.courseid AND cc.timecompleted > 0)';
-        return self::keep_latest($sql, array_merge($params, $params));
+        yield from self::keep_latest($sql, $params);
     }
 
     private static function select_assigned(string $in, string $isunmappable, int $since): string {

@@ -82,5 +82,21 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
         upgrade_plugin_savepoint(true, 2027010800, 'local', 'esrbridge');
     }
 
+    if ($oldversion < 2027011000) {
+        foreach ((array) get_config('local_esrbridge') as $name => $value) {
+            if (strpos($name, 'mappings_') === 0 && $list = json_decode($value, true)) {
+                // Without a digest, the bridge sends the whole list again.
+                $list['digest'] = '';
+                $list['questions'] = [];
+                foreach ($list['mappings'] as $index => $mapping) {
+                    $added = ['subject' => '', 'name' => '', 'state' => '', 'successors' => [], 'waslisted' => $mapping['id'] > 0];
+                    $list['mappings'][$index] += $added;
+                }
+                set_config($name, json_encode($list), 'local_esrbridge');
+            }
+        }
+        upgrade_plugin_savepoint(true, 2027011000, 'local', 'esrbridge');
+    }
+
     return true;
 }

@@ -73,7 +73,7 @@ final class completions_test extends tests\testcase {
         $nurse = $this->create_learner();
         $rows = [self::describe_completion($nurse, $fire, -30)];
 
-        [$preview] = $this->query('preview_completions', ['rows' => $rows])['outcomes'];
+        [$preview] = $this->query('preview_completions', ['rows' => $rows, 'assign' => true])['outcomes'];
 
         self::assertSame('certified', $preview['outcome']);
         self::assertTrue($preview['assigns']);

@@ -225,6 +225,80 @@ final class pages_test extends tests\testcase {
         self::assertSame(0, $DB->count_records(reasons::TABLE));
     }
 
+    /** @dataProvider deletion_cases */
+    public function test_deleted_certification_has_one_row_that_says_so(array $mappings, string $expected): void {
+        $fire = $this->create_certification('FIRE', ['fullname' => 'Fire 2026']);
+        $successor = $this->create_certification('NEW', ['fullname' => 'Fire 2027']);
+        $rows = array_map(function (array $mapping) use ($fire) {
+            return $mapping + ['program' => $fire];
+        }, $mappings);
+        $this->send_mappings(array_merge($rows, [['program' => $successor]]));
+
+        $fire->delete();
+
+        [$old, $new] = mappings_page::export()['trusts'][0]['rows'];
+        self::assertSame(['Fire 2026', 'Fire 2027', 'both ways'], [$old['name'], $new['name'], $new['limits']]);
+        self::assertStringContainsString($expected, $old['limits']);
+        self::assertStringNotContainsString('ID number', $this->render_mappings());
+    }
+
+    public static function deletion_cases(): array {
+        $gone = ['id' => 0, 'unlisted_id' => 999999, 'unlisted_created' => 1];
+        $wind = function (array $values) use ($gone) {
+            return [['direction' => 'to-esr'] + $values + $gone, ['direction' => 'to-lms'] + $values + $gone];
+        };
+        return [
+            'before the bridge has seen it' => [[[]], 'has been deleted'],
+            'unanswered' => [[$gone], 'has been deleted'],
+            'ended' => [$wind(['state' => 'ended']), 'has ended'],
+            'replaced' => [$wind(['state' => 'replaced', 'successors' => ['NEW']]), 'replaced by Fire 2027'],
+        ];
+    }
+
+    public function test_mistyped_mapping_is_not_said_to_exchange_anything(): void {
+        $this->send_mappings([['program' => $this->create_certification(), 'id' => 0, 'name' => '', 'key' => 'FRIE']]);
+
+        self::assertStringContainsString('give a certification this ID number', $this->render_mappings());
+        self::assertStringNotContainsString('both ways', $this->render_mappings());
+    }
+
+    public function test_open_question_is_on_the_page_of_mappings_and_on_what_it_concerns(): void {
+        [$fire, $successor, $other] = array_map([$this, 'create_certification'], ['FIRE', 'NEW', 'OTHER']);
+        $course = self::getDataGenerator()->create_course();
+        $this->send_mappings([['program' => $fire]], [
+            ['text' => '<b>56</b> people would repeat training.', 'ids' => [$fire->id, $successor->id], 'entry' => ''],
+            ['text' => 'A course may teach it.', 'ids' => [], 'entry' => "course:$course->id"],
+        ]);
+        $read = function (\stdClass $user, \program $program) {
+            return $this->read_notices($user, '/totara/program/edit.php', ['id' => $program->id]);
+        };
+
+        foreach ([$this->render_mappings(), $read(get_admin(), $fire), $read(get_admin(), $successor)] as $page) {
+            self::assertStringContainsString('&lt;b&gt;56', $page);
+        }
+        self::assertStringContainsString('may teach', $this->read_notices(get_admin(), '/course/view.php', ['id' => $course->id]));
+        self::assertSame('', $read(get_admin(), $other));
+        self::assertSame('', $read($this->create_learner(), $successor));
+        self::assertSame('', $this->read_notices($this->create_learner('RX1-2'), '/course/view.php', ['id' => $course->id]));
+    }
+
+    public function test_list_that_an_earlier_release_stored_is_shown_and_asked_for_again(): void {
+        global $CFG;
+        require_once($CFG->libdir . '/upgradelib.php');
+        require_once(__DIR__ . '/../db/upgrade.php');
+        $fire = $this->create_certification();
+        $row = ['id' => (int) $fire->id, 'title' => 'Fire', 'direction' => 'both'];
+        $row += array_fill_keys(['key', 'competence', 'starts', 'until'], '');
+        set_config('mappings_901_0', json_encode(['digest' => 'abc', 'console' => '', 'mappings' => [$row]]), 'local_esrbridge');
+        set_config('timecalled_901_0', time(), 'local_esrbridge');
+        set_config('version', 2027010800, 'local_esrbridge');
+
+        xmldb_local_esrbridge_upgrade(2027010800);
+
+        self::assertStringContainsString('both ways', $this->render_mappings());
+        self::assertSame('', mappings::get_digest(['prefix' => '901-']));
+    }
+
     private function lose_training(\stdClass $user, \program $certification, string $reason = 'ended'): void {
         $this->assign($user, $certification);
         $this->record($user, $certification, -100);

@@ -44,6 +44,10 @@ union select c.id, null {_OWN_ENROLMENTS} and e.created >= :since and {listing.I
     select 1 from completion done where (done.user, done.course) = (:user, c.id) and done.completed > 0)
 order by 1
 """  # noqa: S608
+_PASSES: Final = f"""
+select course, completed, {listing.IS_UNMAPPABLE} as is_unmappable
+from completion done join course c on c.id = done.course where user = ? and completed > 0
+"""  # noqa: S608
 
 
 def list_requirements(context: Context, cursor: str, since: str) -> Json:
@@ -62,7 +66,24 @@ def _describe_user(context: Context, since: str, user: int) -> Json:
     }
     is_enrolled = context.db.execute(f"select 1 {_OWN_ENROLMENTS} and not is_hidden", {"user": user}).fetchone()
     has_taken = any(not (item["is_bridge_made"] or courses[item["id"]].is_hidden) for item in assignments)
-    return described | {"unmappable": _list_work(context, user), "sees_training": bool(is_enrolled or has_taken)}
+    sees_training = bool(is_enrolled or has_taken)
+    hidden = [] if sees_training else context.db.execute(f"select shortname {_OWN_ENROLMENTS}", {"user": user})
+    return described | {
+        "unmappable": _list_work(context, user),
+        "sees_training": sees_training,
+        "blocked": [{"reason": "hidden", "title": title} for (title,) in hidden],
+        "unlinked_passes": _count_unlinked_passes(context, user),
+    }
+
+
+def _count_unlinked_passes(context: Context, user: int) -> int:
+    if plugin_requirements.has_person(context.db, user):
+        return 0
+    rows = context.db.execute(_PASSES, (user,)).fetchall()
+    recent = [row for row in rows if row["completed"] >= context.caller.now - _WORK_SECONDS]
+    if all(row["is_unmappable"] for row in recent):
+        return 0
+    return sum(row in recent or not row["is_unmappable"] for row in rows)
 
 
 def _list_work(context: Context, user: int) -> list[Json]:

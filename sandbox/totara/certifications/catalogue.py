@@ -8,6 +8,7 @@ from typing import Final, Literal
 
 from sandbox import database
 from sandbox.totara import state
+from sandbox.totara.certifications import courses
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications.editor import TotaraCompletionEditor
 
@@ -47,9 +48,11 @@ class TotaraCatalogue(TotaraCompletionEditor):
         self._edit_entry(entry, is_hidden=int(is_hidden))
 
     def delete(self, entry: str) -> None:
-        """Delete an entry with its assignments, records and history."""
+        """Delete an entry with its assignments and records. A certification's course stays, if it was used."""
         with database.transaction(self._path) as db:
             table, entry_id = _find_entry(db, entry)
+            if table == "certif" and state.find(db, "course_work", certifid=entry_id):
+                _release_course(db, entry_id)
             db.execute(f"delete from {table} where id = ?", (entry_id,))  # noqa: S608
             if table == "learning":
                 db.execute("delete from learning_work where learningid = ?", (entry_id,))
@@ -81,6 +84,18 @@ class TotaraCatalogue(TotaraCompletionEditor):
         with database.transaction(self._path) as db:
             table, entry_id = _find_entry(db, entry)
             state.update(db, table, entry_id, values)
+
+
+def _release_course(db: sqlite3.Connection, certifid: int) -> None:
+    course_id = courses.to_course_id(certifid)
+    (certification,) = state.find(db, "certif", id=certifid)
+    names = {"shortname": certification["shortname"], "idnumber": f"Part of certification {certifid}"}
+    state.insert(db, "learning", {"id": course_id, "kind": "course"} | names)
+    db.execute(
+        "insert into learning_work select userid, ?, min(time), max(time) from course_work "
+        "where certifid = ? and completes and not is_archived and route <> 'rpl' group by userid",
+        (course_id, certifid),
+    )
 
 
 def _find_entry(db: sqlite3.Connection, entry: str) -> tuple[str, int]:

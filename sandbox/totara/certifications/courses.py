@@ -39,6 +39,17 @@ def record_work(db: sqlite3.Connection, userid: int, certifid: int, at: int, rou
         certs.record_event(db, at, certs.COURSE_EVENT, userid, certifid, "activity" if route in HALVES else route)
 
 
+def is_followed(db: sqlite3.Connection, userid: int, certifid: int) -> bool:
+    """Whether Totara certifies a user from their course, which needs an assignment without an exception."""
+    key = {"userid": userid, "certifid": certifid}
+    return bool(state.find(db, "certif_assignment", **key)) and not state.find(db, "certif_exception", **key)
+
+
+def to_course_id(certifid: int) -> int:
+    """Return the ID of a certification's course, which is far from those of the other courses."""
+    return 10_000 * certifid
+
+
 def certify_all_complete(db: sqlite3.Connection, zone: str) -> None:
     """Run the daily task that certifies those whose course is complete."""
     for userid, certifid in db.execute("select distinct userid, certifid from course_work").fetchall():
@@ -48,7 +59,7 @@ def certify_all_complete(db: sqlite3.Connection, zone: str) -> None:
 def certify_if_complete(db: sqlite3.Connection, userid: int, certifid: int, zone: str) -> None:
     """Certify an assigned user from their course."""
     completed_at = certs.find_course_completion(db, userid, certifid)
-    if completed_at and not certs.get_record(db, userid, certifid).missing:
+    if completed_at and is_followed(db, userid, certifid):
         certify(db, userid, certifid, completed_at, zone)
 
 

@@ -90,9 +90,13 @@ def _renew(comparison: Comparison, prefix: str, idnumbers: list[str]) -> None:
     query = (
         "select distinct u.*, certifid from plugin_user u join course_work w on w.userid = u.id where instr(key, ?) = 1"
     )
+    sent = [
+        mapping for mapping in plugin_mappings.list_mappings(comparison.db, prefix) if mapping["direction"] != "to-lms"
+    ]
     for user in comparison.db.execute(query, (prefix,)).fetchall():
-        if user["certifid"] in mapped:
-            UserWriter(comparison, user).renew(user["certifid"])
+        certifid = user["certifid"]
+        if certifid in mapped:
+            UserWriter(comparison, user).renew(certifid, [mapping for mapping in sent if mapping["id"] == certifid])
 
 
 def _is_relisted(comparison: Comparison, row: sqlite3.Row, before: int) -> bool:

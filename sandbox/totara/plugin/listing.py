@@ -20,7 +20,10 @@ MIN_RECORDS_PER_PAGE: Final = 4000
 EVIDENCE_PREFIX: Final = "ESR-"
 
 _EXPIRY_IN_NAME: Final = re.compile(r" \(until (\d{4}-\d\d-\d\d)\)$")
-_SELECT_COMPLETED: Final = SELECT_COMPLETIONS.format("userid = :id and completed > 0")
+_SELECT_COMPLETED: Final = f"""
+select certifid from ({SELECT_COMPLETIONS.format("userid = :id and completed > 0")})
+union select certifid from course_work where userid = :id and completes
+"""  # noqa: S608
 
 Record = tuple[str, str, str, str, str, bool, str]
 

@@ -48,7 +48,7 @@ class UserRecord:
 
     def build_renewal(self, completed: int, *, is_first: bool) -> CertificationRecord | None:
         """Return the record for the user's own newer training, or None if that cannot renew theirs."""
-        if not self._has_current or self.latest.state == certs.ASSIGNED or not self.latest.is_consistent:
+        if not self.latest.is_consistent or self.latest.completed >= completed:
             return None
         try:
             new = self._build(completed)

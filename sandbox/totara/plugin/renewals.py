@@ -1,7 +1,8 @@
-"""Counts the work that Totara ignores because its learner was certified."""
+"""Counts the work that Totara ignores because its learner was certified or not assigned."""
 
 import sqlite3
 import time
+from collections.abc import Sequence
 from datetime import date
 from typing import Final
 
@@ -13,6 +14,7 @@ from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.records import UserRecord
 from sandbox.totara.plugin.renewal_rule import LastTraining
 from sandbox.totara.plugin.tables import PRESENT
+from shared.common.json_types import Json
 
 REVOKED: Final = "revoked"
 """The ``prior_state`` of a day that was removed with its attendance, which the register can bring back."""
@@ -21,10 +23,10 @@ WINDOW_LEAD_SECONDS: Final = 2 * 3600
 
 
 def unmark_expired(comparison: Comparison, prefix: str) -> None:
-    """Unmark the bridge's expired completions of users who were never assigned."""
+    """Unmark the plugin's expired completions of users who were never assigned."""
     comparison.db.execute(
         "update certif_history set unassigned = 0 where unassigned and expires <= ? "
-        "and id in (select historyid from plugin_day where origin = 'bridge') "
+        "and id in (select historyid from plugin_day where origin = 'bridge' or prior_state <> '') "
         "and userid in (select id from plugin_user where instr(key, ?) = 1) "
         "and (userid, certifid) not in (select userid, certifid from prog_completion)",
         (comparison.now, prefix),
@@ -60,9 +62,14 @@ class OwnWork:
         renewals = [day for day in self._list_days()[-1:] if day["origin"] == "lms" and day["prior_state"]]
         return next((day for day in renewals if day["completed"] in absences), None)
 
-    def renew(self) -> bool:
-        """Record an assigned user's newer training, and return whether there was any."""
+    def renew(self, sent: Sequence[Json] = ()) -> bool:
+        """Record a user's newer training, and return whether there was any.
+
+        ``sent`` has the certification's mappings to ESR. Someone who is not assigned needs one for that day.
+        """
         completed = self._find_newer_training()
+        if not self._is_left_to_plugin(completed, sent):
+            return False
         day = self._columns | {"day": self._calendar.to_day(completed)}
         earlier = state.find(self._db, "plugin_day", **day)
         if not completed or (earlier and earlier[0]["prior_state"] != REVOKED):
@@ -81,12 +88,21 @@ class OwnWork:
         self._keep_progress()
         return True
 
-    def _find_newer_training(self) -> int:
+    def _is_left_to_plugin(self, completed: int, sent: Sequence[Json]) -> bool:
+        if courses.is_followed(self._db, *self._key):
+            return bool(self._list_days()) and certs.get_record(self._db, *self._key).state != certs.ASSIGNED
+        day = self._calendar.to_day(completed)
+        return any(mapping["starts"] <= day <= (mapping["until"] or day) for mapping in sent)
+
+    def _describe_last_training(self) -> LastTraining:
         days = self._list_days()
         if not days:
-            return 0
+            return LastTraining(date.min, date.min, None)
         own_day = max((self._to_date(day["completed"]) for day in days if day["origin"] != "bridge"), default=None)
-        last = LastTraining(self._to_date(days[-1]["completed"]), self._to_date(days[-1]["expires"]), own_day)
+        return LastTraining(self._to_date(days[-1]["completed"]), self._to_date(days[-1]["expires"]), own_day)
+
+    def _find_newer_training(self) -> int:
+        last = self._describe_last_training()
         done = [row for row in self._work if row["route"] != courses.NO_SHOW and row["time"] <= self._now]
         whole = [row for row in done if row["completes"] or row["route"] == courses.CLASS]
         newer = [row for row in whole if last.is_renewed_by(self._to_date(row["time"]), BASES.get(row["route"], ""))]

@@ -137,7 +137,7 @@ class UserWriter:
         )
         return build_outcome("withdrawn" if items else "absent")
 
-    def renew(self, certifid: int) -> None:
+    def renew(self, certifid: int, sent: list[Json]) -> None:
         """Follow the user's own work in a certification, including corrections to a register."""
         key = (self._user["id"], certifid)
         work = OwnWork(self._comparison, *key)
@@ -145,7 +145,7 @@ class UserWriter:
             self._delete_day(key, revoked)
             state.update(self._db, "plugin_day", revoked["id"], {"prior_state": REVOKED})
             self._comparison.compare_user(self._user)
-        if work.renew():
+        if work.renew(sent):
             self._comparison.compare_user(self._user)
 
     def _delete_day(self, key: UserCertification, written: sqlite3.Row) -> None:

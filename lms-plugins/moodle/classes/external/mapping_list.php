@@ -38,8 +38,9 @@ final class mapping_list extends base {
     public static function set_mappings_parameters(): external_function_parameters {
         $content = new external_value(
             PARAM_RAW,
-            'JSON object of console (a URL or empty) and mappings. Each mapping has id (of the course, or 0), ' .
-            'key, competence, title, direction (both, to-lms or to-esr), starts and until'
+            'JSON object of console (a URL or empty), mappings and questions. Each mapping has id (of the course, or 0), ' .
+            'key, name, competence, title, direction (both, to-lms or to-esr), starts, until, state (replaced, ended or empty) ' .
+            'and successors (keys). Each question has text, ids (of courses) and entry (such as course:12, or empty)'
         );
         return new external_function_parameters(self::values(['prefix', 'content' => $content]));
     }

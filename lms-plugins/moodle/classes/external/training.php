@@ -19,6 +19,7 @@ namespace local_esrbridge\external;
 use core_external\external_function_parameters;
 use core_external\external_multiple_structure;
 use core_external\external_single_structure;
+use core_external\external_value;
 use local_esrbridge\completions;
 use local_esrbridge\courses;
 use local_esrbridge\cursor;
@@ -58,8 +59,12 @@ final class training extends base {
         $mappable = array_map(fn($course) => $course + ['mappable' => true], courses::describe());
         $others = array_map(fn($course) => $course + ['mappable' => false], $withunmappable ? unmappable::describe() : []);
         $digests = courses::digest_activities();
-        // The protocol spares each read of the feed a check of the whole site.
-        $complete = fn($course) => $course + ['activities' => $digests[$course['id']] ?? '', 'protocol' => site::PROTOCOL];
+        $parts = unmappable::list_parts();
+        $complete = fn($course) => $course + [
+            'activities' => $digests[$course['id']] ?? '',
+            'parts' => $parts[$course['id']] ?? [],
+            'protocol' => site::PROTOCOL, // This spares each read of the feed a check of the whole site.
+        ];
         return array_map($complete, [...$mappable, ...$others]);
     }
 
@@ -69,7 +74,10 @@ final class training extends base {
      * @return external_multiple_structure
      */
     public static function list_courses_returns(): external_multiple_structure {
-        return self::rows(['id', 'idnumber', 'name', 'period', 'created', 'visible', 'mappable', 'activities', 'protocol']);
+        return self::rows([
+            'id', 'idnumber', 'name', 'period', 'created', 'visible', 'mappable', 'activities', 'protocol',
+            'parts' => new external_multiple_structure(new external_value(PARAM_INT, 'Id of a course that this one needs')),
+        ]);
     }
 
     /**

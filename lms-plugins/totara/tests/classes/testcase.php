@@ -99,10 +99,10 @@ abstract class testcase extends \core_phpunit\testcase {
     }
 
     /**
-     * Adds a course that both paths of a certification need.
+     * Adds a course, by default a new one, that both paths of a certification need.
      */
-    protected function add_course(\program $certification): \stdClass {
-        $course = self::getDataGenerator()->create_course(['enablecompletion' => 1]);
+    protected function add_course(\program $certification, ?\stdClass $course = null): \stdClass {
+        $course = $course ?? self::getDataGenerator()->create_course(['enablecompletion' => 1]);
         foreach ([CERTIFPATH_CERT, CERTIFPATH_RECERT] as $path) {
             program_generator::instance()->legacy_add_courseset_program($certification->id, [$course->id], $path);
         }
@@ -168,6 +168,29 @@ abstract class testcase extends \core_phpunit\testcase {
      */
     protected function poll(array $input = []): array {
         return array_column($this->query('changes', $input + ['prefix' => 'RX1-'])['items'], 'status');
+    }
+
+    /**
+     * Sends the trust's list. Each mapping has a certification as "program", and whatever else is unusual about it.
+     */
+    protected function send_mappings(array $mappings, array $questions = []): void {
+        $rows = array_map(function (array $mapping) {
+            $program = $mapping['program'];
+            $usual = ['id' => $program->id, 'key' => $program->idnumber, 'name' => $program->fullname];
+            $usual += ['title' => 'Fire', 'subject' => 'fire', 'direction' => 'both'];
+            return array_diff_key($mapping, ['program' => 0]) + $usual;
+        }, $mappings);
+        $content = json_encode(['console' => 'https://bridge.example/', 'mappings' => $rows, 'questions' => $questions]);
+        $this->run_as($this->serviceaccount, function () use ($content) {
+            \local_esrbridge\operations::run('set_mappings', ['prefix' => '901-', 'content' => $content]);
+        });
+    }
+
+    /**
+     * Returns what the daily list says of a user.
+     */
+    protected function describe_account(\stdClass $user): array {
+        return array_column(json_decode($this->query('requirement_list')['records'], true), null, 'id')[$user->id];
     }
 
     /**
