@@ -5,9 +5,7 @@ from functools import partial
 
 import pytest
 
-from tests.acceptance.moodle.real_site import wants_real_site
-from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, train
-from tests.acceptance.moodle.test_nurses_year import (
+from tests.acceptance.moodle.pages import (
     confirm,
     confirm_in_course,
     list_reminders,
@@ -15,6 +13,8 @@ from tests.acceptance.moodle.test_nurses_year import (
     read_notice,
     read_timeline,
 )
+from tests.acceptance.moodle.real_site import wants_real_site
+from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, train
 from tests.acceptance.moodle.visitor import Visitor
 from tests.acceptance.trust import FIRE, account
 
