@@ -174,7 +174,8 @@ class UnmappableWork(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     kind: str
     """That of the entry, or ``part`` for a pass in a course of something larger, which it has not completed.
 
-    Such a pass is ``superseded`` if ESR's training for the whole is as new.
+    Such a pass is ``superseded`` if ESR's training for the whole is as new. Passes that would have completed a
+    certification, had it been assigned, are together one of the kind ``unassigned``, with that certification's ID.
     """
     id: int
     completed_on: date | None = None

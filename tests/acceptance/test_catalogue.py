@@ -430,3 +430,27 @@ def test_deleted_certifications_own_course_replaces_nothing_and_is_asked_about_o
     assert task["text"].startswith("'Fire Safety' was the course of 'Fire Safety' (FIRE)")
     assert (task["person_id"], "Moodle" in task["advice"]) == (late, False)
     assert "put it in a mapped certification" in task["advice"]
+
+
+def test_ended_certification_that_is_made_again_is_one_question_and_nobody_repeats_it(trust):
+    people = [trust.employ() for _ in range(3)]
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(100))
+    trust.run_nights()
+    assign(trust, people, "FIRE", "RESUS")
+    trust.run_nights()
+    trust.lms.delete("FIRE")
+    trust.run_nights()
+    settle(trust, "FIRE ended")
+    trust.run_nights()
+
+    trust.lms.add_certification("FIRE", 2, name="Fire Safety")
+    assign(trust, people, "FIRE")
+    trust.run_nights()
+    assert "is in use again after its mapping was ended" in get_only_task(trust)["text"]
+    assert list_misses(trust) == {(person, TO_LMS, "FIRE", CAUSE) for person in people}
+
+    settle(trust, "FIRE replaces")
+    trust.run_nights(2)
+    assert {trust.lms.certified_on(trust.account(person), "FIRE") for person in people} == {trust.ago(100)}
+    assert (list_tasks(trust), list_misses(trust)) == ([], set())

@@ -7,7 +7,7 @@ import pytest
 from tests.acceptance.established import add_old_account, read_person
 from tests.acceptance.every_pass import add_namesake, count_unverified, go_live, link_second_accounts, list_questions
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, add_years
-from tests.support.acceptance.catalogue import TO_ESR, count_fates, list_misses, list_tasks
+from tests.support.acceptance.catalogue import TO_ESR, assign, count_fates, list_misses, list_tasks, settle
 from tests.support.acceptance.holds import WHY
 
 pytestmark = pytest.mark.timeout(1800)
@@ -134,3 +134,46 @@ def test_only_a_namesake_with_a_recent_pass_is_a_question_and_only_once(trust):
     trust.run_nights()
     assert list(list_questions(trust)) == [closed_later]
     assert (count_unverified(trust), trust.received_by_esr()) == (1, [])
+
+
+def test_a_former_name_and_a_recent_leaver_are_asked_about_too(trust):
+    people = renamed, leaver = trust.employ(), trust.employ()
+    trust.run_nights()
+    users = {person: add_namesake(trust, person) for person in people}
+    former_name = read_person(trust, renamed)["last_name"]
+    trust.esr.edit_person(renamed, last_name="Quinhurst", previous_last_name=former_name)
+    trust.esr.terminate(leaver, trust.ago(0))
+    trust.run_nights(2)
+    for user in users.values():
+        trust.lms.complete(user, "FIRE", trust.ago(1))
+    trust.run_nights()
+    assert list_questions(trust) == {person: [user] for person, user in users.items()}
+    assert count_fates(trust, TO_ESR) == {"not-verified": 2}
+    assert all("second account" in task["text"] for task in list_tasks(trust))
+
+    for person, user in users.items():
+        trust.run("accounts link", person, user, *WHY, code=None)
+    trust.run_nights(3)
+    assert [trust.esr.days(person, FIRE) for person in people] == [[trust.ago(1)]] * 2
+    assert (trust.lms.account(users[leaver]).suspended, list_tasks(trust)) == (True, [])
+
+
+def test_an_unassigned_pass_in_a_successor_is_a_miss_until_that_is_settled(trust):
+    clerk, *nurses = people = [trust.employ() for _ in range(4)]
+    trust.lms.add_certification("WASTE", name="Waste handling")
+    trust.run_nights()
+    assign(trust, people, "RESUS")
+    assign(trust, nurses, "FIRE")
+    trust.run_nights()
+    trust.lms.add_certification("C0412", 2, name="Fire Safety 2027")
+    assign(trust, nurses, "C0412")
+    for certification in ("C0412", "WASTE"):
+        trust.lms.study(trust.account(clerk), certification, trust.ago(1), "activity")
+    trust.run_nights()
+    assert list_misses(trust) == {(clerk, TO_ESR, "C0412", "catalogue-changed")}
+    assert count_fates(trust, TO_ESR) == {"local": 1, "miss": 1}
+
+    settle(trust, "C0412 replaces")
+    trust.run_nights(3)
+    assert (trust.esr.days(clerk, FIRE), list_misses(trust)) == ([trust.ago(1)], set())
+    assert count_fates(trust, TO_ESR) == {"in-esr": 1, "local": 1}

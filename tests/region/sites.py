@@ -149,6 +149,12 @@ class Totara(Lms):
                 self._execute(self._FILL_HALVES, self._built_in_users)
             self.site.run_cron()
 
+    def delete(self, entry: Entry) -> None:
+        """These administrators delete a certification's course with it."""
+        super().delete(entry)
+        for (idnumber,) in self._execute("select idnumber from learning where idnumber like 'Part of certification %'"):
+            self.site.delete(idnumber)
+
     def set_audience(self, entry: Entry, audience: frozenset[int]) -> None:
         entry.audience = audience
         self.site.unassign_groups(entry.label)

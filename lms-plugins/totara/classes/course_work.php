@@ -44,6 +44,18 @@ final class course_work {
     }
 
     /**
+     * Returns whether the course is complete, or has a completion in its history, on the day of a time.
+     */
+    public function has_completion_on(int $time): bool {
+        foreach (array_filter(array_merge([$this->current], $this->archived)) as $completion) {
+            if ($completion->is_on_day_of($time)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
      * Returns when a register last took back an attendance in this period, or 0.
      */
     public function find_revocation(int $since, int $until): int {

@@ -89,7 +89,8 @@ final class own_work {
     }
 
     /**
-     * Returns when each user last completed a course or was marked present in each certification, and whether a mark changed.
+     * Returns when each user last completed a course or was marked present in each certification, and whether that work was
+     * corrected. The log is searched only for those whom the plugin has certified.
      * Totara certifies nobody whose assignments all have an exception, so they count as not assigned.
      */
     private static function select(array $userids): iterable {
@@ -114,13 +115,20 @@ final class own_work {
                           JOIN {facetoface_sessions} e ON e.id = b.sessionid
                           JOIN {facetoface_sessions_dates} d ON d.sessionid = e.id
                           JOIN {facetoface} f ON f.id = e.facetoface
-                         WHERE b.userid $in AND t.statuscode >= ?) w
+                         WHERE b.userid $in AND t.statuscode >= ?
+                         UNION ALL
+                        SELECT l.userid, l.courseid, 1, 1
+                          FROM {course_completion_log} l
+                         WHERE l.userid IN (SELECT userid FROM {local_esrbridge_day}
+                                             WHERE userid $in AND origin = 'lms' AND priorstate > 0)
+                               AND " . $DB->sql_like('l.description', '?') . ") w
                   JOIN (" . course_sets::COURSES_SQL . ") c ON c.courseid = w.course
                   JOIN {prog} p ON p.id = c.programid
                   JOIN {certif} terms ON terms.id = p.certifid
               GROUP BY w.userid, p.id, p.certifid, p.idnumber, terms.activeperiod, terms.windowperiod
                 HAVING MAX(w.timecompleted) > 0";
         $exceptions = [PROGRAM_EXCEPTION_RAISED, PROGRAM_EXCEPTION_DISMISSED];
-        return $DB->get_recordset_sql($sql, array_merge($exceptions, $params, $params, $params, [seminars::PARTLY_ATTENDED]));
+        $values = array_merge($exceptions, $params, $params, $params, [seminars::PARTLY_ATTENDED], $params, [renewals::EDITED]);
+        return $DB->get_recordset_sql($sql, $values);
     }
 }

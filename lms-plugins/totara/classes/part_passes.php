@@ -12,7 +12,8 @@ final class part_passes {
     /**
      * Returns the passes as rows of userid, id (of the course), timecompleted and kind.
      *
-     * The kind is "superseded" if the bridge has recorded ESR's training of that day or later, and otherwise "part".
+     * The kind is "superseded" if the bridge has recorded ESR's training of that day or later. Passes that would
+     * complete a certification are one row of the kind "unassigned", with the id of its program. The rest are a "part".
      */
     public static function load(array $userids, int $since): iterable {
         global $DB;
@@ -27,15 +28,58 @@ final class part_passes {
                   JOIN {course} c ON c.id = cc.course AND " . catalogue::course_condition() . "
                  WHERE cc.userid $in AND cc.timecompleted >= $since
               ORDER BY cc.userid, cc.course";
+        $left = [];
         foreach ($DB->get_recordset_sql($sql, $params) as $pass) {
             $programs = $programids[$pass->id] ?? [];
             $isaccounted = self::is_reached($pass, array_intersect_key($own[$pass->userid] ?? [], $programs));
-            if ($programs && !$isaccounted && course_results::is_pass((string) $pass->rpl)) {
-                $issuperseded = self::is_reached($pass, array_intersect_key($brought[$pass->userid] ?? [], $programs));
-                $pass->kind = $issuperseded ? 'superseded' : 'part';
+            if (!$programs || $isaccounted || !course_results::is_pass((string) $pass->rpl)) {
+                continue;
+            }
+            $issuperseded = self::is_reached($pass, array_intersect_key($brought[$pass->userid] ?? [], $programs));
+            $pass->kind = $issuperseded ? 'superseded' : 'part';
+            if ($issuperseded) {
                 yield $pass;
+            } else {
+                $left[$pass->userid][$pass->id] = $pass;
             }
         }
+        $paths = $left ? self::load_primary_paths() : [];
+        foreach ($left as $passes) {
+            yield from self::join($passes, $programids, $paths);
+        }
+    }
+
+    /**
+     * Makes one pass of a user's passes that complete a certification together.
+     *
+     * @param \stdClass[] $passes by course id
+     * @param array $programids the programs that have each course, as keys
+     * @param course_sets[] $paths by program id, the newest first
+     */
+    private static function join(array $passes, array $programids, array $paths): iterable {
+        $userid = reset($passes)->userid;
+        $entered = array_replace(...array_intersect_key($programids, $passes));
+        foreach (array_intersect_key($paths, $entered) as $programid => $path) {
+            $whole = $path->find_basis(array_map(function (\stdClass $pass) {
+                return new basis(basis::ATTEMPT, $pass->timecompleted);
+            }, $passes));
+            if ($whole && $whole->time) {
+                $passes = array_diff_key($passes, array_flip($path->list_courses()));
+                yield (object) ['userid' => $userid, 'id' => $programid, 'timecompleted' => $whole->time, 'kind' => 'unassigned'];
+            }
+        }
+        yield from $passes;
+    }
+
+    /**
+     * Returns the path to each certification's first completion, by program id, the newest first.
+     */
+    private static function load_primary_paths(): array {
+        global $DB;
+        $paths = course_sets::load_all();
+        return array_filter(array_map(function ($certifid) use ($paths) {
+            return $paths[$certifid][course_sets::PRIMARY_PATH] ?? null;
+        }, $DB->get_records_select_menu('prog', 'certifid > 0', [], 'id DESC', 'id, certifid')));
     }
 
     /**

@@ -11,7 +11,10 @@ defined('MOODLE_INTERNAL') || die();
  * Such a day has the origin "lms", so that it reaches ESR, and a prior state, which no other day of that origin has.
  */
 final class renewals {
-    /** Replaces the basis of a day that was removed with its attendance, so that the register can bring it back. */
+    /** Matches what the course completion editor logs, which is always in English. */
+    public const EDITED = '% manually %';
+
+    /** Replaces the basis of a day that was removed with its work, so that a further correction can bring it back. */
     private const REVOKED = 'revoked';
 
     private $paths;
@@ -99,7 +102,7 @@ final class renewals {
     }
 
     /**
-     * Removes the last completion if it is a renewal whose attendance has since been taken back, and returns whether it did.
+     * Removes the last completion if it is a renewal whose work has since been corrected away, and returns whether it did.
      *
      * @param \stdClass[] $days the user's days in one certification
      */
@@ -115,13 +118,38 @@ final class renewals {
         foreach ($this->list_work($last) as $course) {
             $timerevoked = max($timerevoked, $course->find_revocation($before->since, $last->timecompleted));
         }
-        if ($timerevoked < intdiv($last->noticedms, 1000) || $this->is_supported($last, $before)) {
+        $iscorrected = $timerevoked >= intdiv($last->noticedms, 1000) || $this->has_edited_course($last);
+        if (!$iscorrected || $this->is_supported($last, $before)) {
             return false;
         }
         return $DB->transaction(function () use ($DB, $row, $last) {
             $key = ['userid' => $last->userid, 'certifid' => $last->certifid, 'timecompleted' => $last->timecompleted];
             return withdrawal::delete($row, $last) && $DB->set_field(days::TABLE, 'basis', self::REVOKED, $key);
         });
+    }
+
+    /**
+     * Returns whether someone has re-dated or deleted the course completion that gave this day, in the completion editor.
+     * A course that was reset, deleted or taken out of the certification corrects nothing.
+     */
+    private function has_edited_course(\stdClass $day): bool {
+        global $DB;
+        $courseids = [];
+        foreach ($this->paths[$day->certifid] ?? [] as $path) {
+            $courseids = array_merge($courseids, $path->list_courses());
+        }
+        $mentions = 'userid = ? AND courseid = ? AND timemodified >= ? AND ' . $DB->sql_like('description', '?');
+        foreach (array_unique($courseids) as $courseid) {
+            $work = $this->work[$day->userid][$courseid] ?? new course_work();
+            $edit = [$day->userid, $courseid, intdiv($day->noticedms, 1000), self::EDITED];
+            $original = [$day->userid, $courseid, 0, "%Time completed: %($day->timecompleted)</li>%"];
+            $hasmoved = !$work->has_completion_on($day->timecompleted);
+            $wasedited = $hasmoved && $DB->record_exists_select('course_completion_log', $mentions, $edit);
+            if ($wasedited && $DB->record_exists_select('course_completion_log', $mentions, $original)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private function is_supported(\stdClass $day, renewal_rule $before): bool {

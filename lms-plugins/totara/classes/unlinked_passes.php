@@ -35,7 +35,7 @@ final class unlinked_passes {
                 return $item['completed_on'] && $item['kind'] !== 'certification';
             });
             $isrecent = ($certified[$userid]->timelast ?? 0) >= time() - unmappable_work::SECONDS;
-            if ($isrecent || in_array('part', array_column($passes, 'kind'), true)) {
+            if ($isrecent || array_intersect(['part', 'unassigned'], array_column($passes, 'kind'))) {
                 $counts[$userid] = ($certified[$userid]->number ?? 0) + count($passes);
             }
         }

@@ -7,6 +7,8 @@ defined('MOODLE_INTERNAL') || die();
 
 require_once(__DIR__ . '/classes/testcase.php');
 
+use core_completion\helper;
+
 /**
  * Passes of people whom Totara does not certify, and what the daily list says of the rest.
  */
@@ -29,7 +31,7 @@ final class unassigned_test extends tests\testcase {
     }
 
     /** @dataProvider unsent_cases */
-    public function test_pass_that_would_not_reach_esr_is_listed_as_a_part(int $completed, array $mapping, bool $hasmore): void {
+    public function test_pass_that_would_not_reach_esr_is_still_listed(int $completed, array $mapping, bool $hasmore): void {
         $clerk = $this->create_learner('901-1');
         $fire = $this->create_certification();
         $this->complete_course($clerk, $this->add_course($fire), $completed);
@@ -39,7 +41,7 @@ final class unassigned_test extends tests\testcase {
         $this->send_mappings([['program' => $fire] + $mapping]);
 
         self::assertSame([], $this->read(['FIRE']));
-        self::assertSame(['part ' . self::day($completed)], $this->list_passes($clerk));
+        self::assertSame([($hasmore ? 'part ' : 'unassigned ') . self::day($completed)], $this->list_passes($clerk));
     }
 
     public static function unsent_cases(): array {
@@ -118,7 +120,52 @@ final class unassigned_test extends tests\testcase {
         $this->read(['FIRE']);
 
         self::assertSame([], $this->list_history($clerk));
-        self::assertSame(['part ' . self::day(-10)], $this->list_passes($clerk));
+        self::assertSame(['unassigned ' . self::day(-10)], $this->list_passes($clerk));
+    }
+
+    /** @dataProvider correction_cases */
+    public function test_completion_follows_a_correction_of_its_course(string $correction, array $expected): void {
+        $clerk = $this->create_learner('901-1');
+        $fire = $this->create_certification();
+        $course = $this->add_course($fire);
+        $this->complete_course($clerk, $course, -200);
+        $this->send_mappings([['program' => $fire]]);
+        $this->read(['FIRE']);
+
+        $completion = helper::load_course_completion($course->id, $clerk->id);
+        if ($correction === 'deleted' || $correction === 'reset') {
+            $message = $correction === 'deleted' ? 'Course completion manually deleted' : '';
+            helper::delete_course_completion($course->id, $clerk->id, $message);
+        } else {
+            if ($correction === 'taken again') {
+                $history = ['courseid' => $course->id, 'userid' => $clerk->id, 'timecompleted' => $completion->timecompleted];
+                helper::write_course_completion_history((object) $history, 'History manually created');
+            }
+            $moves = ['earlier' => -30, 'saved' => 0, 'later' => 30, 'taken again' => 195];
+            $completion->timecompleted += $moves[$correction] * DAYSECS;
+            self::assertNotEmpty(helper::write_course_completion($completion, 'Completion manually edited'));
+        }
+        $this->read(['FIRE']);
+        $this->read(['FIRE']);
+
+        self::assertSame(array_map([self::class, 'day'], $expected), $this->list_history($clerk));
+    }
+
+    public static function correction_cases(): array {
+        return [
+            ['earlier', [-230]], ['later', [-170]], ['deleted', []],
+            ['saved', [-200]], ['reset', [-200]], ['taken again', [-200, -5]],
+        ];
+    }
+
+    public function test_courses_that_complete_an_unmapped_certification_are_one_pass(): void {
+        $clerk = $this->create_learner('901-1');
+        $successor = $this->create_certification('NEW');
+        $this->complete_course($clerk, $this->add_course($successor), -20);
+        $this->complete_course($clerk, $this->add_course($successor), -10);
+
+        $expected = ['kind' => 'unassigned', 'id' => (int) $successor->id, 'completed_on' => self::day(-10)];
+        self::assertSame([$expected], $this->describe_account($clerk)['unmappable']);
     }
 
     public function test_purged_certifications_do_not_come_back_from_the_courses(): void {

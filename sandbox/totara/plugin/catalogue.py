@@ -91,7 +91,7 @@ def count_unlinked_passes(comparison: Comparison, userid: int, work: list[Json])
     completions = comparison.db.execute(_COMPLETIONS, {"userid": userid}).fetchall()
     kinds = [item["kind"] for item in work if item["completed_on"] and item["kind"] != "certification"]
     is_recent = any(row["idnumber"] and row["completed"] >= comparison.now - WORK_SECONDS for row in completions)
-    return len(completions) + len(kinds) if is_recent or "part" in kinds else 0
+    return len(completions) + len(kinds) if is_recent or "unassigned" in kinds else 0
 
 
 def _list_part_passes(comparison: Comparison, userid: int) -> dict[tuple[str, int], int]:
@@ -103,7 +103,7 @@ def _list_part_passes(comparison: Comparison, userid: int) -> dict[tuple[str, in
         own = [row for row in db.execute(_COMPLETIONS, params) if row["certifid"] == certifid]
         later = [row for row in own if to_day(row["completed"]) >= to_day(time)]
         if all(row["is_brought"] for row in later):
-            passes["superseded" if later else "part", to_course_id(certifid)] = time
+            passes[("superseded", to_course_id(certifid)) if later else ("unassigned", certifid)] = time
     return passes
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
-from datetime import date
+from datetime import date, timedelta
 from typing import Final
 
 from services.outbound.matching.matcher import explain_candidates
@@ -14,6 +14,8 @@ from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate
 
 _NAMES: Final = frozenset({"first_name", "last_name"})
+_RECENT: Final = timedelta(days=400)
+"""For how long the plugins call a pass recent."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,8 +44,10 @@ class SecondAccountQuestions:
     def review_link(self, row: AccountRow, match: StoredMatch, found: OtherAccounts) -> StoredMatch | None:
         """Return a linked person's match if it has to change."""
         is_open = match.offers_other_account
-        if not is_open and (match.reason == DOUBTFUL_LINK or row.is_leaver(self._today)):
+        if not is_open and match.reason == DOUBTFUL_LINK:
             return None
+        if not is_open and row.is_leaver(self._today):
+            found = self._narrow_for_leaver(row, found)
         # An operator who chose the present account has seen the others that had the number then.
         shown = {} if is_open else {item.lms_id: item.lms_idnumber for item in match.candidates}
         passed_over = [item.lms_id for item in found.identified if shown.get(item.lms_id) == item.lms_idnumber]
@@ -70,8 +74,10 @@ class SecondAccountQuestions:
         row = owner.row
         match = stored or StoredMatch(row.person_id, row.revision, "new", "", ())
         is_open = (match.state, match.reason) == ("asked", SECOND_ACCOUNT)
-        if not is_open and (match.state != "new" or owner.desired.suspended):
+        if not is_open and match.state != "new":
             return None
+        if not is_open and owner.desired.suspended:
+            found = self._narrow_for_leaver(row, found)
         namesakes = self._list_namesakes(row, match, self._list_free(found.trained, match.excluded))
         accounts = _join(self._list_free(found.identified, match.excluded), namesakes)
         if not accounts:
@@ -82,6 +88,11 @@ class SecondAccountQuestions:
         return StoredMatch(
             row.person_id, row.revision, "asked", SECOND_ACCOUNT, accounts, excluded=match.excluded, evidence=evidence
         )
+
+    def _narrow_for_leaver(self, row: AccountRow, found: OtherAccounts) -> OtherAccounts:
+        """A leaver needs no account, but ESR still takes their passes. After so long, a pass is someone else's."""
+        has_left_lately = row.person.termination_date >= (self._today - _RECENT).isoformat()
+        return OtherAccounts(trained=found.trained if has_left_lately else ())
 
     def _list_free(self, accounts: Sequence[Candidate], excluded: Collection[str]) -> list[Candidate]:
         return [item for item in accounts if item.lms_id not in excluded and item.lms_id not in self._linked]

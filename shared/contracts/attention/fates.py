@@ -47,7 +47,7 @@ _PASSES: Final[dict[str, _Meaning]] = {
     Fate.ON_ITS_WAY: _Meaning(Fate.ON_ITS_WAY, "On their way to ESR"),
     FateRule.LOCAL: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: nothing connects the course with its subjects"),
     FateRule.PART: _Meaning(
-        Fate.NOT_FOR_ESR, "Not for ESR: it did not complete its certification, programme or main course"
+        Fate.NOT_FOR_ESR, "Not for ESR: a course that is only a part of the training, or gave no valid certification"
     ),
     FateRule.DECLARED: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: you have said so of the course"),
     FateRule.ONE_WAY: _Meaning(Fate.NOT_FOR_ESR, "Not for ESR: the mapping sends it nothing"),

@@ -30,6 +30,11 @@ from shared.contracts.staff.lookup import PERSON_HELP, Person
 MAX_DECISIONS: Final = 2_000
 HOW_TO_CONFIRM_IN_BULK: Final = "link it on its own, or enter 'yes' in the spreadsheet's column 'Confirm'"
 
+_TWO_ACCOUNTS: Final = (
+    "If it is theirs and they use it, link it: ESR gets its passes, and the first account is suspended. Tell them so, "
+    "and give it any assignments that were made by hand. If they should stay in the first account, record those passes "
+    "there, and keep the present account. Do that too if it is a namesake's."
+)
 _NOT_SHOWN: Final = "If no account is shown, it may be another trust's."
 
 MATCH_REASONS: Final = {
@@ -56,8 +61,7 @@ MATCH_REASONS: Final = {
     "username-taken": f"A new account could not be created because the username is already in use. {_NOT_SHOWN}",
     "email-taken": f"A new account could not be created because the e-mail address is already in use. {_NOT_SHOWN}",
     "second-account": (
-        "This may be a second account of the same person, whose training does not reach ESR. If you link it, the first "
-        "is suspended."
+        f"This may be a second account of the same person, whose training does not reach ESR. {_TWO_ACCOUNTS}"
     ),
     "number-moved": (
         "Another account now has this person's number, and its training does not reach ESR. If both accounts are "
@@ -65,8 +69,7 @@ MATCH_REASONS: Final = {
         "so when you link, and its training is withdrawn from ESR."
     ),
     "same-name": (
-        "Another account has this person's name and recent training, which does not reach ESR. If both accounts are "
-        "theirs, link it: their training follows them, and ESR gets it. If it is a namesake's, keep the present one."
+        f"Another account has this person's name and recent training, which does not reach ESR. {_TWO_ACCOUNTS}"
     ),
     "doubtful-link": (
         "A rule linked this account, but it may be a relative's. It stays linked until you decide. Link "

@@ -5,7 +5,8 @@ from dataclasses import dataclass
 from datetime import datetime, time
 from typing import Final
 
-from services.competency.training.translation.unsettled import make_entry_key
+from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.unsettled import UNASSIGNED, make_entry_key
 from shared.events import UnmappableWork
 from shared.facts import Fact, Version
 
@@ -43,14 +44,23 @@ def read_assignments(facts: Iterable[Fact]) -> Assignments:
     return Assignments(statuses)
 
 
-def describe_as_facts(works: Sequence[UnmappableWork]) -> list[Fact]:
+def describe_as_facts(works: Sequence[UnmappableWork], catalogue: Catalogue) -> list[Fact]:
     """Return the report rows that this work would have if it could be mapped."""
     facts = []
     for work in works:
-        key = make_entry_key(work.kind, work.id)
+        key = _name_entry(work, catalogue)
         data = {"user_idnumber": "", "certification_idnumber": key, "status": "assigned"}
         if work.completed_on:
             completed_at = datetime.combine(work.completed_on, time(12))
             data |= {"status": "certified", "completed_at": completed_at.isoformat(), "origin": "lms"}
         facts.append(Fact("", "certification", key, "", "", _NO_LINE, data))
     return facts
+
+
+def _name_entry(work: UnmappableWork, catalogue: Catalogue) -> str:
+    if work.kind != UNASSIGNED:
+        return make_entry_key(work.kind, work.id)
+    listed = (key for key, item in (catalogue.listed or {}).items() if item.id == work.id)
+    key = next(listed, make_entry_key("certification", work.id))
+    # The plugin certifies every valid pass that a mapping would send, so what is left there completes nothing.
+    return make_entry_key("part", work.id) if catalogue.list_rows(key) else key

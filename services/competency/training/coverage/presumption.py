@@ -65,7 +65,9 @@ class Presumption:
                 rows += build_successor_rows(self.entries[key], catalogue, self.day)
             else:
                 rows += self.versions[key.removeprefix(COMPETENCE_PREFIX)]
-        rows = [*catalogue.mapping_set.mappings, *(row.model_copy(update={"confirmed": True}) for row in rows)]
+        reopened = {key for key in keys if key in self.entries and self.entries[key].is_one_way}
+        kept = [row for row in catalogue.mapping_set.mappings if row.certification not in reopened]
+        rows = [*kept, *(row.model_copy(update={"confirmed": True}) for row in rows)]
         mappings = catalogue.mapping_set.model_copy(update={"mappings": tuple(rows)})
         listed = self._list_certifications(keys)
         return Catalogue(catalogue.definitions, mappings, listed, catalogue.framework, last_names=catalogue.last_names)

@@ -43,7 +43,7 @@ def build_coverage(
 ) -> TrainingCoverage:
     """Return the coverage of a person whose ``decided`` follow from ``facts``."""
     catalogue = presumption.catalogue
-    facts = [*facts, *describe_as_facts(person.unmappable)]
+    facts = [*facts, *describe_as_facts(person.unmappable, catalogue)]
     passes = _list_unsent_passes(facts, decided)
     assignments = read_assignments(facts)
     findings = find_gaps(
@@ -77,12 +77,14 @@ def build_coverage(
 
 def update_local_passes(person: PersonState, presumption: Presumption) -> TrainingCoverage | None:
     """Return the coverage after a change of the person's unmappable work, or None if that needs their decisions."""
-    facts = describe_as_facts(person.unmappable)
+    facts = describe_as_facts(person.unmappable, presumption.catalogue)
     if person.coverage.gaps or not facts or any(fact.key in presumption.entries for fact in facts):
         return None
-    passes = [item for item in person.coverage.passes if not is_entry_key(item.certification)]
+    keys = [*(fact.key for fact in facts), *(item.certification for item in person.coverage.passes)]
+    if not all(map(is_entry_key, keys)):  # a pass under a certification's own key may have a decision
+        return None
     unsent = _list_unsent_passes(facts, ())
-    passes += _describe_passes(unsent, Findings(), presumption.catalogue)
+    passes = _describe_passes(unsent, Findings(), presumption.catalogue)
     former_keys = [pair for pair in person.coverage.former_keys if not is_entry_key(pair.present)]
     former_keys += _pair_former_keys({key for key, _ in unsent}, presumption.catalogue)
     return replace(person.coverage, passes=tuple(sorted(passes)), former_keys=tuple(sorted(former_keys)))

@@ -12,6 +12,9 @@ COMPETENCE_PREFIX: Final = "competence:"
 PART_RULES: Final = {"part": FateRule.PART, "superseded": FateRule.IN_ESR}
 """The fate of each kind of pass in a course that is only a part of an entry. Nobody is asked about those."""
 
+UNASSIGNED: Final = "unassigned"
+"""The kind of a pass in all of a certification's courses by someone whom the LMS has not certified."""
+
 
 class UnsettledEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Something that seems to teach one of ESR's subjects and is not mapped, or that is mapped and has been deleted."""
@@ -61,4 +64,4 @@ def make_entry_key(kind: str, lms_id: int) -> str:
 def is_entry_key(key: str) -> bool:
     """Whether a key is the result of ``make_entry_key``."""
     kind, _, lms_id = key.partition(":")
-    return kind in ("certification", "programme", "course", *PART_RULES) and lms_id.isdecimal()
+    return kind in ("certification", "programme", "course", UNASSIGNED, *PART_RULES) and lms_id.isdecimal()

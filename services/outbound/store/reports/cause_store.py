@@ -3,6 +3,7 @@
 from typing import Final
 
 from services.outbound.model.drift import DifferenceCode
+from services.outbound.model.matches import OTHER_ACCOUNT_REASONS, SECOND_ACCOUNT
 from services.outbound.store.conditions import (
     HAS_WAY_IN,
     IS_FOR_DELETED,
@@ -30,6 +31,15 @@ def _explain_address(code: str) -> dict[str, str]:
     if code == AccountCode.A107:
         advice += " If it really is theirs alone, set a password for them in the LMS."
     return {"meaning": AccountCode[code].meaning, "advice": advice}
+
+
+def _explain_match(code: str) -> dict[str, str]:
+    if code != SECOND_ACCOUNT:
+        return {}
+    return {
+        "meaning": "a person may have a second account, whose training does not reach ESR",
+        "advice": "Decide which account is theirs. Either link the second, which closes the first, or keep the first.",
+    }
 
 
 def _explain_refusal(code: str) -> dict[str, str]:
@@ -62,7 +72,9 @@ _UNCLEARED_ITEMS: Final = select_items(detail="'clear the ' || name")
 ACCOUNTS: Final = (
     TaskQuery(
         IssueKind.MATCHES,
-        f"SELECT {_ONE_PERSON}, changed_at AS since FROM outbound.matches WHERE {IS_QUESTION}",
+        f"SELECT {_ONE_PERSON}, changed_at AS since, CASE WHEN reason IN {(SECOND_ACCOUNT, *OTHER_ACCOUNT_REASONS)} "
+        f"THEN '{SECOND_ACCOUNT}' ELSE '' END AS code FROM outbound.matches WHERE {IS_QUESTION}",
+        _explain_match,
     ),
     TaskQuery(
         IssueKind.LINKS_REFUSED,

@@ -1,9 +1,9 @@
 """Divides the problems that a plugin reports into tasks."""
 
 from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import Any, Final
 
-from sqlalchemy import text
+from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store.to_lms import site_store
@@ -16,14 +16,14 @@ from shared.lms.writer_port import EXCEPTION_UNRESOLVED, SiteProblem
 _NAMED_IN_A_TASK: Final = 3
 
 _EXCEPTIONS: Final = text(f"""
-SELECT DISTINCT a.person_id, item ->> 'title' AS title, COALESCE(item ->> 'certification', '') AS certification
+SELECT DISTINCT a.person_id, item ->> 'title' AS title, COALESCE(item ->> 'certification', '') AS certification,
+    m.person_id IS NOT NULL AS has_nothing
 FROM outbound.outcome_checks c, jsonb_each(c.blocked) listed, jsonb_array_elements(listed.value) item,
-    outbound.observed_accounts a
+    outbound.observed_accounts a LEFT JOIN outbound.outcome_misses m
+        ON (m.vpd, m.person_id, m.detail) = (a.vpd, a.person_id, '{MissDetail.EXCEPTION}') AND :is_live
 WHERE c.vpd = :vpd AND (a.vpd, a.account ->> 'lms_id') = (c.vpd, listed.key)
     AND item ->> 'reason' = '{MissDetail.EXCEPTION}'
-    AND (item ->> 'certification' = ANY(CAST(:reported AS text[])) OR :is_live AND EXISTS (
-        SELECT FROM outbound.outcome_misses m
-        WHERE (m.vpd, m.person_id, m.detail) = (a.vpd, a.person_id, '{MissDetail.EXCEPTION}')))
+    AND (item ->> 'certification' = ANY(CAST(:reported AS text[])) OR m.person_id IS NOT NULL)
 ORDER BY 2, 1
 """)
 
@@ -68,6 +68,11 @@ async def _find_exceptions(
         number=len(rows) + len(without_people),
         meaning=f"an unresolved exception keeps {named}{others} from someone's required learning",
         advice="In Totara, edit the certification or programme, and resolve the exception in its Exception Report.",
-        items=[TaskItem(person_id=row.person_id, detail=f"has an exception in '{row.title}'") for row in rows],
+        items=[_describe_exception(row) for row in rows],
     )
     return [cause]
+
+
+def _describe_exception(row: Row[*tuple[Any, ...]]) -> TaskItem:
+    consequence = ", and so has no training" if row.has_nothing else ""
+    return TaskItem(person_id=row.person_id, detail=f"has an exception in '{row.title}'{consequence}")

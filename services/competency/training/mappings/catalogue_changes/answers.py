@@ -96,7 +96,8 @@ def settle_entry(
     if given.answer is EntryAnswer.NEW:
         return _add_course(entry, given, active, _with_rows(mappings, rows), day)
     replaced = _choose_replaced(entry, given, active)
-    successor = replace(entry, predecessors=replaced, competence_ids=_list_inherited(entry, replaced, active))
+    inherited = _list_inherited(entry, replaced, active) or entry.competence_ids
+    successor = replace(entry, predecessors=replaced, competence_ids=inherited)
     added = build_successor_rows(successor, active, day)
     added = [row for row in added if row.is_open_on(day) or row.to_esr]
     if given.answer is EntryAnswer.REPLACES_RETRAIN:
@@ -152,7 +153,7 @@ def describe_remedy(entry: UnsettledEntry) -> str:
     if entry.unmappable_kind == "programme":
         return "A programme cannot be mapped. To send its passes, put its courses in a mapped certification."
     if entry.needs_certification:
-        return "To send its passes, put it in a mapped certification. If nobody should take it, hide it."
+        return "To send its passes, put it in a mapped certification. Otherwise answer 'not-for-esr'."
     return "To map it, first give it an ID number and turn on completion tracking."
 
 
@@ -171,7 +172,7 @@ def _forget_answer(entry: UnsettledEntry, active: Catalogue, draft: MappingSet) 
 
 def _choose_replaced(entry: UnsettledEntry, given: Settlement, active: Catalogue) -> tuple[str, ...]:
     replaced = tuple(dict.fromkeys(given.replaced or entry.predecessors))
-    if not replaced:
+    if not (replaced or entry.is_one_way):  # one that is back takes its own place
         raise DecisionError(f"say which mapped certification '{entry.key}' replaces, or answer 'new'")
     for key in replaced:
         if key == entry.key or not list_subjects(key, active):

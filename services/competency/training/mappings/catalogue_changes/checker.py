@@ -18,7 +18,7 @@ from services.competency.training.mappings.catalogue_changes.model import Catalo
 from services.competency.training.store import queue
 from services.competency.training.translation.catalogue import Catalogue, competence_names
 from services.competency.training.translation.definitions import list_references
-from services.competency.training.translation.unsettled import UnsettledEntry, is_entry_key
+from services.competency.training.translation.unsettled import UNASSIGNED, UnsettledEntry, is_entry_key, make_entry_key
 from shared.config.mappings import MappingSet
 from shared.db.engine import Connection
 
@@ -43,7 +43,7 @@ async def check_catalogue(
     if changed:
         rows = [row for key in changed for row in catalogue.list_rows(key)]
         await queue.enqueue(connection, vpd, competence_names(rows, catalogue), sorted(changed))
-        await store.enqueue_learners(connection, vpd, list(filter(is_entry_key, changed)))
+        await store.enqueue_learners(connection, vpd, _list_work_keys(changed, catalogue))
 
 
 async def enqueue_concerned(
@@ -63,7 +63,15 @@ async def enqueue_concerned(
     names = list_references(after.definitions[key] for key in competence_ids & after.definitions.keys())
     if names or keys:
         await queue.enqueue(connection, vpd, names, sorted(keys))
-        await store.enqueue_learners(connection, vpd, list(filter(is_entry_key, keys)))
+        await store.enqueue_learners(connection, vpd, _list_work_keys(keys, after))
+
+
+def _list_work_keys(keys: Collection[str], catalogue: Catalogue) -> list[str]:
+    """Return the keys under which the daily read lists work in these entries."""
+    entry_keys = list(filter(is_entry_key, keys))
+    ids = [item.id for key, item in (catalogue.listed or {}).items() if key in keys and item.id]
+    ids += [int(key.partition(":")[2]) for key in entry_keys if key.startswith("certification:")]
+    return [*entry_keys, *(make_entry_key(UNASSIGNED, lms_id) for lms_id in ids)]
 
 
 def _choose_pace(result: ComparisonResult, today: date) -> store.Pace:

@@ -46,6 +46,7 @@ class _Comparison:
             independent = [entry for entry in unmapped if not self._entries.get_former_whole(entry)]
             found = [*finder.find_unmapped(independent), *finder.find_released(unmapped)]
             found += [*finder.find_one_way(found), *self._list_deleted(found)]
+            found += [entry for entry in finder.find_returned() if all(entry.key != other.key for other in found)]
             unsettled = group_changes(found, self._entries.earlier)
         has_one_way = any(self._catalogue.is_one_way(key, self._day) for key in self._mapped)
         return ComparisonResult(unsettled, self._build_memory(unsettled), bool(unmapped or unsettled or has_one_way))

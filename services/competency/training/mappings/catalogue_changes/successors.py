@@ -132,6 +132,15 @@ class SuccessorFinder:
                 described = self._describe(self._entries.by_key[key], predecessors, subjects, is_change=True)
                 yield replace(described, has_taken_over=True, is_one_way=True)
 
+    def find_returned(self) -> Iterator[UnsettledEntry]:
+        """Yield the courses that were wound down and are in use again, while no other takes ESR's training."""
+        for key, course in self._mapped.items():
+            was_two_way = any(row.to_lms for row in self._catalogue.list_rows(key))
+            is_back = bool(course.learners) and was_two_way and self._catalogue.is_one_way(key, self._day)
+            if is_back and key in self._entries.by_key and not set(self._finder.list_rivals(key)) - {key}:
+                subjects = list_subjects(key, self._catalogue)
+                yield replace(self._describe(self._entries.by_key[key], (), subjects, is_change=True), is_one_way=True)
+
     def _find_mapped_key(self, entry: CatalogueEntry) -> str:
         """The name must fit too, because in Totara a course may have the ID of a deleted certification."""
         for key, course in self._mapped.items():

@@ -126,7 +126,8 @@ class OpenChanges:
         if entry.former_whole:
             return f"was the course of {self._name_mapped(entry.former_whole)}, and is no longer a part of anything"
         if entry.is_one_way:
-            return f"gets no training from ESR, and seems to replace {mapped}"
+            reason = f"seems to replace {mapped}" if mapped else "is in use again after its mapping was ended"
+            return f"gets no training from ESR, and {reason}"
         if mapped and entry.change:
             verb = "seems to replace" if set(entry.retired) & set(entry.predecessors) else "may replace"
             return f"is not mapped, and {verb} {mapped}"
@@ -144,7 +145,7 @@ class OpenChanges:
     def _describe_entry(self, entry: UnsettledEntry, draft: MappingSet) -> ChangedEntry:
         affected = self._affected.get(entry.key, _NOBODY)
         answers = list_answers(entry)
-        if not entry.predecessors:
+        if not (entry.predecessors or entry.is_one_way):
             answers = [
                 answer for answer in answers if answer not in (EntryAnswer.REPLACES, EntryAnswer.REPLACES_RETRAIN)
             ]
