@@ -50,7 +50,10 @@ def list_page(comparison: Comparison, params: Json) -> Json:
             if row["is_assigned"] and (row["has_exception"] or not is_own):
                 blocked.append(_describe_block(row))
         ends = db.execute(_ENDS, (userid, int(params["since"]))).fetchall() if params.get("since") else []
-        account: Json = {"assignments": records, "ended_on": {certifid: calendar.to_day(time) for certifid, time in ends}}
+        account: Json = {
+            "assignments": records,
+            "ended_on": {certifid: calendar.to_day(time) for certifid, time in ends},
+        }
         account |= _describe_learning(comparison, userid, required)
         blocked += [{"reason": "hidden", "title": title} for (title,) in db.execute(_HIDDEN_LEARNING, (userid,))]
         blocked = [item for item in blocked if item["reason"] == "exception" or not account["sees_training"]]
