@@ -20,8 +20,7 @@ MAPPINGS = MAPPED.mapping_set.model_copy(update={"not_for_esr": ("course:3", "OT
 PRESUMPTION = Presumption(Catalogue(MAPPED.definitions, MAPPINGS, unsettled=[UNSETTLED], all_keys={2: ["FIRE"]}), TODAY)
 
 
-def derive(person):
-    facts = [completion("OTHER")]
+def derive(person, facts=()):
     decided = decide(person, facts, PRESUMPTION.catalogue, {}, TODAY).values()
     return build_coverage(person, facts, decided, PRESUMPTION, lambda *given: decide(person, *given, {}, TODAY))
 
@@ -36,6 +35,13 @@ def describe_person(*courses):
 def test_only_work_that_no_question_concerns_needs_no_decisions(before, after, is_local):
     person = replace(describe_person(*after), coverage=derive(describe_person(*before)))
     assert update_local_passes(person, PRESUMPTION) == (derive(person) if is_local else None)
+
+
+def test_a_pass_under_a_certifications_own_key_needs_decisions():
+    """It may be an unassigned pass that has since gone, and the coverage does not say."""
+    person = replace(describe_person(1), coverage=derive(describe_person(), [completion("OTHER")]))
+    assert [item.certification for item in person.coverage.passes] == ["OTHER"]
+    assert update_local_passes(person, PRESUMPTION) is None
 
 
 @pytest.mark.parametrize(
