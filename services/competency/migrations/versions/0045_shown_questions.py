@@ -14,3 +14,7 @@ def upgrade() -> None:
     comment = "the open questions last published"
     column = sa.Column("questions", JSONB, nullable=False, server_default="[]", comment=comment)
     op.add_column("mapping_state", column, schema="competency")
+
+
+def downgrade() -> None:
+    op.drop_column("mapping_state", "questions", schema="competency")
