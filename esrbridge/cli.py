@@ -41,7 +41,7 @@ MENU: Final = {
         "reconciliation": "Check the LMS, and decide on what differs.",
     },
     "Report and administer": {
-        "reports": "Report on compliance, new starters and the audit trail.",
+        "reports": "Report on compliance, new starters and the audit trail, or feed a warehouse.",
         "admin": "Run and migrate services, acknowledge incidents, rerun steps, test alerts, move or delete a trust.",
     },
 }
@@ -53,6 +53,7 @@ OTHER_GROUPS: Final = {
     "people restriction": "Show which people in ESR are in scope for a trust.",
     "people staff-list": "Take wards and managers from a staff list.",
     "reports months": "Show which months have closed, and restate one or leave it out.",
+    "reports tables": "Fetch the tables for a warehouse.",
     "requirements exemptions": "Exempt people from required training.",
     "admin nights": "Show which scheduled steps have run or are due or late, and rerun a step.",
     "admin notify": "Test the notification channels.",
@@ -135,6 +136,7 @@ COMMANDS: Final = _LISTED_FIRST | {
     "people staff-list columns": "staff_list.columns",
     "people staff-list status": "staff_list.status",
     "reconciliation overwritten": "reconciliation.overwritten",
+    "reports tables fetch": "warehouse.fetch",
     "requirements export": "requirements.export_",
     "requirements import": "requirements.import_",
 }

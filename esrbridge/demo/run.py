@@ -42,7 +42,11 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console, *, nex
     last_day = finished + timedelta(days=1) if next_night else THIRD_DAY
     scenario = Scenario(folder, people, seed, screen)
     write_secret(folder / _SECRET_FILE)
-    settings = {"lms": totara_section(LMS_STATE, _SECRET_FILE), "compliance": build_compliance_settings()}
+    settings = {
+        "lms": totara_section(LMS_STATE, _SECRET_FILE),
+        "compliance": build_compliance_settings(),
+        "warehouse": True,
+    }
     # The console's demo account `manager` gets the organisations of this grant.
     grant = {"group": "medicine-managers", "trust": VPD, "roles": ["manager"], "organisations": [MEDICINE_ID]}
     write_config(folder, [trust_section(VPD, "Example Hospital") | settings], console={"grants": [grant]})

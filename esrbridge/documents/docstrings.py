@@ -33,6 +33,9 @@ def _read_class(node: ast.ClassDef) -> dict[str, str]:
     docs = {}
     for statements in pairwise(node.body):
         match statements:
-            case ast.AnnAssign(target=ast.Name(id=name)), ast.Expr(value=ast.Constant(value=str(text))):
+            case (
+                ast.AnnAssign(target=ast.Name(id=name)) | ast.Assign(targets=[ast.Name(id=name)]),
+                ast.Expr(value=ast.Constant(value=str(text))),
+            ):
                 docs[name] = " ".join(text.split())
     return docs

@@ -16,6 +16,7 @@ from esrbridge.documents.openapi import build_openapi
 from esrbridge.documents.queues_page import render_queues
 from esrbridge.documents.schema import render_schema
 from esrbridge.documents.settings_page import render_settings
+from esrbridge.documents.warehouse_pages import render_feed, render_tables
 from shared.db.releases import SERVICES
 
 GENERATED_FOLDERS: Final = ("reference/events", "openapi")
@@ -30,6 +31,8 @@ def render_all() -> dict[str, str]:
         "reference/settings.md": render_settings(),
         "bridge.schema.json": render_schema(),
         "reference/metrics.md": render_metrics(),
+        "reference/tables.md": render_tables(),
+        "reference/feed.md": render_feed(),
         "reference/queues.md": render_queues(),
         "reference/http.md": render_http(openapi),
         "reference/codes.md": as_markdown(),

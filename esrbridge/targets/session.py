@@ -2,7 +2,7 @@
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Any, Final, ParamSpec, TypeVar
@@ -117,6 +117,17 @@ class Session(ABC):
             fields["who"] = await self.resolve_name(str(fields["who"]))
         try:
             return await self.client.download(operation.at(self.vpd), *args, **fields)
+        except ServiceError as error:
+            raise self.convert_error(error) from None
+
+    async def stream(
+        self, operation: Operation[Fields, Any], /, *args: Fields.args, **fields: Fields.kwargs
+    ) -> AsyncIterator[bytes]:
+        """Yield the parts of a large file with which the session's trust answers. Raises BridgeError."""
+        operation = replace(operation, path_values=(self.vpd, *operation.path_values))
+        try:
+            async for part in self.client.stream(operation, *args, **fields):
+                yield part
         except ServiceError as error:
             raise self.convert_error(error) from None
 

@@ -12,6 +12,7 @@ from sqlalchemy import (
     Identity,
     Index,
     Integer,
+    LargeBinary,
     MetaData,
     Table,
     Text,
@@ -374,6 +375,18 @@ MONTH_ENTRIES: Final = Table(
     Column("figures", JSON),
     Column("settings", JSON),
 )
+
+MONTH_ROWS: Final = Table(
+    "month_rows",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True),
+    Column("stamp", Text, primary_key=True, comment="of the count, as in its figures"),
+    Column("name", Text, primary_key=True, comment="of the warehouse's table"),
+    Column("person_id", Text, primary_key=True),
+    Column("content", LargeBinary, nullable=False),
+)
+"""The rows behind each count of a month."""
 
 SOURCE_MARKS: Final = Table(
     "source_marks",

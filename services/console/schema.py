@@ -21,7 +21,7 @@ from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 from services.console.tables import issues as needs
 from services.console.tables import notifications as notices
-from services.console.tables import web
+from services.console.tables import warehouse, web
 from shared.db import tables
 
 SCHEMA: Final = "console"
@@ -205,6 +205,10 @@ TASK_MARKS: Final = needs.task_marks(METADATA)
 NOTIFIED: Final = notices.notified(METADATA)
 NOTICES: Final = notices.notifications(METADATA)
 FAILING_RECIPIENTS: Final = notices.failing_recipients(METADATA)
+
+TABLE_SETS: Final = warehouse.table_sets(METADATA)
+TABLE_ROWS: Final = warehouse.table_rows(METADATA)
+FEED: Final = warehouse.feed(METADATA)
 
 SESSIONS: Final = web.sessions(METADATA)
 SIGN_INS: Final = web.sign_ins(METADATA)

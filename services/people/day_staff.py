@@ -33,7 +33,8 @@ FROM starts s CROSS JOIN LATERAL (
 
 POST_FIELDS: Final = (
     "person_id", "state", "kind", "hire_date", "organisation_id", "organisation_name", "position_id", "position_name",
-    "staff_group", "job_role", "assignment_category", "paused", "jobs", "other_posts",
+    "staff_group", "job_role", "assignment_category", "paused", "jobs", "other_posts", "employee_number",
+    "termination_date",
 )  # fmt: skip
 _STAFF_PAGE_SIZE: Final = 500
 _STAFF_PAGE: Final = text("""

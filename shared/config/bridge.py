@@ -188,6 +188,9 @@ class TrustConfig(MappingSet):
     """Days to retain raw files. Their names and checksums are kept indefinitely."""
     retention: RetentionSettings = RetentionSettings()
     """How long personal data is stored."""
+    warehouse: bool | None = None
+    """Whether the tables for a warehouse and the feed are made each night. By default running services make them,
+    and a folder does not. With ``false``, closed months keep no rows about people either."""
 
     _is_live_by_approval: bool = False
 
@@ -210,6 +213,10 @@ class TrustConfig(MappingSet):
         """Return the settings with the host's one-off holidays."""
         holidays = tuple(sorted({*self.calendar.extra_holidays, *days}))
         return self.model_copy(update={"calendar": self.calendar.model_copy(update={"extra_holidays": holidays})})
+
+    def makes_tables(self, *, is_embedded: bool) -> bool:
+        """Whether the warehouse's tables are made each night. They would add seconds to every run in a folder."""
+        return not is_embedded if self.warehouse is None else self.warehouse
 
     def go_live(self) -> Self:
         """Return the settings of the trust after its go-live was approved."""

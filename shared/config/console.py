@@ -8,7 +8,17 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstra
 
 from shared.config.notifications import MailServer, NotificationChannel
 
-RoleName = Literal["viewer", "learning manager", "operator", "approver", "auditor", "help desk", "manager"]
+RoleName = Literal[
+    "viewer",
+    "learning manager",
+    "operator",
+    "approver",
+    "auditor",
+    "help desk",
+    "manager",
+    "warehouse",
+    "warehouse with names",
+]
 
 EVERY_TRUST = "*"
 

@@ -44,5 +44,9 @@ class Right(Enum):
     """Approve another user's proposal."""
     AUDIT = auto()
     """View the audit log."""
+    TABLES = auto()
+    """Fetch the warehouse's tables and read the feed, which have person IDs and employee numbers. This is audited."""
+    TABLE_NAMES = auto()
+    """Have names and e-mail addresses with those."""
     INTERNAL = auto()
     """Call a route that exists for other services. No role has it."""

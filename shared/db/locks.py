@@ -75,6 +75,11 @@ def make_matching_key(vpd: str) -> LockKey:
     return NamedKey(f"confirmations/matching/{vpd}", 7)
 
 
+def make_tables_key(vpd: str) -> LockKey:
+    """Return the key for changing a trust's tables and feed."""
+    return NamedKey(f"console/tables/{vpd}", 7)
+
+
 def make_night_step_key(service: str, step: str, vpd: str) -> NamedKey:
     """Return the key for running one step of a trust's nightly run."""
     return NamedKey(f"{service}/{step}/{vpd}", 23)

@@ -1,7 +1,7 @@
 """The typed client that the CLI and the console use to call the services."""
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import replace
 from functools import cache
 from typing import Any, Final, ParamSpec, Self, TypeVar
@@ -24,6 +24,9 @@ Result = TypeVar("Result")
 
 Connect = Callable[[str], httpx2.AsyncClient]
 """Returns the HTTP client for the service with that name."""
+
+STREAMED: Final = "is_streamed"
+"""The extension of a request whose response is read in parts."""
 
 INVALID_FIELDS: Final = "Check these fields"
 
@@ -112,6 +115,19 @@ class ServiceClient:
         """Return the body of a response that is not JSON, such as a spreadsheet. Raises ServiceError."""
         return (await self.send(operation, fields)).content
 
+    async def stream(
+        self, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
+    ) -> AsyncIterator[bytes]:
+        """Yield the body of a large response in parts. Raises ServiceError, also if it breaks off."""
+        response = await self.send(operation, fields, is_streamed=True)
+        try:
+            async for part in response.aiter_bytes():
+                yield part
+        except (httpx2.HTTPError, OSError) as error:
+            raise ServiceUnavailableError("the download broke off. Try again", operation.service) from error
+        finally:
+            await response.aclose()
+
     async def send(
         self,
         operation: AnyOperation,
@@ -119,12 +135,14 @@ class ServiceClient:
         content: bytes | None = None,
         *,
         is_parsed: bool = False,
+        is_streamed: bool = False,
     ) -> httpx2.Response:
         """Send a request and return its successful response. Raises ServiceError."""
         values, service = to_jsonable_python(fields), operation.service
         has_json_body = operation.method != "GET" and content is None
+        client = self._connect(service)
         try:
-            response = await self._connect(service).request(
+            request = client.build_request(
                 operation.method,
                 operation.url,
                 params=None if has_json_body else {name: value for name, value in values.items() if value is not None},
@@ -132,7 +150,11 @@ class ServiceClient:
                 content=content,
                 headers=self._build_headers(operation, is_parsed=is_parsed),
                 timeout=max(operation.timeout_seconds, self._min_timeout_seconds),
+                extensions={STREAMED: is_streamed},
             )
+            response = await client.send(request, stream=is_streamed)
+            if not response.is_success:
+                await response.aread()
         except (httpx2.HTTPError, OSError) as error:
             _note_no_answer(operation, values)
             raise ServiceUnavailableError(f"{service} did not respond ({describe_failure(error)})", service) from error

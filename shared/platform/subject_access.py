@@ -4,9 +4,9 @@ Each feature lists its tables with personal data and how to find a person's rows
 the schema, so that a new table cannot be forgotten. Values are not masked: the caller authorises and audits access.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from sqlalchemy import ColumnElement, Table, exists, or_, select, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -46,6 +46,8 @@ class PersonalDataTable:
     excluded_columns: tuple[str, ...] = ()
     is_shared: bool = False
     """Whether a row is other people's too. An erasure then keeps it, and the feature's action removes their part."""
+    read_row: Callable[[Mapping[str, Any]], Mapping[str, Any]] = dict
+    """Makes a row readable for the export, if its values are packed."""
 
     def matches(self, subject: DataSubject) -> ColumnElement[bool]:
         """Return the condition for the subject's rows, within their trust."""

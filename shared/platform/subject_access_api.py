@@ -50,8 +50,8 @@ async def export_sections(
         columns = [column for column in table.c if column.name not in ("vpd", *source.excluded_columns)]
         query = select(*columns).where(source.matches(subject)).order_by(*table.primary_key.columns)
         rows = [
-            {name: _value_to_json(value) for name, value in row.items()}
-            for row in (await connection.execute(query)).mappings()
+            {name: _value_to_json(value) for name, value in source.read_row(row._asdict()).items()}
+            for row in await connection.execute(query)
         ]
         if rows:
             sections.append(

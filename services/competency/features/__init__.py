@@ -13,4 +13,5 @@ FEATURES: Final = (
     "services.competency.features.requirements",
     "services.competency.features.compliance",
     "services.competency.features.months",
+    "services.competency.features.warehouse",
 )

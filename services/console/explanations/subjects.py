@@ -136,7 +136,7 @@ def _is_valid(row: SubjectRow) -> bool:
 
 def _explain_subject(row: SubjectRow, evidence: Evidence) -> SubjectExplanation:
     shown = row.counting or row.not_counting[:1]
-    in_esr, in_lms = _locate(shown, evidence.answers)
+    in_esr, in_lms = locate_training(shown, evidence.answers)
     notes = list(_explain_uncounted(row, evidence))
     if _is_valid(row):
         notes += [presence.note for presence in (in_lms, in_esr) if presence.note]
@@ -168,7 +168,7 @@ def _explain_subject(row: SubjectRow, evidence: Evidence) -> SubjectExplanation:
     )
 
 
-def _locate(parts: Sequence[Training], answers: PersonAnswers | None) -> tuple[Presence, Presence]:
+def locate_training(parts: Sequence[Training], answers: PersonAnswers | None) -> tuple[Presence, Presence]:
     """Return whether ESR and the LMS have all of some training."""
     if not parts:
         return NO, NO
@@ -223,7 +223,7 @@ def _explain_uncounted(row: SubjectRow, evidence: Evidence) -> Iterator[Answer]:
 
 
 def _list_notes(training: Training, evidence: Evidence) -> list[Answer]:
-    return [presence.note for presence in _locate([training], evidence.answers) if presence.note]
+    return [presence.note for presence in locate_training([training], evidence.answers) if presence.note]
 
 
 def _format_day(day: str) -> str:

@@ -10,5 +10,6 @@ FEATURES: Final = (
     "services.console.features.privacy",
     "services.console.features.notifications",
     "services.console.features.comparison",
+    "services.console.features.warehouse",
     "services.console.features.gateway",
 )

@@ -1,14 +1,15 @@
 """HTTP API for where people's training is, and whether they can sign in. Other services word nothing themselves."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
-from typing import Final
+from itertools import chain
+from typing import Final, NamedTuple
 
 from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.answers import LocatedCompletion, LocatedCopy
+from services.outbound.model.answers import AccountFacts, Delays, LocatedCompletion, LocatedCopy
 from services.outbound.model.copies import RESTORE_KEY_PREFIX
 from services.outbound.model.holds import HoldKind
 from services.outbound.rules.answers.accounts import answer_sign_in, note_misses
@@ -42,6 +43,15 @@ _STARTER_STATUSES: Final[dict[AccountState, starters.AccountStatus]] = {
 }
 
 
+class _Loaded(NamedTuple):
+    """What is known of some records, by person ID."""
+
+    accounts: Mapping[str, AccountFacts]
+    copies: Mapping[str, Sequence[LocatedCopy]]
+    completions: Mapping[str, dict[str, contract.CompletionStatus]]
+    delays: Mapping[str, Delays]
+
+
 def make_answer_router(context: Context) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["outcomes"])
@@ -55,7 +65,8 @@ def make_answer_router(context: Context) -> APIRouter:
     async def get_answers(vpd: Vpd, body: contract.PeopleRequest) -> contract.PersonAnswers:
         """Say whether the person with these records can sign in, and where their training is."""
         async with reader.trust(vpd) as connection:
-            return await _answer_person(connection, get_trust(vpd), body.person_ids, clock.today())
+            (answers,) = await answer_people(connection, get_trust(vpd), [body.person_ids], clock.today())
+        return answers
 
     @handle(router, contract.LIST_COMPLETION_STATUSES)
     async def list_statuses(vpd: Vpd, body: contract.PeopleRequest) -> dict[str, dict[str, contract.CompletionStatus]]:
@@ -90,15 +101,29 @@ async def _answer_completions(
     return statuses
 
 
+async def answer_people(
+    connection: AsyncConnection, trust: TrustConfig, people: Sequence[Sequence[str]], today: date
+) -> list[contract.PersonAnswers]:
+    """Return the answers about some people, each of whom is given as the person IDs of their records."""
+    records = [person_id for own in people for person_id in own]
+    known = await store.load_account_facts(connection, trust, records, today)
+    accounts = {facts.row.person_id: facts for facts in known}
+    copies: dict[str, list[LocatedCopy]] = defaultdict(list)
+    for copy in await store.locate_copies(connection, trust.vpd, records, today):
+        copies[copy.person_id].append(copy)
+    completions = await _answer_completions(connection, trust, records, today)
+    loaded = _Loaded(accounts, copies, completions, await store.load_delays(connection, trust, records))
+    return [await _answer_person(connection, trust.vpd, own, loaded, today) for own in people]
+
+
 async def _answer_person(
-    connection: AsyncConnection, trust: TrustConfig, people: Sequence[str], today: date
+    connection: AsyncConnection, vpd: str, people: Sequence[str], loaded: _Loaded, today: date
 ) -> contract.PersonAnswers:
-    vpd = trust.vpd
-    accounts = await store.load_account_facts(connection, trust, people, today)
+    accounts = [loaded.accounts[person_id] for person_id in sorted(loaded.accounts.keys() & people)]
     # Of merged records, the one that holds the account has no `same_as`.
     facts = min(accounts, key=lambda item: (bool(item.row.person.same_as), item.row.seen is None), default=None)
     holder = facts.row.person_id if facts else people[0]
-    delays = await store.load_delays(connection, trust, holder)
+    delays = loaded.delays[holder]
     sign_in = answer_wait("Their new account", "accounts", delays)
     account = None
     if facts:
@@ -109,7 +134,7 @@ async def _answer_person(
         account = None if state is AccountState.OTHER_TRUST else facts.row.seen
     to_lms: dict[str, dict[str, contract.Answer]] = defaultdict(dict)
     back_to_lms: dict[str, dict[str, contract.Answer]] = defaultdict(dict)
-    for copy in await store.locate_copies(connection, vpd, people, today):
+    for copy in chain.from_iterable(loaded.copies.get(person_id, ()) for person_id in people):
         answers = back_to_lms if copy.key.startswith(RESTORE_KEY_PREFIX) else to_lms
         answers[copy.person_id][copy.key.removeprefix(RESTORE_KEY_PREFIX)] = answer_copy(copy, sign_in, delays)
     unseen = CompletionState.PLANNED if "completions" in delays.closed_stages else CompletionState.WAITING
@@ -121,7 +146,7 @@ async def _answer_person(
         has_lost_account=account is not None and facts is not None and has_lost_account(facts),
         to_lms=to_lms,
         back_to_lms=back_to_lms,
-        to_esr=await _answer_completions(connection, trust, people, today),
+        to_esr={person_id: loaded.completions[person_id] for person_id in people if person_id in loaded.completions},
         unseen_by_lms=answer_copy(LocatedCopy("", "", CopyState.WAITING), sign_in, delays),
         unseen_by_esr=answer_completion(LocatedCompletion("", "", unseen), today),
         misses=note_misses([miss for item in accounts for miss in item.misses]),

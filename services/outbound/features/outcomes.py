@@ -59,9 +59,11 @@ async def _find_misses(connection: AsyncConnection, trust: TrustConfig, now: dat
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.outbound.api.answers import make_answer_router
     from services.outbound.api.outcomes import make_outcome_router
+    from services.outbound.api.warehouse import make_source_router
 
     router.routes += make_outcome_router(context).routes
     router.routes += make_answer_router(context).routes
+    router.routes += make_source_router(context).routes
 
 
 FEATURE: Final = Feature(

@@ -11,4 +11,5 @@ FEATURES: Final = (
     "services.people.features.restriction",
     "services.people.features.posts",
     "services.people.features.erasure",
+    "services.people.features.warehouse",
 )

@@ -103,6 +103,8 @@ class Phase(Enum):
     RESEND = auto()
     VERIFY = auto()
     """Reading back what the run has written."""
+    REPORT = auto()
+    """Storing how the night has ended."""
 
 
 REQUESTED_PHASES: Final = (Phase.RECOVER, Phase.SEND_EARLY)

@@ -10,6 +10,7 @@ from shared.contracts.operation import READ_TIMEOUT_SECONDS
 from shared.db.engine import TrustReader
 from shared.network.http_client import create_internal_client
 from shared.platform.service.component import Component
+from shared.platform.service.in_process_transport import InProcessTransport
 from shared.platform.service.web import add_api_routes
 
 
@@ -20,7 +21,7 @@ def connect_in_process(component: Component, reader: TrustReader, trusts: Sequen
     """
     app = FastAPI(openapi_url=None)
     add_api_routes(app, component, reader, lambda: trusts, guard=None)
-    transport = httpx2.ASGITransport(app)
+    transport = InProcessTransport(app)
     return create_internal_client(
         timeout=READ_TIMEOUT_SECONDS, transport=transport, base_url=f"http://{component.name}"
     )

@@ -5,12 +5,12 @@ from datetime import date
 
 from services.competency.reporting.board.months import total_starters
 from services.competency.reporting.board.series import Month, build_series
-from services.competency.reporting.board.verification import describe_verification
 from services.competency.reporting.requirements.targets import split_level_key
 from services.competency.reporting.statistics.figures import Counts, Figures
 from services.competency.reporting.statistics.notes import Basis, copy_header
 from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.reporting.statistics.tables import FigureTables
+from services.competency.reporting.statistics.verification import describe_verification
 from shared.common.counts import format_count
 from shared.contracts.reporting.board import OVERALL, BoardPack, Headcount, StarterMonth
 from shared.contracts.reporting.month_ends import Verification

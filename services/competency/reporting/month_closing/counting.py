@@ -26,6 +26,8 @@ from services.competency.reporting.starters.views import count_groups
 from services.competency.reporting.statistics.expiries import ExpiryTable, list_columns
 from services.competency.reporting.statistics.figures import Figures, StarterGroup
 from services.competency.reporting.statistics.scope import ComplianceScope
+from services.competency.reporting.warehouse.months import pack_month
+from services.competency.reporting.warehouse.store import MonthRows
 from services.competency.training.store import people as store
 from services.competency.training.store.definitions import (
     load_catalogue,
@@ -79,13 +81,22 @@ class MonthCount:
         """Return the figures, with the starters. ``holdings`` stand in for the people's own."""
         month, requirements = self.month, self.requirements
         people = self.people if holdings is None else dataclasses.replace(self.people, holdings=holdings)
-        staff = combine_records(people.records)
-        columns = await asyncio.to_thread(list_columns, people.holdings, list_limits(requirements.variants), month.day)
-        expiries = await asyncio.to_thread(ExpiryTable, staff, columns)
+        staff, expiries = await self._build_expiries(people)
         scope = ComplianceScope(month.day)
         figures = await count_people(self.connection, month.vpd, staff, requirements, scope, expiries)
         starters = _count_starters(month, people, staff, requirements)
         return replace(figures, estimated_people=people.estimated, starters=starters)
+
+    async def pack_rows(self) -> MonthRows:
+        """Return the warehouse's rows, which add up to the figures."""
+        staff, expiries = await self._build_expiries(self.people)
+        return await pack_month(self.people.working.values(), staff, self.requirements, expiries, self.month.day)
+
+    async def _build_expiries(self, people: _MonthPeople) -> tuple[list[Individual], ExpiryTable]:
+        staff = combine_records(people.records)
+        limits = list_limits(self.requirements.variants)
+        columns = await asyncio.to_thread(list_columns, people.holdings, limits, self.month.day)
+        return staff, await asyncio.to_thread(ExpiryTable, staff, columns)
 
 
 async def load_count(connection: Connection, month: OpenMonth, snapshot: Snapshot, terms: MonthTerms) -> MonthCount:

@@ -21,6 +21,7 @@ from services.competency.reporting.month_closing.terms import MonthTerms, load_t
 from services.competency.reporting.month_closing.waits import Gap
 from services.competency.reporting.requirement_changes import store as watch
 from services.competency.reporting.statistics.figures import Figures, add_counts
+from services.competency.reporting.warehouse.store import save_month_rows
 from services.competency.training.mappings.catalogue_changes.store import has_open_change
 from shared.common.clock import find_day_end
 from shared.config import BridgeConfig
@@ -28,6 +29,7 @@ from shared.db.unit_of_work import UnitOfWork
 from shared.events import MonthStaffRequested, SourcesApplied
 from shared.events.month_ends import Source
 from shared.events.terms import NO_CAUSE
+from shared.warehouse.packing import make_stamp
 
 REQUEST_TIMEOUT: Final = timedelta(minutes=30)
 """After this, the request for the staff or part of its response is assumed lost."""
@@ -153,8 +155,11 @@ class MonthStep:
         figures = await count.compute_figures()
         if not any(group.subjects for group in figures.groups):
             return await self._finish_empty()
+        trust = self._config.trust(month.vpd)
+        rows = {} if trust and trust.warehouse is False else await count.pack_rows()
         figures = replace(
             figures,
+            rows_stamp=make_stamp(rows) if rows else "",
             verification=await reports.load_verification(self._connection, month.vpd, month.day),
             lacks=list(dict.fromkeys([*snapshot.lacks, *(gap.sentence for gap in gaps)])),
             had_holds=bool(snapshot.holds and (snapshot.holds.doubts or snapshot.holds.notes)),
@@ -164,6 +169,9 @@ class MonthStep:
             await month_ends.add_month_end(self._connection, month.vpd, counted)
         elif posting := await self._choose_posting(month.order, counted):
             await ledger.post(self._connection, month.vpd, month.day, posting, counted)
+        else:
+            return await self._finish()
+        await save_month_rows(self._connection, month.vpd, month.day, figures.rows_stamp, rows)
         return await self._finish()
 
     async def _choose_posting(self, order: Order, counted: MonthEnd) -> Posting | None:

@@ -131,6 +131,8 @@ class Figures(msgspec.Struct, frozen=True):
     """A ``shared.contracts.reporting.month_ends.Verification``."""
     post_gaps: Json = {}
     """A ``shared.contracts.staff.post_gaps.PostGaps``."""
+    rows_stamp: str = ""
+    """Identifies a stored month's rows for the warehouse. Empty if it has none."""
 
     def list_caveats(self) -> list[str]:
         """Return what a reader of a stored month end needs to know about it."""

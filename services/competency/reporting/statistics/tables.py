@@ -1,7 +1,7 @@
 """Turns figures into statistics and into the matrix of organisation by subject."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Any, NamedTuple, NotRequired, TypedDict, TypeVar
 
@@ -67,6 +67,11 @@ def _find_level(tree: OrganisationTree, scope: ComplianceScope) -> _DivisionLeve
     for key in tops:
         parents.update(tree.ancestors(key)[1:])
     return _DivisionLevel(tree, parents)
+
+
+def build_division_finder(tree: OrganisationTree) -> Callable[[str], str]:
+    """Return what gives an organisation's division in the whole trust's reports."""
+    return _DivisionLevel(tree, _find_trunk(tree)).find_row
 
 
 def _find_trunk(tree: OrganisationTree) -> set[str]:

@@ -1,10 +1,9 @@
 """HTTP API of a person's training record. It reads only that person's rows and the trust's rules."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from datetime import date
 from itertools import chain
 
-import msgspec
 from fastapi import APIRouter
 
 from services.competency.reporting.compliance.loading import load_requirements
@@ -13,20 +12,15 @@ from services.competency.reporting.requirements.requirements import list_limits
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.requirements.versions import limit_holdings
 from services.competency.reporting.statistics.notes import describe_source
+from services.competency.reporting.training_record.loading import load_decisions, load_record_catalogue
 from services.competency.reporting.training_record.rows import RecordInputs, build_rows
 from services.competency.reporting.training_record.sources import list_sources
-from services.competency.reporting.training_record.trainings import PersonDecision, group_trainings
-from services.competency.training.store import mapping_versions as versions
-from services.competency.training.store import people as store
-from services.competency.training.store.lms_certifications import load_certifications
-from services.competency.training.translation.catalogue import Catalogue
+from services.competency.reporting.training_record.trainings import group_trainings
 from services.competency.training.translation.holdings import latest_expiries
-from services.competency.training.translation.training_records import Element
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.contracts.reporting import training_record as contract
 from shared.db.engine import Connection, TrustReader
-from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle
 
 
@@ -54,17 +48,13 @@ async def _load_record(
         is_expected, assessed_on = True, max(day, individual.starts_on or day)
     person_ids = individual.person_ids if individual else (person_id,)
     requirements = await load_requirements(connection, vpd, config, assessed_on, person_ids)
-    catalogue = Catalogue(
-        requirements.definitions,
-        await versions.load_active_mappings(connection, vpd, config),
-        await load_certifications(connection, vpd),
-    )
+    catalogue = await load_record_catalogue(connection, vpd, config, requirements)
     person = individual or Individual(person_id, person_id, traits=())
     personal = requirements.for_person(person)
     stored = await load_holdings(connection, vpd, [person_id, *duplicates])
     holdings = {human: limit_holdings(own, list_limits(personal.needs)) for human, own in stored.items()}
     own_holdings = holdings.pop(individual.human, []) if individual else []
-    decisions = await _load_decisions(connection, vpd, person_ids)
+    decisions = await load_decisions(connection, vpd, person_ids)
     inputs = RecordInputs(
         requirements,
         catalogue,
@@ -81,25 +71,3 @@ async def _load_record(
     return contract.TrainingRecord(
         day=day, is_expected=is_expected, rows=rows, requirements=describe_source(requirements), exempt_until=ends
     )
-
-
-async def _load_decisions(connection: Connection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:
-    keys = [(vpd, person_id) for person_id in person_ids]
-    stored = await store.load_decisions(connection, keys)
-    decisions = [(key[1], entry.decision) for key in keys for _, entry in sorted(stored.get(key, {}).items())]
-    parked = {item.key for _, item in decisions if item.source == "esr" and item.verdict.startswith("parked")}
-    elements = await _load_elements(connection, keys, parked)
-    return [PersonDecision(person_id, decision, elements.get(decision.key)) for person_id, decision in decisions]
-
-
-async def _load_elements(
-    connection: Connection, people: Sequence[store.PersonKey], element_ids: Collection[str]
-) -> dict[str, Element]:
-    if not element_ids:
-        return {}
-    facts = await FactStore(store.SCHEMA).load_live(connection, people)
-    return {
-        fact.key: msgspec.convert(fact.data, Element)
-        for fact in chain.from_iterable(facts.values())
-        if fact.entity == "competency_element" and fact.key in element_ids
-    }

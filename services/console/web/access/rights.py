@@ -24,16 +24,19 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
         "viewer": frozenset({Right.SEE, Right.REPORTS}),
         "learning manager": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.MATCH, Right.DRAFT}
-            | {Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS, Right.EXEMPT}
+            | {Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS, Right.EXEMPT, Right.TABLES, Right.TABLE_NAMES}
         ),
         "operator": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.RESOLVE, Right.DISCARD, Right.MATCH}
             | {Right.RELEASE, Right.ERASE, Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}
+            | {Right.TABLES, Right.TABLE_NAMES}
         ),
         "approver": frozenset({Right.SEE, Right.SETTINGS, Right.APPROVE, Right.APPLY, Right.REPORTS}),
         "auditor": frozenset({Right.SEE, Right.SETTINGS, Right.AUDIT, Right.REPORTS}),
         "help desk": frozenset({Right.TRAINING}),
         "manager": frozenset({Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}),
+        "warehouse": frozenset({Right.TABLES}),
+        "warehouse with names": frozenset({Right.TABLES, Right.TABLE_NAMES}),
     }
 )
 
@@ -88,7 +91,7 @@ class Caller:
 
     def sees_people(self, vpd: str, right: Right) -> bool:
         """Whether what this right opens may have rows about single people, or only counts."""
-        if right in (Right.TRAINING, Right.NAMED_LISTS):
+        if right in (Right.TRAINING, Right.NAMED_LISTS, Right.TABLES, Right.TABLE_NAMES):
             return True
         # A manager who is also a viewer has the whole trust's counts, but not its people.
         has_same_scope = self.organisations_for(vpd, Right.NAMED_LISTS) == self.organisations_for(vpd, right)

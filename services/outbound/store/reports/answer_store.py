@@ -59,12 +59,14 @@ async def list_starters(connection: AsyncConnection, vpd: str, first: date, last
     return list(await connection.scalars(_STARTERS, {"vpd": vpd, "first": str(first), "last": str(last)}))
 
 
-async def load_delays(connection: AsyncConnection, trust: TrustConfig, person_id: str) -> Delays:
-    """Return what keeps back all writes for a person."""
-    params = {"vpd": trust.vpd, "person_id": person_id, "is_planning": trust.is_planning}
-    is_open = (await connection.execute(_OPEN_STAGES, params)).mappings().one()
-    closed = [stage for stage in STAGE_LABELS if not is_open[stage]]
-    return Delays(closed, await site_store.get_error(connection, trust.vpd))
+async def load_delays(connection: AsyncConnection, trust: TrustConfig, people: Sequence[str]) -> dict[str, Delays]:
+    """Return what keeps back all writes for each of some people."""
+    error = await site_store.get_error(connection, trust.vpd)
+    params = {"vpd": trust.vpd, "people": people, "is_planning": trust.is_planning}
+    delays = {}
+    for row in (await connection.execute(_OPEN_STAGES, params)).mappings():
+        delays[row["person_id"]] = Delays([stage for stage in STAGE_LABELS if not row[stage]], error)
+    return delays
 
 
 async def locate_copies(connection: AsyncConnection, vpd: str, people: Sequence[str], today: date) -> list[LocatedCopy]:
@@ -131,9 +133,10 @@ WHERE vpd = :vpd AND (person->>'state' = 'applicant' OR person->>'hire_date' BET
 """)
 
 _OPEN_STAGES: Final = text(f"""
-SELECT {", ".join(f"{build_stage_condition(stage, 'a')} AS {stage}" for stage in STAGE_LABELS)}
-FROM (SELECT CAST(:vpd AS text) AS vpd, CAST(:person_id AS text) AS person_id,
-    (SELECT person FROM outbound.accounts WHERE (vpd, person_id) = (:vpd, :person_id)) AS person) a
+SELECT a.person_id, {", ".join(f"{build_stage_condition(stage, 'a')} AS {stage}" for stage in STAGE_LABELS)}
+FROM (SELECT CAST(:vpd AS text) AS vpd, t.person_id,
+    (SELECT person FROM outbound.accounts WHERE (vpd, person_id) = (:vpd, t.person_id)) AS person
+    FROM unnest(CAST(:people AS text[])) AS t(person_id)) a
 """)
 
 _TITLE: Final = "concat_ws(', ', NULLIF(content->>'certification', ''), content->>'achieved_on') AS title"

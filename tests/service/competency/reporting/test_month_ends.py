@@ -10,7 +10,6 @@ from sqlalchemy import insert
 from services.competency.features.months import FEATURE
 from services.competency.reporting.board.history import load_history
 from services.competency.reporting.board.pack import build_pack
-from services.competency.reporting.board.verification import describe_verification
 from services.competency.reporting.compliance import reports
 from services.competency.reporting.compliance.store.month_ends import load_month_ends
 from services.competency.reporting.compliance.trend import compute_trend
@@ -19,6 +18,7 @@ from services.competency.reporting.month_closing.closer import MonthCloser
 from services.competency.reporting.month_closing.store.reports import load_verification
 from services.competency.reporting.month_closing.views import list_months
 from services.competency.reporting.statistics.scope import ComplianceScope
+from services.competency.reporting.statistics.verification import describe_verification
 from services.competency.schema import METADATA, MONTH_ENDS
 from services.competency.versioning.store import REQUIREMENTS
 from services.console.web.pages.compliance.pack_layout import render_file

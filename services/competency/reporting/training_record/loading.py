@@ -1,0 +1,49 @@
+"""Loads what people's training is grouped from."""
+
+from collections.abc import Collection, Sequence
+from itertools import chain
+
+import msgspec
+
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.training_record.trainings import PersonDecision
+from services.competency.training.store import mapping_versions as versions
+from services.competency.training.store import people as store
+from services.competency.training.store.lms_certifications import load_certifications
+from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.training_records import Element
+from shared.config import BridgeConfig
+from shared.db.engine import Connection
+from shared.db.facts import FactStore
+
+
+async def load_record_catalogue(
+    connection: Connection, vpd: str, config: BridgeConfig, requirements: Requirements
+) -> Catalogue:
+    """Return the requirements' competences, with the active mappings and the LMS's certifications."""
+    mappings = await versions.load_active_mappings(connection, vpd, config)
+    return Catalogue(requirements.definitions, mappings, await load_certifications(connection, vpd))
+
+
+async def load_decisions(connection: Connection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:
+    """Return the decisions of some records."""
+    keys = [(vpd, person_id) for person_id in person_ids]
+    stored = await store.load_decisions(connection, keys)
+    decisions = [(key[1], entry.decision) for key in keys for _, entry in sorted(stored.get(key, {}).items())]
+    from_esr = [(owner, item) for owner, item in decisions if item.source == "esr"]
+    parked = {item.key: owner for owner, item in from_esr if item.verdict.startswith("parked")}
+    elements = await _load_elements(connection, [(vpd, owner) for owner in set(parked.values())], parked)
+    return [PersonDecision(person_id, decision, elements.get(decision.key)) for person_id, decision in decisions]
+
+
+async def _load_elements(
+    connection: Connection, people: Sequence[store.PersonKey], element_ids: Collection[str]
+) -> dict[str, Element]:
+    if not element_ids:
+        return {}
+    facts = await FactStore(store.SCHEMA).load_live(connection, people)
+    return {
+        fact.key: msgspec.convert(fact.data, Element)
+        for fact in chain.from_iterable(facts.values())
+        if fact.entity == "competency_element" and fact.key in element_ids
+    }

@@ -1,0 +1,1 @@
+"""The requirements and training of a trust's tables, and the rows behind each closed month."""

@@ -1,0 +1,1 @@
+"""What a trust's own systems fetch: its tables and its feed."""
