@@ -76,7 +76,7 @@ class Side:
         environment = os.environ | {"ESRBRIDGE_NOW": now.isoformat()}
         before = read_busy_seconds()
         with TemporaryFile("w+") as output, subprocess.Popen(program, env=environment, stdout=output) as process:
-            peak_mib = _watch_memory(process)
+            peak_mib = watch_memory(process)
             output.seek(0)
             text = output.read()
         if process.returncode:
@@ -101,7 +101,7 @@ class Side:
         path.write_text(yaml.safe_dump(settings))
 
 
-def _watch_memory(process: subprocess.Popen[bytes]) -> int:
+def watch_memory(process: subprocess.Popen[bytes]) -> int:
     """Wait for a process, and return its peak. Its own resource usage would include the memory of this one."""
     peak_mib = 0
     while True:

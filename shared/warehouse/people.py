@@ -4,6 +4,7 @@ from datetime import date
 from typing import Final
 
 from shared.events import Job, Person
+from shared.formats.positions import position_title
 from shared.warehouse.tables import NameRow, PersonRow, PostRow, Row, TableName
 
 LISTED_STATES: Final = ("applicant", "employee", "leaver", "non_staff")
@@ -38,7 +39,7 @@ def _describe_person(person: Person) -> PersonRow:
         organisation_id=person.organisation_id,
         organisation=person.organisation_name,
         position_id=person.position_id,
-        position=person.position_name,
+        position=position_title(person.position_name),
         staff_group=person.staff_group,
         job_role=person.job_role,
         assignment_category=person.assignment_category,
@@ -52,7 +53,7 @@ def _describe_post(job: Job) -> PostRow:
         is_absent=job.paused,
         organisation_id=job.organisation_id,
         position_id=job.position_id,
-        position=job.position_name,
+        position=position_title(job.position_name),
         manager_person_id=job.manager_person_id,
         starts_on=parse_day(job.start),
         ends_on=parse_day(job.end),
