@@ -49,6 +49,7 @@ nav:
       - connecting/existing-accounts.md
       - connecting/go-live.md
       - connecting/nights.md
+      - connecting/warehouse.md
   - Hosting:
       - hosting/README.md
       - hosting/containers.md
@@ -116,6 +117,8 @@ nav:
           - reference/lms-requirements.md
           - reference/compliance.md
           - reference/board-pack.md
+          - reference/tables.md
+          - reference/feed.md
           - reference/month-ends.md
       - Hosting:
           - reference/deployment.md

@@ -31,7 +31,7 @@ def add_source_routes(router: APIRouter, reader: TrustReader) -> None:
         """Show the revision of everyone who is in the tables."""
         async with reader.trust(vpd) as connection:
             rows = await connection.execute(_REVISIONS, {"vpd": vpd, "states": LISTED_STATES})
-            return dict(rows.tuples().all())
+            return dict(rows.all())
 
     @handle(router, contract.GET_PEOPLE_ROWS)
     async def get_people_rows(vpd: Vpd, body: PeopleRequest) -> dict[TableName, contract.PackedRows]:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from sqlalchemy import ColumnElement, Table, exists, or_, select, tuple_
+from sqlalchemy import ColumnElement, Table, exists, func, or_, select, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.person_numbers import PersonId
@@ -64,6 +64,15 @@ async def list_held(
         if await connection.scalar(select(or_(*(exists().where(table.matches(subject)) for table in tables)))):
             held.append(person_id)
     return held
+
+
+async def count_rows(
+    connection: AsyncConnection, subject: DataSubject, tables: Sequence[PersonalDataTable]
+) -> dict[str, int]:
+    """Return the number of the subject's rows in each table that has any."""
+    counts = [select(func.count()).where(source.matches(subject)).scalar_subquery() for source in tables]
+    row = (await connection.execute(select(*counts))).one()
+    return {source.table.name: count for source, count in zip(tables, row, strict=True) if count}
 
 
 def by_person(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:

@@ -25,6 +25,9 @@ def pack(rows: Sequence[Row]) -> bytes:
     return zlib.compress(msgspec.json.encode(rows), _FASTEST)
 
 
+NO_ROWS: Final = pack([])
+
+
 def unpack(kind: type[AnyRow], content: bytes | None) -> list[AnyRow]:
     """Return the rows that were packed, or none."""
     return _get_decoder(kind).decode(zlib.decompress(content)) if content else []

@@ -11,6 +11,7 @@ from services.console import store
 from services.console.dead_letters import owners
 from services.console.erasure import dead_letters
 from services.console.peers import SERVICES
+from services.console.schema import FEED
 from shared.audit.entry import Entry
 from shared.audit.hashes import get_staff_key, hash_person_id
 from shared.audit.trail import record
@@ -23,7 +24,8 @@ from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.erasure import register
 from shared.platform.erasure.rules import Tombstone
-from shared.platform.subject_access import DataSubject
+from shared.platform.features.declaration import load_service
+from shared.platform.subject_access import DataSubject, count_rows
 
 STILL_ACTIVE: Final = (
     "this person works for the trust, has an offer or is due to start, on this or a merged record, so the next file "
@@ -40,6 +42,7 @@ SERVER_REMAINS: Final = (
     "Deleted rows in PostgreSQL's free space, statistics and log, until it overwrites them.",
     "Messages on the broker until they are received, and in its files until later traffic has replaced them.",
 )
+FETCHED_REMAINS: Final = "Tables that the trust has fetched. Its feed has the person ID, to erase them there too."
 DECIDING_SERVICES: Final = ("people", "outbound")
 """Only these can object to an erasure, so it is not registered while one of them is down. The others catch up."""
 
@@ -63,10 +66,8 @@ class ErasureRequests:
         person_ids = sorted(person.file_numbers)
         checks = await self.check_services(vpd, person_ids)
         rows = {service: check.rows for service, check in checks.items() if check.rows}
-        letters = await self.find_letters(vpd, person)
-        if letters:
-            counts = {"dead_letters": len(letters), "edits": sum(row.edits for row in letters)}
-            rows["console"] = {name: count for name, count in counts.items() if count}
+        if own_rows := await self._count_own_rows(vpd, person):
+            rows["console"] = own_rows
         progress = await self.get_progress(vpd, person_ids[0])
         if not (rows or progress.erased_on):
             raise DecisionError("no data is stored for that person ID. Look it up with 'esrbridge people find'")
@@ -88,9 +89,16 @@ class ErasureRequests:
             rows=rows,
             refusals=sorted(refusals),
             waits=sorted(waits),
-            remains=[*_list_remains(checks), *self.remains],
+            remains=[*_list_remains(checks), *self.remains, *([FETCHED_REMAINS] if FEED.name in own_rows else [])],
             checksum=checksum,
         )
+
+    async def _count_own_rows(self, vpd: str, person: PersonRecords) -> dict[str, int]:
+        letters = await self.find_letters(vpd, person)
+        counts = {"dead_letters": len(letters), "edits": sum(row.edits for row in letters)}
+        async with self._work.reading() as connection:
+            counts |= await count_rows(connection, _to_subject(vpd, [person]), load_service("console").personal_data)
+        return {name: count for name, count in counts.items() if count}
 
     async def erase(self, vpd: str, request: contract.EraseRequest) -> ErasureReport:
         """Register a person's erasure, and return what it covers. Raises DecisionError if they cannot be erased."""

@@ -11,7 +11,7 @@ from sqlalchemy import Row
 
 from services.console.warehouse import feed_store, reading, store
 from services.console.warehouse.reading import MonthTable, NightTable, OfferedSet
-from shared.audit.scope import declare_view, note_people
+from shared.audit.scope import declare_view, note_outcome, note_people
 from shared.common.clock import LONDON
 from shared.contracts.warehouse import feed
 from shared.contracts.warehouse import tables as contract
@@ -79,8 +79,12 @@ class _Warehouse:
             raise HTTPException(404, f"this month has only these tables: {', '.join(description.tables)}")
         with _reporting_outages():
             person_ids = await table.list_people()
+            if name == "posts":
+                note_people(await reading.list_managers(table, person_ids))
         declare_view("tables: fetch names" if name == "names" else "tables: fetch", f"{description.id} {name}")
         note_people(person_ids)
+        if not person_ids and name not in ("requirements", "tasks"):  # these have rows about nobody too
+            note_outcome("nothing found")
         headers = {"Content-Disposition": f'attachment; filename="{name}-{vpd}-{description.id}.csv"'}
         return CsvResponse(reading.iter_csv(table, description.day, person_ids), headers=headers)
 
@@ -119,6 +123,7 @@ def add_warehouse_routes(router: APIRouter, context: Context) -> None:
             stored = await feed_store.list_events(connection, vpd, int(query.after or 0), query.limit)
         if stored:
             declare_view("feed: read with names" if query.reveal else "feed: read")
+            note_people(post["manager_person_id"] for row in stored for post in row.data["posts"])
         return [_to_cloud_event(row, reveal=query.reveal) for row in stored]
 
 

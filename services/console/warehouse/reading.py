@@ -17,7 +17,7 @@ from shared.errors import DecisionError
 from shared.formats.spreadsheets import write_csv
 from shared.network.service_client import ServiceClient
 from shared.warehouse.packing import from_text, make_stamp, unpack
-from shared.warehouse.tables import MONTH_TABLES, TABLES, TableName
+from shared.warehouse.tables import MONTH_TABLES, TABLES, PostRow, TableName
 
 
 class OfferedSet(NamedTuple):
@@ -104,6 +104,14 @@ class MonthTable(NamedTuple):
         if self.name == "requirements":
             remainder = sources.GET_MONTH_REMAINDER.at(self.vpd)
             yield from_text(await self.client.call(remainder, day=day, version=version, table=self.name))
+
+
+async def list_managers(posts: NightTable | MonthTable, person_ids: Sequence[str]) -> set[str]:
+    """Return the managers whom a table of posts names. They may have no post themselves."""
+    managers: set[str] = set()
+    async for packed in posts.iter_packed(person_ids):
+        managers.update(row.manager_person_id for content in packed.values() for row in unpack(PostRow, content))
+    return managers
 
 
 async def iter_csv(table: NightTable | MonthTable, day: date, person_ids: Sequence[str]) -> AsyncIterator[bytes]:

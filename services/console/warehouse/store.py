@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.schema import TABLE_SETS
 from shared.contracts.warehouse.tables import KEPT_DAYS
 from shared.db.bulk import build_unnest, execute_bulk
+from shared.warehouse.packing import NO_ROWS
 from shared.warehouse.tables import TableName
 
 LAST_DAY_AFTER_MONTH: Final = 7
@@ -59,12 +60,12 @@ async def save_set(connection: AsyncConnection, vpd: str, stored: StoredSet) -> 
 
 async def load_stamps(connection: AsyncConnection, vpd: str, name: TableName) -> dict[str, str]:
     """Return the stamp of everyone's newest rows in a table."""
-    return dict((await connection.execute(_STAMPS, {"vpd": vpd, "name": name})).tuples().all())
+    return dict((await connection.execute(_STAMPS, {"vpd": vpd, "name": name})).all())
 
 
 async def list_people(connection: AsyncConnection, vpd: str, name: TableName, day: date) -> list[str]:
     """Return who had rows in a table on a day."""
-    return list(await connection.scalars(_PEOPLE, {"vpd": vpd, "name": name, "day": day}))
+    return list(await connection.scalars(_PEOPLE, {"vpd": vpd, "name": name, "day": day, "no_rows": NO_ROWS}))
 
 
 async def load_rows(
@@ -120,7 +121,7 @@ _ON_DAY: Final = f"{_IN_TABLE} AND first_day <= :day AND (replaced_on IS NULL OR
 _OF_PEOPLE: Final = "person_id = ANY(CAST(:people AS text[]))"
 
 _STAMPS: Final = text(f"SELECT person_id, stamp FROM console.table_rows r WHERE {_IN_TABLE} AND replaced_on IS NULL")
-_PEOPLE: Final = text(f"SELECT person_id FROM console.table_rows r WHERE {_ON_DAY} ORDER BY person_id")
+_PEOPLE: Final = text(f"SELECT person_id FROM console.table_rows r WHERE {_ON_DAY} AND content <> :no_rows ORDER BY 1")
 _ROWS: Final = text(f"""
 SELECT person_id, (SELECT content FROM console.table_rows r WHERE {_ON_DAY} AND r.person_id = t.person_id)
 FROM unnest(CAST(:people AS text[])) AS t(person_id)

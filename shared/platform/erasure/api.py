@@ -3,14 +3,13 @@
 from collections.abc import Awaitable, Callable, Sequence
 
 from fastapi import APIRouter
-from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.contracts.staff import erasure as contract
 from shared.db.engine import TrustReader
 from shared.platform.erasure.findings import Findings
 from shared.platform.service.routing import Vpd, handle
-from shared.platform.subject_access import DataSubject, PersonalDataTable
+from shared.platform.subject_access import DataSubject, PersonalDataTable, count_rows
 
 Inspect = Callable[[AsyncConnection, DataSubject], Awaitable[Findings]]
 
@@ -24,13 +23,11 @@ def add_erasure_route(
     async def check_erasure(vpd: Vpd, query: contract.PeopleQuery) -> contract.ServiceCheck:
         """Count the rows that erasing these people would delete here, and give any reason not to erase them yet."""
         subject = DataSubject(vpd, tuple(query.person_ids))
-        counts = [select(func.count()).where(source.matches(subject)).scalar_subquery() for source in tables]
         async with reader.trust(vpd) as connection:
-            row = (await connection.execute(select(*counts))).one()
+            rows = await count_rows(connection, subject, tables)
             findings = Findings()
             for inspect in inspections:
                 findings.add(await inspect(connection, subject))
-        rows = {source.table.name: count for source, count in zip(tables, row, strict=True) if count}
         return contract.ServiceCheck(
             rows=rows, refusals=findings.refusals, waits=findings.waits, remains=findings.remains
         )

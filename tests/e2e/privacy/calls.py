@@ -23,6 +23,8 @@ _ALIKE = (
     ("viewer", "approver", "auditor", "manager and viewer"),
     ("help desk",),
     ("manager",),
+    ("warehouse",),
+    ("warehouse with names",),
 )
 
 

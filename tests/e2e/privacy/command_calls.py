@@ -86,7 +86,7 @@ def _list_arguments(name, command, scratch, values):
     if is_view:
         extras += [reveal] if reveal else []
         suffix = "html" if name == "people file" else "csv"
-        files = [key for key in ("output", "workbook") if key in options]
+        files = [key for key in ("output", "workbook") if key in options and key not in needed]
         extras += [[*reveal, f"--{key}", f"out.{'xlsx' if key == 'workbook' else suffix}"] for key in files]
     questions = values.list_questions(name, is_view=is_view)[:3]
     if not choices.keys() & people:
@@ -99,6 +99,8 @@ def _list_values(name, option, scratch, values):
     kind = option.type_descriptor.annotation
     if option.name == "wait":  # nothing does the work here
         return ["0"]
+    if name == "reports tables fetch":
+        return [scratch / "out.tables"]
     if kind is Path:
         path = scratch / f"{name}-{_INPUT_FILES[name][0]}"
         path.write_text(_INPUT_FILES[name][1], encoding="utf-8")
@@ -117,7 +119,7 @@ def _build_call(name, arguments, question, url, folder, scratch):
         command = [*name.split(), *target, *words, "--trust", VPD]
         result = await asyncio.to_thread(run_cli, *command, code=None, env={"ESRBRIDGE_API_TOKEN": token})
         texts = [result.stdout, result.stderr]
-        for path in scratch.glob("out.*"):
+        for path in filter(Path.is_file, [*scratch.glob("out.*"), *scratch.glob("out.*/*")]):
             texts.append(read_content(path.read_bytes()))
             path.unlink()
         return Answer(_find_status(result), " ".join(texts))

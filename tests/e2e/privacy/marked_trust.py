@@ -59,7 +59,7 @@ def draw_cast(seed):
 def write_marked_settings(folder, cast, **changes):
     profile = folder / "no-withdrawals.yaml"  # so that a withdrawal goes on the worklist
     profile.write_text("extends: esr-cstf\nkinds_records: {CMP: [TCA]}\n")
-    settings = {"mode": "plan", "profile": str(profile), "compliance": {"rules": RULES}}
+    settings = {"mode": "plan", "profile": str(profile), "compliance": {"rules": RULES}, "warehouse": True}
     settings["accounts"] = {"jobs": True, "max_suspensions_always": 1}
     settings["posts"] = {"source": "staff-list"}
     settings["renewals"] = [{"certification": "FIRE", "method": "completion", "active": "1 year", "window": "11 month"}]

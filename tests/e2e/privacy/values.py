@@ -11,6 +11,7 @@ from shared.contracts.feeds import ingest
 from shared.contracts.lms import approvals, plan
 from shared.contracts.reporting import requirements
 from shared.contracts.training import mappings
+from shared.warehouse.tables import TABLES
 from tests.e2e import story
 from tests.e2e.privacy.calls import Question, list_questions
 from tests.e2e.privacy.marked_trust import HELD_FILE, VPD
@@ -90,6 +91,8 @@ async def collect_values(trust):
         "other": [cast["other twin"].person_id],
         "reference": [record.reference for record in sent[:1]],
         ("set-aside", "key"): [task.key for task in (await read(LIST_TASKS)).tasks if task.person_id][:1],
+        "set_id": ["latest"],
+        "table": [name for name in TABLES if name != "names"],
         "what": ["dead-letters"],
         "kind": ["dead-letters"],
         "ends_on": ["2026-09-01"],

@@ -28,7 +28,8 @@ async def pack_month(
         for person in working:
             rows = build_person_rows(person)
             tables["people"][person.person_id] = pack(rows["people"])
-            tables["posts"][person.person_id] = pack(rows["posts"])
+            if rows["posts"]:
+                tables["posts"][person.person_id] = pack(rows["posts"])
         for person_id, needs in iter_requirement_rows(staff, requirements, expiries, day):
             tables["requirements"][person_id] = pack(needs)
         return tables

@@ -52,12 +52,12 @@ async def load_month_rows(
     query = query.filter_by(vpd=vpd, day=month.day, stamp=month.rows_stamp, name=name)
     if person_ids is not None:
         query = query.where(one_of(MONTH_ROWS.c.person_id, person_ids))
-    return dict((await connection.execute(query)).tuples().all())
+    return dict((await connection.execute(query)).all())
 
 
 async def load_training_versions(connection: AsyncConnection, vpd: str, day: date) -> dict[str, int]:
     """Return a number for each record, which changes with its decisions and holdings."""
-    return dict((await connection.execute(_TRAINING_VERSIONS, {"vpd": vpd, "day": day})).tuples().all())
+    return dict((await connection.execute(_TRAINING_VERSIONS, {"vpd": vpd, "day": day})).all())
 
 
 _SAVE: Final = build_bulk_insert(

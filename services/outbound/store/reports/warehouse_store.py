@@ -25,7 +25,7 @@ async def load_progress(connection: AsyncConnection, today: date) -> dict[str, P
 async def load_stamps(connection: AsyncConnection, trust: TrustConfig, today: date) -> dict[str, str]:
     """Return the stamps by person ID."""
     rows = await connection.execute(_STAMPS, {"vpd": trust.vpd, "day": today, "is_planning": trust.is_planning})
-    return dict(rows.tuples().all())
+    return dict(rows.all())
 
 
 _PROGRESS: Final = text("""

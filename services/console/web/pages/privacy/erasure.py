@@ -39,7 +39,7 @@ STORES: Final = {
     "outbound": "Copies of their LMS account, and of what was sent to the LMS and ESR",
     "confirmations": "ESR's confirmations of their training",
     "ingest": "Notes of which files listed them",
-    "console": "Failed records, with their edits and notes",
+    "console": "Failed records with their edits and notes, and the tables for reports",
 }
 """The data that each service erases."""
 

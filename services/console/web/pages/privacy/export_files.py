@@ -22,7 +22,7 @@ SERVICE_TITLES: Final = {
     "outbound": "Data for the LMS and ESR",
     "confirmations": "ESR confirmations",
     "ingest": "Files",
-    "console": "Failed records",
+    "console": "Failed records and the tables for reports",
 }
 """Section titles for each service, in words meant for the data subject."""
 MEDIA_TYPES: Final[dict[ExportFormat, str]] = {"json": "application/json", "csv": "text/csv", "html": "text/html"}
