@@ -83,9 +83,6 @@ class TableMaker:
         try:
             return await self._take_step(collector, is_begun=is_begun)
         except Exception as error:  # a report must not stop other trusts' tables, or the rest of a folder's night
-            if isinstance(error, ServiceError) and not error.status:
-                log.warning("tables postponed", vpd=vpd, code=error.code)
-                return False
             if is_transient(error) and not isinstance(error, ServiceError):
                 raise
             log.exception("failed to make the tables", vpd=vpd)

@@ -39,7 +39,8 @@ def make_source_router(context: Context) -> APIRouter:
     async def list_answers(vpd: Vpd, body: contract.RecordGroups) -> list[PersonAnswers]:
         """Say where some people's training is, in the order of the request."""
         trust = require_trust(context.config, vpd)
-        async with reader.trust(vpd) as connection:
+        # Row-level security would keep the index of addresses from being used, and read all accounts for each person.
+        async with context.work.reading() as connection:
             return await answer_people(connection, trust, body.people, clock.today())
 
     return router
