@@ -69,6 +69,7 @@ nav:
       - Commands and settings:
           - reference/cli.md
           - reference/configuration.md
+          - reference/all-trusts.md
           - reference/settings.md
           - reference/codes.md
           - reference/lms-codes.md

@@ -101,6 +101,7 @@ COMMANDS: Final = _LISTED_FIRST | {
     "admin nights show": "nights.show",
     "admin notify test": "notify.send_test",
     "admin secrets": "running.copy_secrets",
+    "admin settings": "checking.show_settings",
     "approvals approve": "approvals.approve",
     "approvals list": "approvals.list_holds",
     "approvals reject": "approvals.reject",

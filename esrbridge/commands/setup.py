@@ -59,7 +59,8 @@ def init(
     dead_letters_days: Annotated[int | None, _days_option("a resolved failed record is deleted")] = None,
     audit_days: Annotated[int | None, _days_option("an audit entry is deleted")] = None,
     archive_days: Annotated[
-        int | None, typer.Option(metavar="DAYS", help="Days until raw files are deleted. Default: 400.")
+        int | None,
+        typer.Option(metavar="DAYS", help="Days until raw files are deleted. Default: the host's, or 400."),
     ] = None,
     requirements: Annotated[
         str, typer.Option(help="What says who needs which training: lms, esr, your own rules, or later (the default).")

@@ -9,9 +9,10 @@ from esrbridge.rehearsal.features import list_limits
 from esrbridge.rehearsal.sample_files import SampleFile
 from esrbridge.rehearsal.story import StepResult, rehearse
 from shared.config import TrustConfig
-from shared.config.loading import LoadedSettings, TrustSection
+from shared.config.loading import LoadedSettings
 from shared.config.people import AssignmentFilter
 from shared.config.trust_profiles import load_trust_profile
+from shared.config.trust_section import TrustSection
 from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.esr.profile import Profile, list_profiles

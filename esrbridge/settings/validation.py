@@ -5,7 +5,8 @@ from pathlib import Path
 
 from services.console.notifications.checks import check_channels, check_mail_server
 from services.console.web.access.guard import find_access_faults
-from shared.config.loading import LoadedSettings, TrustSection, read_settings
+from shared.config.loading import LoadedSettings, read_settings
+from shared.config.trust_section import TrustSection
 from shared.config.validation_errors import SettingsError
 from shared.settings.parts import split_config
 from shared.settings.secrets import check_secrets

@@ -84,14 +84,7 @@ class Interviewer:
         answers.esr = self._ask("esr", answers.esr, question, _choose("folder", "sftp", "ftps"), "folder")
         if answers.esr in ("sftp", "ftps"):
             self._complete_esr(answers)
-        for key, question in RETENTION_QUESTIONS.items():
-            days = answers.retention[key]
-            if_empty = "decide when going live" if key == "leavers_days" else "never"
-            answers.retention[key] = self._ask(key, days, f"{question} (empty: {if_empty})", _parse_period(key), "")
-        question = "Days until raw files are deleted"
-        answers.archive_days = self._ask(
-            "archive_days", answers.archive_days, question, _parse_days, str(DEFAULT_ARCHIVE_DAYS)
-        )
+        self._complete_periods(answers)
         self._complete_requirements(answers)
         self._raise_problems(answers)
 
@@ -119,6 +112,19 @@ class Interviewer:
             answers.client_id = self._ask("client_id", answers.client_id, "The API client's ID", require_text)
         if not (answers.lms_secret_file or answers.lms_secret):
             answers.lms_secret = self.ask_secret("The API client's secret" if answers.lms == "totara" else "The token")
+
+    def _complete_periods(self, answers: Answers) -> None:
+        """A host's trust gets no period that was not asked for, because that would override the one for all trusts."""
+        is_host = self._require_new_trust is not None
+        shared = "as for all trusts, or else " if is_host else ""
+        for key, question in RETENTION_QUESTIONS.items():
+            if_empty = "decide when going live" if key == "leavers_days" else "never"
+            text = f"{question} (empty: {shared}{if_empty})"
+            answers.retention[key] = self._ask(key, answers.retention[key], text, _parse_period(key), "")
+        question, default = "Days until raw files are deleted", str(DEFAULT_ARCHIVE_DAYS)
+        if is_host:
+            question, default = f"{question} (empty: {shared}{default})", ""
+        answers.archive_days = self._ask("archive_days", answers.archive_days, question, _parse_days, default)
 
     def _complete_requirements(self, answers: Answers) -> None:
         if answers.lms == "files" and answers.requirements == "lms":
@@ -242,7 +248,9 @@ def _parse_host_key(text: str) -> str:
     return "\n".join(check_host_keys(text))
 
 
-def _parse_days(text: str) -> int:
+def _parse_days(text: str) -> int | None:
+    if not text:
+        return None
     if not text.isdecimal() or int(text) < 1:
         raise ValueError("enter a number of days, at least 1")
     return int(text)

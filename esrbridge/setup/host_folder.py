@@ -1,10 +1,10 @@
 """``esrbridge init --host``: one folder with the settings of the services, and of every trust that they serve."""
 
 import os
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
@@ -19,8 +19,6 @@ from shared.config.frameworks import FRAMEWORK
 from shared.config.loading import read_settings
 from shared.config.named_files import FileKind
 from shared.errors import ConfigurationError
-from shared.formats.parsing.text import read_text
-from shared.formats.parsing.yaml_reader import read_yaml
 
 WAITING: Final = ".waiting"
 """Ends the name of a trust's file that the services must not read yet."""
@@ -39,7 +37,8 @@ class HostFolder:
     env: str = ""
     """The ``.env`` to write. Empty unless the folder is new."""
     data: Path = DEFAULT_DATA
-    framework: Path | None = None
+    shared: Mapping[str, Any] = field(default_factory=dict)
+    """Its settings for all trusts."""
     vpds: frozenset[str] = frozenset()
 
     @property
@@ -88,8 +87,8 @@ def open_host_folder(path: Path, data: Path | None) -> HostFolder:
         data = (data or DEFAULT_DATA).absolute()
         return HostFolder(path, path / TRUSTS_FOLDER, compose_files.render_env(path, data), data)
     settings = read_settings(path / CONFIG)
-    if settings.folder is None and settings.faults:
-        raise ConfigurationError(f"{settings.faults[0]}. Correct that first")
+    if faults := settings.faults if settings.folder is None else settings.shared.faults:
+        raise ConfigurationError(f"{faults[0]}. Correct that first")
     if settings.folder is None:
         raise ConfigurationError(
             f"{path / CONFIG} has no 'trusts_from', so it is not a host's. To take it over, give a new folder and "
@@ -98,25 +97,25 @@ def open_host_folder(path: Path, data: Path | None) -> HostFolder:
     files = compose_files.find_data_folder(path, "files")
     if data and (files is None or files.resolve() != (data / "files").resolve()):
         raise ConfigurationError(f"--data applies only to a new folder. To move the data, edit {path / ENV}")
-    framework = read_yaml(read_text(path / CONFIG)).data.get(FRAMEWORK)
     vpds = frozenset(section.vpd for section in settings.sections)
-    return HostFolder(path, settings.folder, framework=path / framework if framework else None, vpds=vpds)
+    return HostFolder(path, settings.folder, shared=settings.shared.section, vpds=vpds)
 
 
 def prepare_trusts(folder: HostFolder, drafts: Sequence[TrustDraft], pilot: Pilot | None) -> tuple[TrustCopy, ...]:
     """Read the trusts' files, and check that the services would accept them. Raises ConfigurationError."""
-    framework = folder.framework
+    shared = folder.shared
+    framework = folder.path / shared[FRAMEWORK] if shared.get(FRAMEWORK) else None
     if pilot and pilot.framework:
         if not folder.is_new and not (framework and framework.read_bytes() == pilot.framework.read_bytes()):
             raise ConfigurationError(
                 f"the pilot has a framework for all its trusts, {pilot.framework}, and this host does not have the "
                 "same. Merge it into each trust's own framework first. Nothing was written"
             )
-        framework = pilot.framework
-    copies = tuple(copy_trust(draft, folder.path) for draft in drafts)
+        shared = {**shared, FRAMEWORK: str(pilot.framework.absolute())}
+    copies = tuple(copy_trust(draft.keep_values(shared), folder.path) for draft in drafts)
     for copy in copies:
         folder.require_new_trust(copy.vpd)
-        check_copy(copy, folder.path, framework)
+        check_copy(copy, folder.path, shared)
     return copies
 
 

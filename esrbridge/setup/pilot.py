@@ -3,14 +3,16 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 from esrbridge.folder import CONFIG, STATE, select_trusts
 from esrbridge.setup.trust_copy import TrustDraft
 from esrbridge.setup.yaml_text import cut_section
 from shared.config import TrustConfig, load_config
 from shared.config.frameworks import FRAMEWORK
-from shared.config.loading import EXTRA_HOLIDAYS, TrustSection, read_settings
+from shared.config.inheritance import FRAMEWORK_KEY
+from shared.config.keys import Origin, without_value
+from shared.config.loading import read_settings
+from shared.config.trust_section import TrustSection
 from shared.formats.parsing.text import read_text
 from shared.formats.parsing.yaml_reader import read_yaml
 
@@ -33,33 +35,34 @@ def read_pilot(folder: Path, vpd: str) -> Pilot:
     """Read one trust, or all of them. Raises ConfigurationError if the settings are invalid."""
     config = load_config(folder / CONFIG)
     trusts = select_trusts(config, vpd)
-    top_level = read_yaml(read_text(folder / CONFIG)).data
-    shared_framework = top_level.get(FRAMEWORK)
-    is_extended = any(trust.framework for trust in trusts)
+    is_extended = any(trust.origins.get(FRAMEWORK_KEY) is Origin.BOTH for trust in trusts)
     settings = read_settings(folder / CONFIG)
     sections = [section for section in settings.sections if vpd in ("", section.vpd)]
-    added = {FRAMEWORK: shared_framework} if shared_framework and not is_extended else {}
+    shared_framework = settings.shared.section.get(FRAMEWORK)
     left_out = [step for trust in trusts for step in _list_shared_folders(trust)]
     if keys := sorted(settings.console.model_fields_set if settings.console else ()):
         left_out.append(f"The pilot's console settings were not copied: {', '.join(keys)}. Add any to {CONFIG}")
     return Pilot(
         folder=folder,
-        trusts=tuple(_read_trust(section, folder, added) for section in sections),
+        trusts=tuple(_read_trust(section, folder, shares_framework=is_extended) for section in sections),
         framework=folder / shared_framework if shared_framework and is_extended else None,
         has_data=(folder / STATE).exists(),
         left_out=tuple(left_out),
     )
 
 
-def _read_trust(section: TrustSection, folder: Path, added: dict[str, Any]) -> TrustDraft:
+def _read_trust(section: TrustSection, folder: Path, *, shares_framework: bool) -> TrustDraft:
+    """What the trust had from the pilot's settings for all trusts becomes its own."""
     text = read_text(section.file)
     data = read_yaml(text).data
     for name in section.place:
         data = data[name]
-    if section.trust and section.trust.calendar.extra_holidays:  # they include those of the pilot's top level
-        holidays = [day.isoformat() for day in section.trust.calendar.extra_holidays]
-        data["calendar"] = (data.get("calendar") or {}) | {EXTRA_HOLIDAYS: holidays}
-    return TrustDraft(data | added, cut_section(text, section.place), folder)
+    origins = section.inherited.origins
+    if origins or section.inherited.overridden:
+        data = section.inherited.section
+    if shares_framework and origins.get(FRAMEWORK_KEY) is Origin.ALL_TRUSTS:
+        data = without_value(data, FRAMEWORK_KEY)
+    return TrustDraft(data, cut_section(text, section.place), folder, settings=section.trust)
 
 
 def _list_shared_folders(trust: TrustConfig) -> Iterator[str]:

@@ -4,14 +4,17 @@ import json
 import re
 import tempfile
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 from pathlib import Path
 from typing import Any
 
 from esrbridge.folder import CONFIG
-from esrbridge.setup.templates import quote
 from esrbridge.setup.yaml_text import write_like
+from shared.config import TrustConfig
+from shared.config.all_trusts import ALL_TRUSTS
+from shared.config.inheritance import DRIVER_KEY, FRAMEWORK_KEY, HOLIDAYS_KEY, inherit, list_unsupported
+from shared.config.keys import flatten, with_value
 from shared.config.loading import read_settings
 from shared.config.named_files import FileKind, NamedFile, list_named_files
 from shared.errors import ConfigurationError
@@ -30,6 +33,22 @@ class TrustDraft:
     """The folder to which its paths are relative. Without one, a relative path is a secret that has no file yet."""
     typed: Mapping[str, str] = field(default_factory=dict, repr=False)
     """The secrets that were typed, by their path in the settings."""
+    settings: TrustConfig | None = None
+    """What is in force where the trust comes from, if it is not new."""
+
+    def keep_values(self, shared: Mapping[str, Any]) -> "TrustDraft":
+        """Return the draft with the built-in values written out that a host's settings for all trusts would change."""
+        if self.settings is None:
+            return self
+        values = flatten(TrustConfig, self.settings.model_dump(mode="json", by_alias=True))
+        shared_values, section = flatten(TrustConfig, shared), self.section
+        if DRIVER_KEY in shared_values:  # first, because it decides which of the others suit the trust
+            section = with_value(section, DRIVER_KEY, values[DRIVER_KEY])
+        for key in inherit(shared_values, section).origins:
+            kept = with_value(section, key, values.get(key))
+            if key not in (FRAMEWORK_KEY, HOLIDAYS_KEY, *list_unsupported(kept)):  # the first two replace nothing
+                section = kept
+        return replace(self, section=section)
 
 
 @dataclass(slots=True)
@@ -59,11 +78,14 @@ def copy_trust(draft: TrustDraft, folder: Path, kinds: Collection[FileKind] = tu
     return copy
 
 
-def check_copy(copy: TrustCopy, folder: Path, framework: Path | None = None) -> None:
-    """Raise ConfigurationError if the bridge would refuse the trust. ``framework`` is the host's."""
+def check_copy(copy: TrustCopy, folder: Path, shared: Mapping[str, Any] | None = None) -> None:
+    """Raise ConfigurationError if the bridge would refuse the trust. ``shared`` is the folder's ``all_trusts``."""
+    all_trusts = json.loads(json.dumps(shared or {}))
+    for file in list(list_named_files(all_trusts)):
+        _set_value(all_trusts, file.key, str((folder / file.path).absolute()))
     with tempfile.TemporaryDirectory() as name:
         scratch = Path(name)
-        settings = "trusts_from: trusts.d\n" + (f"framework: {quote(framework.absolute())}\n" if framework else "")
+        settings = json.dumps({"trusts_from": "trusts.d", ALL_TRUSTS: all_trusts}, ensure_ascii=False)
         files = {path: content for path, content in copy.files.items() if not path.startswith(FileKind.SECRET)}
         files |= {CONFIG: settings.encode(), f"trusts.d/{copy.vpd}.yaml": copy.text.encode()}
         for path, content in files.items():

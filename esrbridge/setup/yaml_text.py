@@ -36,18 +36,23 @@ def cut_section(text: str, place: KeyPath) -> str:
 
 def write_like(text: str, section: dict[str, Any]) -> str:
     """Return YAML for ``section``, which ``text`` has except for some strings and some top-level keys."""
+    plain = _dump(section)
     try:
         root = yaml.compose(text, yaml.BaseLoader)
         for change in sorted(_list_replacements(root, section), reverse=True):
             text = text[: change.start] + change.text + text[change.end :]
         present = read_yaml(text).data or {}
-        added = [f"{key}: {quote(value)}\n" for key, value in section.items() if key not in present]
+        added = [_dump({key: value}) for key, value in section.items() if key not in present]
         text = text.rstrip("\n") + "\n" + "".join(added)
-        if read_yaml(text).data == section:
+        if read_yaml(text).data == read_yaml(plain).data:
             return text
     except (yaml.YAMLError, InvalidYamlError):
         pass
     # Anchors and merge keys tie a value to another place in the file.
+    return plain
+
+
+def _dump(section: dict[str, Any]) -> str:
     return yaml.safe_dump(section, sort_keys=False, allow_unicode=True)
 
 

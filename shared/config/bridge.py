@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from pathlib import Path
-from typing import Final, Literal, Self
+from typing import Any, Final, Literal, Self
 
 from pydantic import (
     BaseModel,
@@ -27,6 +27,7 @@ from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
+from shared.config.keys import Key, Origin, list_written_keys
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -102,7 +103,10 @@ class FileCalendar(_Section):
     on_bank_holidays: bool | None = None
     """Whether a file is also expected on a bank holiday. By default it is only if ``days`` lists all seven."""
     extra_holidays: tuple[Day, ...] = ()
-    """Dates that count as bank holidays besides the regular ones of England and Wales, for files and for tasks."""
+    """Dates that count as bank holidays besides the regular ones of England and Wales, for files and for tasks.
+
+    A trust's dates are added to those for all trusts.
+    """
     earliest: TimeOfDay = "00:00"
     """A file that arrives before this local time on its day is early."""
     latest: TimeOfDay = "10:00"
@@ -113,6 +117,11 @@ class FileCalendar(_Section):
     """The most full files in seven days. Extra ones are held for an operator; 0 means no limit."""
     absent_percent: float = Field(default=5.0, ge=0, le=100)
     """A full file that omits more than this percentage of known people is held for an operator."""
+
+    @field_validator("extra_holidays")
+    @classmethod
+    def _sort_holidays(cls, days: tuple[date, ...]) -> tuple[date, ...]:
+        return tuple(sorted(set(days)))
 
     def is_holiday(self, day: date) -> bool:
         """Whether a day is a bank holiday on which no file is expected."""
@@ -154,7 +163,7 @@ class TrustConfig(MappingSet):
     profile: str = "esr-cstf"
     """The layout of the trust's ESR files: a built-in profile, or a ``.yaml`` file relative to ``bridge.yaml``."""
     framework: str = ""
-    """A ``.yaml`` file, relative to ``bridge.yaml``, that extends or replaces the host's framework or the CSTF."""
+    """A ``.yaml`` file, relative to ``bridge.yaml``, that extends or replaces the CSTF, or that for all trusts."""
     esr: Connection = Connection()
     """The connection for ESR's files. Without one, another system fills ``from-esr`` and empties ``to-esr``."""
     posts: PostSettings = PostSettings()
@@ -192,7 +201,22 @@ class TrustConfig(MappingSet):
     """Whether the tables for a warehouse and the feed are made each night. By default running services make them,
     and a folder does not. With ``false``, closed months keep no rows about people either."""
 
-    _is_live_by_approval: bool = False
+    _origins: Mapping[Key, Origin] = {}
+
+    def model_post_init(self, _context: object, /) -> None:
+        """Note what was written, because a copy with resolved paths counts those as written too."""
+        self._origins = dict.fromkeys(list_written_keys(self), Origin.TRUST)
+
+    @property
+    def origins(self) -> Mapping[Key, Origin]:
+        """Where each value comes from, unless it is built in."""
+        return self._origins
+
+    def with_origins(self, origins: Mapping[Key, Origin]) -> Self:
+        """Return the settings with other origins for some values."""
+        trust = self.model_copy()
+        trust._origins = {**self._origins, **origins}  # noqa: SLF001 - a copy of this object
+        return trust
 
     @property
     def is_planning(self) -> bool:
@@ -202,17 +226,12 @@ class TrustConfig(MappingSet):
     @property
     def is_live_in_files(self) -> bool:
         """Whether the trust is live because its settings say so, and not by an approval."""
-        return self.mode == "live" and not self._is_live_by_approval
+        return self.mode == "live" and self._origins.get(("mode",)) is not Origin.DECISION
 
     @property
     def base_framework(self) -> Framework:
         """The trust's framework, as its files give it."""
         return self.compliance.base_framework
-
-    def add_holidays(self, days: tuple[date, ...]) -> Self:
-        """Return the settings with the host's one-off holidays."""
-        holidays = tuple(sorted({*self.calendar.extra_holidays, *days}))
-        return self.model_copy(update={"calendar": self.calendar.model_copy(update={"extra_holidays": holidays})})
 
     def makes_tables(self, *, is_embedded: bool) -> bool:
         """Whether the warehouse's tables are made each night. They would add seconds to every run in a folder."""
@@ -220,9 +239,7 @@ class TrustConfig(MappingSet):
 
     def go_live(self) -> Self:
         """Return the settings of the trust after its go-live was approved."""
-        live = self.model_copy(update={"mode": "live"})
-        live._is_live_by_approval = True  # noqa: SLF001 - a copy of this object
-        return live
+        return self.model_copy(update={"mode": "live"}).with_origins({("mode",): Origin.DECISION})
 
     @property
     def syncs_jobs(self) -> bool:
@@ -292,10 +309,11 @@ class BridgeConfig(_Section):
     """The trusts that this bridge serves. Required unless ``trusts_from`` is set."""
     trusts_from: str = ""
     """A folder next to ``bridge.yaml`` that holds additional trusts, one per file."""
-    framework: str = ""
-    """A ``.yaml`` file, relative to ``bridge.yaml``, that extends or replaces the CSTF for every trust."""
-    extra_holidays: tuple[Day, ...] = ()
-    """One-off bank holidays, which are added to every trust's ``calendar.extra_holidays``."""
+    all_trusts: dict[str, Any] | None = None
+    """Settings for every trust that does not override them. It has a trust's keys, except those that must be its own.
+
+    See docs/reference/all-trusts.md.
+    """
     console: ConsoleSettings = ConsoleSettings()
     """Access to the console and its API. Without it, nobody can sign in."""
     _pauses: Mapping[str, Pause] = {}

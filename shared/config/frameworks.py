@@ -1,7 +1,6 @@
 """Reads a host's and a trust's framework files."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -19,30 +18,18 @@ FRAMEWORK: Final = "framework"
 _CONTENT: Final = "loaded_framework"
 
 
-@dataclass(frozen=True, slots=True)
-class FrameworkFiles:
-    """Finds each trust's framework files. ``folder`` has ``bridge.yaml``, and ``host`` is its top-level setting."""
-
-    folder: Path
-    host: object
-
-    def list_paths(self, section: object) -> tuple[Path, ...]:
-        """Return the host's file and that of a trust's section, where they are set."""
-        own = section.get(FRAMEWORK) if isinstance(section, dict) else None
-        return tuple(self.folder / name for name in (self.host, own) if isinstance(name, str) and name)
-
-    def add_content(self, section: object) -> object:
-        """Return a trust's section with the content of its files. Raises ConfigurationError."""
-        if not isinstance(section, dict):
-            return section
-        compliance, paths = section.get("compliance", {}), self.list_paths(section)
-        if not isinstance(compliance, dict):
-            return section
-        if _CONTENT in compliance:
-            raise ConfigurationError(f"'compliance.{_CONTENT}' is not a setting. Name a file in '{FRAMEWORK}' instead")
-        if not paths:
-            return section
-        return section | {"compliance": compliance | {_CONTENT: load_framework(paths)}}
+def add_framework(section: object, paths: Sequence[Path]) -> object:
+    """Return a trust's section with the content of its framework files. Raises ConfigurationError."""
+    if not isinstance(section, dict):
+        return section
+    compliance = section.get("compliance", {})
+    if not isinstance(compliance, dict):
+        return section
+    if _CONTENT in compliance:
+        raise ConfigurationError(f"'compliance.{_CONTENT}' is not a setting. Name a file in '{FRAMEWORK}' instead")
+    if not paths:
+        return section
+    return section | {"compliance": compliance | {_CONTENT: load_framework(paths)}}
 
 
 def load_framework(paths: Iterable[Path]) -> FrameworkDocument:

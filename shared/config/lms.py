@@ -3,7 +3,7 @@
 Driver names and product-specific sections come from ``shared.lms.registry``.
 """
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
@@ -176,6 +176,16 @@ class LmsSettings(_ProductSettings, _DriverChoice):
 
     def _list_drivers(self) -> list[Driver[Any]]:
         return [get_driver(name) for name in sorted(self.drivers)]
+
+
+def list_other_products_keys(drivers: Collection[object], written: Collection[str]) -> set[str]:
+    """Return the keys under ``lms`` of the products for which a trust has no driver, and has written no key."""
+    others: set[str] = set()
+    for product in PRODUCTS:
+        keys = product.settings.model_fields.keys() - SiteSettings.model_fields.keys()
+        if keys.isdisjoint(written) and not any(driver.name in drivers for driver in product.drivers):
+            others |= keys
+    return others
 
 
 def _can(driver: str, capability: Capability) -> bool:

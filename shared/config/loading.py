@@ -1,28 +1,28 @@
 """Loads ``bridge.yaml`` and its folder of trust files into each trust's settings and errors."""
 
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
 from pydantic import ValidationError
 
-from shared.config.bridge import BridgeConfig, TrustConfig
+from shared.config.all_trusts import ALL_TRUSTS, AllTrusts, read_all_trusts
+from shared.config.bridge import BridgeConfig
 from shared.config.console import ConsoleSettings
-from shared.config.frameworks import FRAMEWORK, FrameworkFiles
-from shared.config.migrations.format_2 import convert_console, convert_trust
+from shared.config.migrations.all_trusts import convert_top_level
+from shared.config.migrations.format_2 import convert_console
 from shared.config.named_files import list_named_files
-from shared.config.unsupported import find_unsupported_settings
+from shared.config.trust_section import TrustSection, parse_section
 from shared.config.validation_errors import SettingsError, convert_validation_error, describe_duplicate_key
 from shared.errors import ConfigurationError
 from shared.formats.parsing.names import is_ignored_name
 from shared.formats.parsing.text import NotTextError, read_text
-from shared.formats.parsing.yaml_reader import DuplicateKey, InvalidYamlError, KeyPath, LineMap, YamlDocument, read_yaml
+from shared.formats.parsing.yaml_reader import DuplicateKey, InvalidYamlError, LineMap, YamlDocument, read_yaml
 
 CONSOLE: Final = "console"
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
-EXTRA_HOLIDAYS: Final = "extra_holidays"
 
 READINESS_SETTINGS: Final = "readiness.yaml"
 """Marks the folder of a readiness report, which has no ``bridge.yaml``."""
@@ -63,32 +63,6 @@ def _create_error(path: Path, text: str, remedy: str = "", line: int = 0) -> Unr
 
 
 @dataclass(frozen=True, slots=True)
-class TrustSection:
-    """One trust's section. ``trust`` has unresolved paths, and is None if the section is invalid."""
-
-    file: Path
-    place: KeyPath
-    lines: LineMap
-    vpd: str = ""
-    """Empty if the section does not identify its trust."""
-    trust: TrustConfig | None = None
-    faults: tuple[SettingsError, ...] = ()
-    framework_files: tuple[Path, ...] = ()
-    warnings: tuple[SettingsError, ...] = ()
-
-    def with_error(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
-        """Return the section with one more error, at a key such as ``lms.url``."""
-        error = self.describe_problem(tuple(key.split(".")) if key else (), text, remedy)
-        return replace(self, faults=(*self.faults, error))
-
-    def describe_problem(self, key: tuple[str | int, ...], text: str, remedy: str) -> SettingsError:
-        """Return an error or warning with the file and line of a key in this section."""
-        path = (*self.place, *key)
-        dotted_path = ".".join(map(str, path)) or "the file"
-        return SettingsError(str(self.file), self.lines.line_of(path), dotted_path, text, remedy)
-
-
-@dataclass(frozen=True, slots=True)
 class LoadedSettings:
     """The content of all settings files. ``faults`` are the errors that belong to no trust."""
 
@@ -100,6 +74,7 @@ class LoadedSettings:
     folder: Path | None = None
     """The folder of further trusts, if any."""
     warnings: tuple[SettingsError, ...] = ()
+    shared: AllTrusts = field(default_factory=AllTrusts)
 
     @property
     def all_errors(self) -> tuple[SettingsError, ...]:
@@ -125,6 +100,8 @@ def read_settings(path: Path) -> LoadedSettings:
     data, lines = document.data, document.lines()
     if not isinstance(data, dict):
         return LoadedSettings(path, faults=tuple(_validate_top_level(path, data, lines)))
+    data, lines = convert_top_level(data, lines)
+    shared = read_all_trusts(path, data, lines)
     console = convert_console(data.get(CONSOLE))
     if CONSOLE in data:
         data = data | {CONSOLE: console.section}
@@ -135,25 +112,22 @@ def read_settings(path: Path) -> LoadedSettings:
     trust_list = data.get(TRUSTS)
     folder_name = data.get(TRUSTS_FROM)
     folder = path.parent / folder_name if isinstance(folder_name, str) and folder_name else None
-    frameworks = FrameworkFiles(path.parent, data.get(FRAMEWORK))
-    sections, errors = _load_folder(path, folder, frameworks, data) if folder else ([], [])
+    sections, errors = _load_folder(path, folder, shared, data) if folder else ([], [])
     if isinstance(trust_list, list):
         inline = [
-            _parse_section(path, (TRUSTS, number), entry, lines, frameworks) for number, entry in enumerate(trust_list)
+            parse_section(path, (TRUSTS, number), entry, lines, shared) for number, entry in enumerate(trust_list)
         ]
         sections = [_add_duplicate_errors(section, document.duplicates) for section in inline] + sections
-    sections = _add_holidays(sections, data.get(EXTRA_HOLIDAYS))
     # Validate the rest of the file. The list of trusts is included only if it is not a valid list.
     has_valid_list = isinstance(trust_list, list) or (trust_list is None and folder)
     rest = {**data, TRUSTS: []} if has_valid_list else data
-    errors += _validate_top_level(path, rest, lines)
+    errors += [*shared.faults, *_validate_top_level(path, rest | {ALL_TRUSTS: None}, lines)]
     if not sections and not errors:
         errors.append(
             SettingsError(str(path), lines.line_of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'.")
         )
-    return LoadedSettings(
-        path, _reject_duplicate_trusts(sections), _parse_console(console.section), tuple(errors), folder, warnings
-    )
+    trusts = _reject_duplicate_trusts(sections)
+    return LoadedSettings(path, trusts, _parse_console(console.section), tuple(errors), folder, warnings, shared)
 
 
 def load_config(path: Path) -> BridgeConfig:
@@ -174,17 +148,6 @@ def _validate_top_level(path: Path, data: Any, lines: LineMap) -> list[SettingsE
     return []
 
 
-def _add_holidays(sections: list[TrustSection], setting: object) -> list[TrustSection]:
-    """Give each trust the host's holidays, because each trust's settings are stored on their own."""
-    if not setting:
-        return sections
-    try:
-        days = BridgeConfig.model_validate({EXTRA_HOLIDAYS: setting}).extra_holidays
-    except ValidationError:
-        return sections  # validating the whole file reports why
-    return [replace(entry, trust=entry.trust.add_holidays(days)) if entry.trust else entry for entry in sections]
-
-
 def _parse_console(data: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any YAML
     try:
         return ConsoleSettings() if data is None else ConsoleSettings.model_validate(data)
@@ -193,7 +156,7 @@ def _parse_console(data: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any Y
 
 
 def _load_folder(
-    path: Path, folder: Path, frameworks: FrameworkFiles, top_level: dict[str, Any]
+    path: Path, folder: Path, shared: AllTrusts, top_level: dict[str, Any]
 ) -> tuple[list[TrustSection], list[SettingsError]]:
     try:
         files = sorted(entry for entry in folder.iterdir() if entry.suffix in (".yaml", ".yml"))
@@ -204,9 +167,9 @@ def _load_folder(
     others = {file for file, data in contents.items() if isinstance(data, dict) and "vpd" not in data}
     if others:
         inline = top_level[TRUSTS] if isinstance(top_level.get(TRUSTS), list) else []
-        sections = (top_level, *inline, *contents.values())
+        sections = (shared.section, *inline, *contents.values())
         others &= {path.parent / file.path for section in sections for file in list_named_files(section)}
-    return [_parse_file(file, document, frameworks) for file, document in documents.items() if file not in others], []
+    return [_parse_file(file, document, shared) for file, document in documents.items() if file not in others], []
 
 
 def _try_reading(file: Path) -> YamlDocument | SettingsError:
@@ -216,7 +179,7 @@ def _try_reading(file: Path) -> YamlDocument | SettingsError:
         return error.fault
 
 
-def _parse_file(file: Path, document: YamlDocument | SettingsError, frameworks: FrameworkFiles) -> TrustSection:
+def _parse_file(file: Path, document: YamlDocument | SettingsError, shared: AllTrusts) -> TrustSection:
     if isinstance(document, SettingsError):
         return TrustSection(file, (), LineMap(), faults=(document,))
     keys = document.data if isinstance(document.data, dict) else {}
@@ -224,29 +187,8 @@ def _parse_file(file: Path, document: YamlDocument | SettingsError, frameworks: 
         text = "looks like a profile or a framework, but no trust names it"
         remedy = "Move it to the folder profiles or frameworks, and name it in the trust's settings."
         return TrustSection(file, (), LineMap(), faults=(SettingsError(str(file), 0, "the file", text, remedy),))
-    section = _parse_section(file, (), document.data, document.lines(), frameworks)
+    section = parse_section(file, (), document.data, document.lines(), shared)
     return _add_duplicate_errors(section, document.duplicates)
-
-
-def _parse_section(
-    file: Path, place: KeyPath, data: object, lines: LineMap, frameworks: FrameworkFiles
-) -> TrustSection:
-    raw_vpd = data.get("vpd") if isinstance(data, dict) else None
-    vpd = raw_vpd if isinstance(raw_vpd, str) else ""
-    section = TrustSection(file, place, lines, vpd, framework_files=frameworks.list_paths(data))
-    try:
-        converted = convert_trust(frameworks.add_content(data))
-        trust = TrustConfig.model_validate(converted.section)
-    except ConfigurationError as error:
-        return section.with_error(error.sentence, key=FRAMEWORK)
-    except ValidationError as error:
-        return replace(section, faults=convert_validation_error(error, TrustConfig, file, lines, place))
-    for key, text, remedy in find_unsupported_settings(trust):
-        section = section.with_error(text, remedy, key)
-    warnings = [
-        section.describe_problem(tuple(key.split(".")), text, remedy) for key, text, remedy in converted.ignored
-    ]
-    return replace(section, trust=trust, warnings=tuple(warnings))
 
 
 def _is_within_trust(repeated: DuplicateKey) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any, Final, get_args
+from typing import Any, Final, NamedTuple, get_args
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
@@ -50,15 +50,31 @@ _REMEDIES: Final = {
 """Remedies by pydantic's error type. Its other messages already say what is expected."""
 
 
-def convert_validation_error(
-    error: ValidationError, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath = ()
-) -> tuple[SettingsError, ...]:
-    """Convert pydantic's errors. ``prefix`` is the key path of the validated section within the file."""
+class Problem(NamedTuple):
+    """An error at a key of the section that was validated."""
+
+    key: KeyPath
+    text: str
+    remedy: str
+
+
+def list_problems(error: ValidationError, model: type[BaseModel]) -> list[Problem]:
+    """Put pydantic's errors into words."""
     details = error.errors(include_input=False, include_url=False, include_context=False)
     # pydantic does not count a list's invalid items, and so also calls the list too short.
     parents = {detail["loc"][:depth] for detail in details for depth in range(len(detail["loc"]))}
     causes = [detail for detail in details if detail["type"] != "too_short" or detail["loc"] not in parents]
-    return tuple(_convert_detail(detail, model, file, lines, prefix) for detail in causes)
+    return [_convert_detail(detail, model) for detail in causes]
+
+
+def convert_validation_error(
+    error: ValidationError, model: type[BaseModel], file: Path, lines: LineMap
+) -> tuple[SettingsError, ...]:
+    """Convert pydantic's errors about a whole file."""
+    return tuple(
+        SettingsError(str(file), lines.line_of(key), ".".join(map(str, key)) or "the file", text, remedy)
+        for key, text, remedy in list_problems(error, model)
+    )
 
 
 def describe_error(detail: ErrorDetails) -> str:
@@ -79,18 +95,14 @@ def describe_duplicate_key(repeated: DuplicateKey, file: Path) -> SettingsError:
     return SettingsError(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
 
 
-def _convert_detail(
-    detail: ErrorDetails, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath
-) -> SettingsError:
+def _convert_detail(detail: ErrorDetails, model: type[BaseModel]) -> Problem:
     key_path = detail["loc"]
     remedy = _REMEDIES.get(detail["type"], "")
     text = describe_error(detail)
     if detail["type"] == "extra_forbidden":
         text = f'Unknown setting "{key_path[-1]}"'
         remedy = _suggest_remedy(str(key_path[-1]), _find_section(model, key_path[:-1]))
-    full_path = (*prefix, *key_path)
-    dotted_path = ".".join(map(str, full_path)) or "the file"
-    return SettingsError(str(file), lines.line_of(full_path), dotted_path, text, remedy)
+    return Problem(key_path, text, remedy)
 
 
 def _suggest_remedy(key: str, section: type[BaseModel] | None) -> str:
@@ -98,7 +110,7 @@ def _suggest_remedy(key: str, section: type[BaseModel] | None) -> str:
     fields = _list_fields(section)
     parents = [name for name, subsection in fields.items() if key in _list_fields(subsection)]
     if "trusts" in parents:
-        return 'Trust settings go under "trusts:".'
+        return 'Trust settings go under "trusts:" or "all_trusts:".'
     if len(parents) == 1:
         return f'It goes under "{parents[0]}:".'
     suggestions = get_close_matches(key, fields, 1)

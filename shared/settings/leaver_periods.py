@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.audit.entry import Entry
 from shared.audit.trail import record
 from shared.config import BridgeConfig, TrustConfig
+from shared.config.keys import Origin
 from shared.contracts.staff.erasure import SET_LEAVERS_ACTION
 from shared.db import locks
 from shared.errors import DecisionError
@@ -18,15 +19,17 @@ from shared.settings.schema import LEAVER_PERIODS
 Config = TypeVar("Config", bound=BridgeConfig)
 
 _SETTING: Final = "retention.leavers_days"
+_KEYS: Final = (("retention", "leavers_days"), ("retention", "keep_leavers"))
 _KEPT: Final = "kept"
 
 
 async def apply_to(connection: AsyncConnection, config: Config) -> Config:
     """Return the settings from the files with the answers added.
 
-    An answer ends once the files have their own, so that removing theirs later does not bring it back.
+    An answer ends once the files have their own, so that removing theirs later does not bring it back. A period for
+    all trusts does not end it, because that could erase leavers whom the trust chose to keep.
     """
-    in_files = [trust.vpd for trust in config.trusts if trust.retention.has_leavers_answer]
+    in_files = [trust.vpd for trust in config.trusts if _has_own_answer(trust)]
     answers = {row.vpd: row.days for row in await connection.execute(_END_AND_LIST, {"in_files": in_files})}
     if not answers:
         return config
@@ -34,9 +37,14 @@ async def apply_to(connection: AsyncConnection, config: Config) -> Config:
     return config.model_copy(update={"trusts": trusts})
 
 
+def _has_own_answer(trust: TrustConfig) -> bool:
+    is_shared = any(trust.origins.get(key) is Origin.ALL_TRUSTS for key in _KEYS)
+    return trust.retention.has_leavers_answer and not is_shared
+
+
 def _add_answer(trust: TrustConfig, days: int | None) -> TrustConfig:
     retention = trust.retention.model_copy(update={"leavers_days": days, "keep_leavers": days is None})
-    return trust.model_copy(update={"retention": retention})
+    return trust.model_copy(update={"retention": retention}).with_origins(dict.fromkeys(_KEYS, Origin.DECISION))
 
 
 async def is_answered(connection: AsyncConnection, trust: TrustConfig) -> bool:

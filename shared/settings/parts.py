@@ -9,8 +9,10 @@ from typing import Final
 from shared.common.json_types import Json
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
-from shared.config.loading import LoadedSettings, TrustSection
+from shared.config.keys import Origin
+from shared.config.loading import LoadedSettings
 from shared.config.trust_profiles import find_post_gaps, load_trust_profile
+from shared.config.trust_section import TrustSection
 from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.esr.translation.needs import Gap
@@ -104,10 +106,10 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
     if section.faults:
         return Part(name, None, section.faults)
     assert section.trust is not None  # noqa: S101 - a section without errors has a trust
-    return Part(
-        name,
-        {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": profile_texts},
-    )
+    said: Json = {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True)}
+    if origins := section.inherited.origins:
+        said["origins"] = [[list(key), origin.value] for key, origin in sorted(origins.items())]
+    return Part(name, said | {"files": profile_texts})
 
 
 def _guess_vpd(file: Path) -> str:
@@ -139,7 +141,8 @@ def _list_profiles(trust: TrustConfig, resolved: TrustConfig) -> Iterator[tuple[
 
 def _restore_trust(value: Json, folder: Path) -> TrustConfig:
     """Restore a trust's stored configuration, including its profiles."""
-    trust = TrustConfig.model_validate(value["trust"])
+    origins = {tuple(key): Origin(origin) for key, origin in value.get("origins", ())}
+    trust = TrustConfig.model_validate(value["trust"]).with_origins(origins)
     resolved, profile_texts = trust.beside(folder), value["files"]
 
     def restore_profile(name: str, path: str) -> str:

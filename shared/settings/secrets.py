@@ -7,8 +7,8 @@ from pathlib import Path
 
 from shared.common.config_types.connections import Connection
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.loading import TrustSection
 from shared.config.secret_file import Sender, read_sender_tokens
+from shared.config.trust_section import TrustSection
 from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret
 from shared.network.tls import create_ssl_context

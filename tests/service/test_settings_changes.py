@@ -4,6 +4,9 @@ import json
 
 import pytest
 
+from shared.config import BridgeConfig
+from shared.config.keys import Origin
+from shared.settings import leaver_periods
 from shared.settings.changes import record_changes
 from tests.support.audit import read_entries
 from tests.support.cli import run_cli
@@ -82,6 +85,16 @@ async def test_a_trust_sees_who_gets_access_to_it_and_its_removal(database):
         [{"name": "anna", "trust": "992", "roles": ["operator"]}],
     )
     assert (removed.vpd, removed.action) == ("991", "settings: removed")
+
+
+@pytest.mark.parametrize(("origin", "days"), [(Origin.ALL_TRUSTS, None), (Origin.TRUST, 30)])
+async def test_only_a_trusts_own_period_ends_its_decision_to_keep_leavers(database, origin, days):
+    trust = build_trust_config(vpd="991", retention={"leavers_days": 30})
+    config = BridgeConfig(trusts=(trust.with_origins({("retention", "leavers_days"): origin}),))
+    async with engine_of(database) as engine, engine.begin() as connection:
+        await leaver_periods.save(connection, build_trust_config(vpd="991", retention={}), None, "anna", "our policy")
+        [applied] = (await leaver_periods.apply_to(connection, config)).trusts
+    assert applied.retention.leavers_days == days
 
 
 @pytest.mark.usefixtures("reused_database")

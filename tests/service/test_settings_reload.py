@@ -17,6 +17,7 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import EVENTS, RECORDS
 from tests.service.harness import RunningService, bearer, running
 from tests.service.outbound.bench import make_person
+from tests.support.audit import read_entries
 from tests.support.settings_files import write_settings
 from tests.support.waiting import eventually
 
@@ -98,6 +99,29 @@ async def test_invalid_trust_keeps_its_previous_settings_and_is_reported(
     write_settings(tmp_path, {"vpd": "991", "name": "Second"}, {"vpd": "992"}, {"vpd": "993"})
     await eventually(lambda: has_valid_settings(service))
     assert "esrbridge_settings_faults{" not in (await service.anonymous.get("/metrics")).text
+
+
+async def test_a_setting_for_all_trusts_is_reloaded_and_audited_and_a_mistake_in_it_changes_nothing(
+    start: Start, tmp_path: Path, admin: AsyncEngine
+) -> None:
+    async def list_changes() -> list[tuple[str, Any]]:
+        return [(entry.vpd, entry.after) for entry in await read_entries(admin) if entry.action == "settings: changed"]
+
+    async def is_reported() -> bool:
+        return "settings 991" in await waiting_for(service)
+
+    trusts = [{"vpd": "991"}, {"vpd": "992", "archive_days": 50}]
+    write_settings(tmp_path, *trusts, all_trusts={"archive_days": 30})
+    service = await start("ingest")
+
+    write_settings(tmp_path, *trusts, all_trusts={"archive_dys": 40})
+    await eventually(is_reported)
+    assert await serves_trust(service, "991")
+    assert await list_changes() == []
+
+    write_settings(tmp_path, *trusts, all_trusts={"archive_days": 40})
+    await eventually(lambda: has_valid_settings(service))
+    assert await list_changes() == [("991", {"archive_days": 40})]
 
 
 async def has_valid_settings(service: RunningService) -> bool:

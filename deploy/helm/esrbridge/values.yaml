@@ -13,7 +13,7 @@ image:
   pullSecrets: []
 
 config:
-  # Name of the ConfigMap with bridge.yaml. Mounted at /etc/esrbridge.
+  # Name of the ConfigMap with bridge.yaml, which has the settings for all trusts. Mounted at /etc/esrbridge.
   configMap: esrbridge-config
   # Map of file name to content. If set, the chart creates the ConfigMap. If empty, the ConfigMap must already exist.
   files: {}

@@ -16,7 +16,7 @@ RemoteFolder = Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")]
 
 _DEFAULT_PORTS: Final = {"sftp": 22, "ftps": 21}
 
-_TRANSPORTS_BY_SETTING: Final = {
+TRANSPORTS_BY_SETTING: Final = {
     "path": ("folder",),
     "host": ("sftp", "ftps"),
     "port": ("sftp", "ftps"),
@@ -81,7 +81,7 @@ class Connection(BaseModel):
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
-        for name, transports in _TRANSPORTS_BY_SETTING.items():
+        for name, transports in TRANSPORTS_BY_SETTING.items():
             if getattr(self, name) and self.transport not in transports:
                 raise ValueError(f"'{name}' cannot be used with transport '{self.transport}'")
         if not self.remote and self.model_fields_set - {"transport"}:

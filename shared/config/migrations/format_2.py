@@ -4,7 +4,7 @@ A file may be read-only, so it is converted each time it is read. Whatever is in
 to report at its line.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any, Final
@@ -28,6 +28,8 @@ _NO_RATINGS: Final = UnsupportedSetting(
     "Follow 'From ratings to completions' in docs/reference/lms-moodle.md, and remove this setting.",
 )
 
+Validator = Callable[[object], TrustConfig]
+
 
 @dataclass(frozen=True, slots=True)
 class Converted:
@@ -38,13 +40,16 @@ class Converted:
     """What its writer may expect and does not get."""
 
 
-def convert_trust(written: object) -> Converted:
-    """Return a trust's section with what it left to the earlier defaults written out."""
+def convert_trust(written: object, validate: Validator = TrustConfig.model_validate) -> Converted:
+    """Return a trust's section with what it left to the earlier defaults written out.
+
+    ``validate`` returns the settings that a section results in. Only those that it has itself are converted.
+    """
     if not isinstance(written, dict):
         return Converted(written)
     section = deepcopy(written)
     remarks = _remove_ratings(section)
-    converted = _check_converted_by_hand(section) if "format" in section else _write_out_defaults(section)
+    converted = _check_converted_by_hand(section) if "format" in section else _write_out_defaults(section, validate)
     return Converted(converted.section, (*converted.ignored, *remarks))
 
 
@@ -65,7 +70,7 @@ def _reroute_learning(routes: object) -> None:
         routes["learning"] = DEFAULT_DRIVER
 
 
-def _write_out_defaults(written: dict[str, Any]) -> Converted:
+def _write_out_defaults(written: dict[str, Any], validate: Validator) -> Converted:
     section = {"format": 2, "mode": "live"} | written
     version = str(section.get("defaults", _VERSIONS_OF_DEFAULTS[0]))
     if version in _VERSIONS_OF_DEFAULTS:
@@ -76,10 +81,11 @@ def _write_out_defaults(written: dict[str, Any]) -> Converted:
         case {"lms": {"plugin": {"assign": None}}}:
             _remove_key(section, "lms.plugin.assign")
     try:
-        trust = TrustConfig.model_validate(section)
+        trust = validate(section)
     except ValidationError:
         return Converted(section)
-    if version != "0.6" and "for_esr" not in section and (local := _list_possibly_local(trust)):
+    is_unlisted = version != "0.6" and "mappings" in section and "for_esr" not in section
+    if is_unlisted and (local := _list_possibly_local(trust)):
         section["for_esr"] = local
     # Services used to start with these settings, which did nothing.
     ignored = tuple(find_unsupported_settings(trust))

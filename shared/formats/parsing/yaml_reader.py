@@ -36,6 +36,12 @@ class LineMap:
             path = path[:-1]
         return self._line_by_path.get(path, 0)
 
+    def move(self, old: KeyPath, new: KeyPath) -> "LineMap":
+        """Return the lines after a setting has been given another key."""
+        depth = len(old)
+        moved = [((*new, *path[depth:]), line) for path, line in self._line_by_path.items() if path[:depth] == old]
+        return LineMap([*self._line_by_path.items(), *moved])
+
 
 @dataclass(frozen=True, slots=True)
 class DuplicateKey:

@@ -242,6 +242,40 @@ def test_a_pilots_holidays_become_its_trusts(host, pilot):
     assert {trust.calendar.extra_holidays for trust in load_trusts(host).values()} == {(date(2027, 6, 4),)}
 
 
+def share(host, settings):
+    file = host / "bridge.yaml"
+    file.write_text(file.read_text().replace("\nall_trusts:\n", f"\nall_trusts: {settings}\n"))
+
+
+def test_a_new_trust_takes_the_settings_for_all_trusts_that_it_was_not_asked_about(host):
+    add(host, "999")
+    write(host / "profiles/all.yaml", EXAMPLE.read_text())
+    share(host, "{archive_days: 90, profile: profiles/all.yaml, retention: {audit_days: 400, leavers_days: 40}}")
+    add(host, "901", "--leavers-days", "50")
+    trust = load_trusts(host)["901"]
+    assert (trust.archive_days, trust.retention.audit_days, trust.retention.leavers_days) == (90, 400, 50)
+
+
+def test_no_trust_is_added_while_the_settings_for_all_trusts_have_a_mistake(host):
+    add(host, "999")
+    share(host, "{mode: live}")
+    assert "all_trusts.mode: cannot be set for all trusts" in add(host, "901", code=2).stderr
+
+
+def test_a_moved_trust_keeps_its_values_whatever_either_bridge_sets_for_all_trusts(host, tmp_path):
+    old = write(tmp_path / "old/bridge.yaml", "all_trusts: {surges: {max_updates_always: 7}}\ntrusts: [{vpd: 901}]")
+    add(host, "999")
+    share(
+        host,
+        "{surges: {max_updates_always: 9}, archive_days: 9, retention: {leavers_days: 40}, "
+        "compliance: {targets: {fire_safety: 95}}, accounts: {link: {by: nothing}}, lms: {driver: files}}",
+    )
+    init(host, "--from", old.parent)
+    moved, before = load_trusts(host)["901"], load_trusts(old.parent)["901"]
+    unused = {"accounts": {"link"}}  # this trust's driver links no accounts
+    assert moved.model_dump(exclude=unused) == before.model_dump(exclude=unused)
+
+
 def test_a_pilots_framework_does_not_reach_the_hosts_other_trusts(host, pilot):
     add(host, "999")
     before = read_all(host)

@@ -31,7 +31,7 @@ from shared.audit.entry import describe_action
 from shared.audit.hashes import hash_person_id
 from shared.audit.schema import AUDIT
 from shared.common.clock import LONDON, FixedClock
-from shared.config import BridgeConfig
+from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -293,11 +293,12 @@ async def open_console_rig(
     provider: IdentityProvider | None = None,
     base: str = ADDRESS,
     mode: str = "live",
+    trust: TrustConfig | None = None,
 ) -> AsyncIterator[ConsoleRig]:
     """Open the console on the module's database, and clear its tables afterwards."""
     engine = make_engine(as_role(database, "console", password), name="test", pool=6)
     trusts = (
-        build_trust_config(vpd="991", name="Example Hospital", mode=mode),
+        trust or build_trust_config(vpd="991", name="Example Hospital", mode=mode),
         build_trust_config(vpd="992", name="Other Hospital"),
     )
     config = BridgeConfig(trusts=trusts, console=console or ConsoleSettings(address=ADDRESS))

@@ -3,17 +3,16 @@
 import logging
 import re
 from collections.abc import AsyncIterator, Mapping
-from typing import Any
 from urllib.parse import urlencode
 
 import pytest
 from sqlalchemy import select
 
 from services.console.schema import LETTERS
-from services.console.web.pages.oversight.settings import HIDDEN, group_settings
+from shared.config.keys import Origin
 from tests.integration.faulty_network import FaultyNetwork
 from tests.service.console.web.rig import FIELDS, FILE, ConsoleRig, open_console_rig
-from tests.support.trust_settings import build_bridge_config
+from tests.support.trust_settings import build_trust_config
 
 LETTER_PAGE = "/trusts/991/dead-letters/letter-1"
 
@@ -371,18 +370,19 @@ async def test_invalid_annotation_shows_a_field_error(site: ConsoleRig, kind: st
 # --- settings ---------------------------------------------------------------------------------------------------
 
 
-def displayed_settings(config: dict[str, Any]) -> dict[str, str]:
-    trust = build_bridge_config({"trusts": [config]}).trusts[0]
-    return {name: value for _, rows in group_settings(trust.model_dump(mode="json")) for name, value in rows}
-
-
-def test_settings_show_secret_file_paths_but_never_secrets() -> None:
-    displayed = displayed_settings(
-        {"vpd": "991", "lms": {"driver": "sandbox", "url": "http://lms:8090", "token_file": "/run/lms"}}
-    )
-    assert displayed["token_file"] == "/run/lms"
-    rows = dict(group_settings({"vpd": "991", "lms": {"password": "open sesame", "url": "sftp://joe:pw@host/x"}})[1][1])
-    assert rows == {"password": HIDDEN, "url": "sftp://host/x"}
+async def test_settings_say_where_they_come_from_and_leave_out_other_products(
+    passwords: Mapping[str, str], module_database: str
+) -> None:
+    lms = {"driver": "moodle-plugin", "url": "https://joe:sesame@lms.example", "token_file": "t", "batch": 7}
+    trust = build_trust_config(vpd="991", lms=lms).with_origins({("lms", "batch"): Origin.ALL_TRUSTS})
+    async with open_console_rig(module_database, passwords["console"], trust=trust) as site:
+        await site.sign_in("operator")
+        words = " ".join(re.sub(r"<[^>]+>", " ", await get_text(site, "/trusts/991/settings")).split())
+    assert "7 Set for all trusts" in words
+    assert "https://lms.example Set for this trust" in words
+    assert "variables 900" in words
+    assert "totara" not in words.lower()
+    assert "sesame" not in words
 
 
 async def test_settings_are_shown_in_sections(site: ConsoleRig) -> None:

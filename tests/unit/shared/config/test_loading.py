@@ -45,7 +45,10 @@ def test_each_error_has_a_line_number_and_a_remedy(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("settings", "expected"),
     [
-        ("vpd: '991'\ntrusts: [{vpd: '991'}]", 'vpd: Unknown setting "vpd". Trust settings go under "trusts:".'),
+        (
+            "vpd: '991'\ntrusts: [{vpd: '991'}]",
+            'vpd: Unknown setting "vpd". Trust settings go under "trusts:" or "all_trusts:".',
+        ),
         (
             "trusts: [{vpd: '991', cut_off: a}]",
             'trusts.0.cut_off: Unknown setting "cut_off". It goes under "completions:".',

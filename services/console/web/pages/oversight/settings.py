@@ -1,7 +1,9 @@
-"""Shows a trust's settings from ``bridge.yaml`` and the defaults. Secrets are in files, which are not read."""
+"""Shows a trust's settings and where each comes from. Secrets are in files, which are not read."""
 
 import asyncio
-from typing import Any, Final
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final, NamedTuple
 
 from starlette.responses import Response
 
@@ -10,17 +12,20 @@ from services.console.notifications.recipients import list_hosting_channels, lis
 from services.console.web.context import Page, PageRequest
 from shared.audit.scope import note_people
 from shared.common.person_numbers import Number, NumberKind
-from shared.config.hiding import LISTS_OF_PEOPLE, SECRET_KEY, URL_SECRET
+from shared.config.effective import HIDDEN, EffectiveSetting, list_effective_settings
+from shared.config.hiding import LISTS_OF_PEOPLE
+from shared.config.keys import Origin
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
 from shared.esr.profile import load_profile
 
-HIDDEN: Final = "hidden"
-NOT_SET: Final = "not set"
-
-Row = tuple[str, str]
-
-
+ORIGINS: Final = {
+    Origin.BUILT_IN: "Built in",
+    Origin.ALL_TRUSTS: "Set for all trusts",
+    Origin.TRUST: "Set for this trust",
+    Origin.BOTH: "Set for all trusts, and extended for this one",
+    Origin.DECISION: "Decided when going live",
+}
 EXCLUDED_SETTINGS: Final = {"mappings"}
 """Settings that have their own page."""
 FLOWS: Final = {"esr_to_lms": "From ESR", "lms_to_esr": "To ESR"}
@@ -32,27 +37,32 @@ MODES: Final = {
 }
 
 
+class Row(NamedTuple):
+    """A value on the page."""
+
+    name: str
+    value: str
+    origin: str
+
+
 async def show(context: PageRequest) -> Response:
-    """Show a trust's explicit settings by section, then the defaults and its profile's file kinds."""
-    explicit = group_settings(context.trust.model_dump(mode="json", exclude_defaults=True, exclude=EXCLUDED_SETTINGS))
-    everything = group_settings(context.trust.model_dump(mode="json", exclude=EXCLUDED_SETTINGS))
-    defaults = [
-        (name, [row for row in rows if row[1] != NOT_SET and row not in dict(explicit).get(name, ())])
-        for name, rows in everything
-    ]
+    """Show a trust's chosen settings by section, then the defaults and its profile's file kinds."""
+    settings = [entry for entry in list_effective_settings(context.trust) if entry.key[0] not in EXCLUDED_SETTINGS]
+    chosen = [setting for setting in settings if setting.origin is not Origin.BUILT_IN]
+    defaults = [setting for setting in settings if setting.origin is Origin.BUILT_IN and setting.has_value]
     async with context.site.work.reading() as connection:
         failing = await list_failing_recipients(connection, list_trust_channels([context.trust]))
         hosting = await list_failing_recipients(connection, list_hosting_channels(context.site.config.console))
     if context.is_counts_only:
-        explicit = [(name, [_hide_people(row) for row in rows]) for name, rows in explicit]
+        chosen = [_hide_people(setting) for setting in chosen]
     else:
         filters = filter(None, (context.trust.people.include, context.trust.people.exclude))
         numbers = [number for listed in filters for number in listed.assignment_numbers]
         note_people(Number(NumberKind.ASSIGNMENT, number).owner_id for number in numbers)
     return context.page(
         "oversight/settings.html",
-        sections=explicit,
-        defaults=[(name, rows) for name, rows in defaults if rows],
+        sections=_group(chosen),
+        defaults=_group(defaults),
         kinds=await _file_kinds(context),
         faults=context.settings_faults,
         failing=failing,
@@ -60,9 +70,8 @@ async def show(context: PageRequest) -> Response:
     )
 
 
-def _hide_people(row: Row) -> Row:
-    path, _ = row
-    return (path, HIDDEN) if path.endswith(LISTS_OF_PEOPLE) else row
+def _hide_people(setting: EffectiveSetting) -> EffectiveSetting:
+    return replace(setting, value=HIDDEN) if setting.key[-1] in LISTS_OF_PEOPLE else setting
 
 
 async def _file_kinds(context: PageRequest) -> list[tuple[str, str, str]]:
@@ -75,43 +84,15 @@ async def _file_kinds(context: PageRequest) -> list[tuple[str, str, str]]:
     return [(kind.code, FLOWS.get(kind.flow, kind.flow), MODES.get(kind.mode, kind.mode)) for kind in kinds]
 
 
-def group_settings(config: dict[str, Any]) -> list[tuple[str, list[Row]]]:
-    """Return the settings by section, each as a path and a formatted value."""
-    scalars = [
-        (name, _format_value(name, value)) for name, value in config.items() if not isinstance(value, dict | list)
-    ]
-    groups = [("trust", scalars)]
-    for name, value in config.items():
-        if isinstance(value, dict | list):
-            groups.append((name, list(_flatten("", value))))
-    return [(name, rows) for name, rows in groups if rows]
-
-
-def _flatten(path: str, value: Any) -> list[Row]:  # noqa: ANN401 - JSON
-    rows = []
-    if isinstance(value, dict) and value:
-        prefix = f"{path}." if path else ""
-        for name, inner in value.items():
-            rows += _flatten(f"{prefix}{name}", inner)
-    elif isinstance(value, list) and any(isinstance(item, dict | list) for item in value):
-        for index, inner in enumerate(value, 1):
-            rows += _flatten(f"{path} {index}".strip(), inner)
-    else:
-        name = path.rpartition(".")[2]
-        rows.append((path or "entries", _format_value(name, value)))
-    return rows
-
-
-def _format_value(name: str, value: Any) -> str:  # noqa: ANN401 - JSON
-    if value in (None, "", [], {}):
-        return NOT_SET
-    if SECRET_KEY.search(name):
-        return HIDDEN
-    if isinstance(value, bool):
-        return "yes" if value else "no"
-    if isinstance(value, list):
-        return ", ".join(str(item) for item in value)
-    return URL_SECRET.sub("", str(value))
+def _group(settings: Iterable[EffectiveSetting]) -> dict[str, list[Row]]:
+    """Return the rows by section. Those that are in none come first."""
+    sections: dict[str, list[Row]] = {"trust": []}
+    for setting in settings:
+        for name, value in setting.list_rows():
+            section, _, inner_name = name.partition(".")
+            row = Row(inner_name or name, value, ORIGINS[setting.origin])
+            sections.setdefault(section if inner_name else "trust", []).append(row)
+    return {section: rows for section, rows in sections.items() if rows}
 
 
 PAGES: Final = {
