@@ -50,7 +50,9 @@ def inherit(shared: Values, written: object) -> Inherited:
     if not shared or not isinstance(written, dict):
         return Inherited(written)
     own = flatten(TrustConfig, written)
-    section, origins, overridden = written, {}, set()
+    section = written
+    origins: dict[Key, Origin] = {}
+    overridden: set[Key] = set()
     for key, value in shared.items():
         if key in own and own[key] is None:
             section = without_value(section, key)

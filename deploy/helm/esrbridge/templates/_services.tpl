@@ -65,7 +65,7 @@ ingest:
 {{- $named := list }}
 {{- range $name, $text := .Values.config.files }}
 {{- $settings := fromYaml $text }}
-{{- $named = append $named (list $settings.trusts (omit ($settings.console | default dict) "address" "services")) }}
+{{- $named = append $named (list $settings.trusts $settings.all_trusts (omit ($settings.console | default dict) "address" "services")) }}
 {{- end }}
 {{- range .Values.trusts.files }}{{ $named = append $named (fromYaml .) }}{{ end }}
 {{- range $name, $is := include "esrbridge.services" . | fromYaml }}
