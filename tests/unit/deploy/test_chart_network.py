@@ -82,13 +82,20 @@ def test_the_usual_ports_of_mail_are_open():
 def test_ports_named_in_settings_are_open():
     console = {"mail": {"host": "mail.example", "port": 2525}, "services": {"people": "http://people:8002"}}
     hooks = [{"webhook": "https://hooks.example:8443/a"}, {"webhook": "http://hooks.example/b"}]
+    settings = {"console": console, "all_trusts": {"esr": {"port": 2222}}}
     files = {
-        "config": {"files": {"bridge.yaml": yaml.safe_dump({"console": console}) + "# port: 1234\n"}},
+        "config": {"files": {"bridge.yaml": yaml.safe_dump(settings) + "# port: 1234\n"}},
         "trusts": {"files": {"999.yaml": yaml.safe_dump({"vpd": "999", "notify": hooks})}},
         "defaults": {"env": {"HTTPS_PROXY": "http://proxy.example:8080"}},
     }
     values = yaml.safe_dump(files)
-    assert list_ports(values, "console", "egress") - list_ports("{}", "console", "egress") == {80, 2525, 8080, 8443}
+    assert list_ports(values, "console", "egress") - list_ports("{}", "console", "egress") == {
+        80,
+        2222,
+        2525,
+        8080,
+        8443,
+    }
     assert list_ports(values, "people", "egress") == list_ports("{}", "people", "egress")
 
 

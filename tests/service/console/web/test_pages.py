@@ -370,7 +370,7 @@ async def test_invalid_annotation_shows_a_field_error(site: ConsoleRig, kind: st
 # --- settings ---------------------------------------------------------------------------------------------------
 
 
-async def test_settings_say_where_they_come_from_and_leave_out_other_products(
+async def test_settings_have_their_origin_and_no_other_product(
     passwords: Mapping[str, str], module_database: str
 ) -> None:
     lms = {"driver": "moodle-plugin", "url": "https://joe:sesame@lms.example", "token_file": "t", "batch": 7}
