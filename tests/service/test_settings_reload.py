@@ -114,7 +114,7 @@ async def test_a_setting_for_all_trusts_is_reloaded_and_audited_and_a_mistake_in
     write_settings(tmp_path, *trusts, all_trusts={"archive_days": 30})
     service = await start("ingest")
 
-    write_settings(tmp_path, *trusts, all_trusts={"archive_dys": 40})
+    write_settings(tmp_path, *trusts, all_trust={"archive_days": 40})
     await eventually(is_reported)
     assert await serves_trust(service, "991")
     assert await list_changes() == []
