@@ -109,6 +109,8 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
     said: Json = {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True)}
     if origins := section.inherited.origins:
         said["origins"] = [[list(key), origin.value] for key, origin in sorted(origins.items())]
+    if len(patterns := list(section.trust.lms.file_profiles)) > 1:  # the first match counts, and JSONB sorts keys
+        said["file_patterns"] = patterns
     return Part(name, said | {"files": profile_texts})
 
 
@@ -152,8 +154,8 @@ def _restore_trust(value: Json, folder: Path) -> TrustConfig:
         update={
             "completions_profile": restore_profile(trust.lms.completions_profile, resolved.lms.completions_profile),
             "file_profiles": {
-                pattern: restore_profile(name, resolved.lms.file_profiles[pattern])
-                for pattern, name in trust.lms.file_profiles.items()
+                pattern: restore_profile(trust.lms.file_profiles[pattern], resolved.lms.file_profiles[pattern])
+                for pattern in value.get("file_patterns", trust.lms.file_profiles)
             },
         }
     )
