@@ -12,11 +12,10 @@ from esrbridge.documents.codes import as_markdown
 from esrbridge.documents.file_formats import as_document
 from esrbridge.documents.http_page import render_http
 from esrbridge.documents.metrics_page import render_metrics
-from esrbridge.documents.openapi import build_openapi
+from esrbridge.documents.openapi import build_documents
 from esrbridge.documents.queues_page import render_queues
 from esrbridge.documents.schema import render_schema
 from esrbridge.documents.settings_page import render_settings
-from shared.db.releases import SERVICES
 
 GENERATED_FOLDERS: Final = ("reference/events", "openapi")
 """The folders that hold nothing but generated files."""
@@ -24,7 +23,7 @@ GENERATED_FOLDERS: Final = ("reference/events", "openapi")
 
 def render_all() -> dict[str, str]:
     """Return the content of each generated file, keyed by its path relative to ``docs/``."""
-    openapi = {service: build_openapi(service) for service in SERVICES}
+    openapi = build_documents()
     return {
         "reference/cli.md": render_cli(),
         "reference/settings.md": render_settings(),
@@ -37,13 +36,13 @@ def render_all() -> dict[str, str]:
         "../deploy/monitoring/attention.rules.yml": render_alert_rules(),
         "reference/file-formats.md": as_document(),
         "asyncapi.json": _to_json(asyncapi()),
-        **{f"openapi/{service}.json": _to_json(document) for service, document in openapi.items()},
+        **{f"openapi/{name}.json": _to_json(document) for name, document in openapi.items()},
         **{f"reference/events/{name}": text for name, text in event_pages.render_pages().items()},
     }
 
 
 def write_all(docs: Path) -> None:
-    """Write the generated files, and delete those of removed events and services."""
+    """Write the generated files, and delete those of removed events and documents."""
     pages = {docs / name: text for name, text in render_all().items()}
     for folder in GENERATED_FOLDERS:
         (docs / folder).mkdir(parents=True, exist_ok=True)

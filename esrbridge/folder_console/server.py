@@ -18,6 +18,7 @@ from starlette.types import ASGIApp
 from esrbridge.demo_folder import is_demo
 from esrbridge.embedded import Bridge
 from esrbridge.folder import clock_at
+from esrbridge.folder_console.no_api import NoApiMiddleware
 from esrbridge.folder_console.runner import FolderRunner
 from esrbridge.folder_lock import register_console
 from esrbridge.local_client import create_local_client
@@ -87,7 +88,7 @@ def _bind(port: int) -> socket.socket:
 
 async def _serve(runner: FolderRunner, listener: socket.socket) -> None:
     # Another site's page could otherwise reach this port by resolving its own name to the loopback address.
-    app = TrustedHostMiddleware(runner.gate, [HOST, "localhost"])
+    app = TrustedHostMiddleware(NoApiMiddleware(runner.gate), [HOST, "localhost"])
     server = uvicorn.Server(
         uvicorn.Config(app, log_config=None, access_log=False, lifespan="off", ws="none", timeout_graceful_shutdown=5)
     )

@@ -29,7 +29,7 @@ def list_forwarded_operations() -> list[AnyOperation]:
 
 
 def make_gateway_router(client: ServiceClient) -> APIRouter:
-    """Return a route for each forwarded operation. Its own service's OpenAPI document describes it."""
+    """Return a route for each forwarded operation. The OpenAPI document describes it from its own service's."""
     router = APIRouter(dependencies=[Depends(reject_nul_characters)], include_in_schema=False)
     for operation in list_forwarded_operations():
         handle(router, operation, response_model=None)(_create_forwarder(client, operation))

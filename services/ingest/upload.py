@@ -13,6 +13,7 @@ from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.posts.store import is_earlier_list
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
+from shared.contracts.base import ErrorResponse
 from shared.contracts.feeds import ingest as contract
 from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -22,6 +23,7 @@ from shared.platform.service.routing import Vpd, handle
 _BODY: Final[dict[str, Any]] = {
     "requestBody": {"required": True, "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
 }
+_ERRORS: Final = {413: {"description": "The file is too large", "model": ErrorResponse}}
 
 
 def add_upload_route(
@@ -32,7 +34,7 @@ def add_upload_route(
 ) -> None:
     """Add the upload route. ``sources`` is keyed by trust and origin."""
 
-    @handle(router, contract.UPLOAD_FILE, openapi_extra=_BODY)
+    @handle(router, contract.UPLOAD_FILE, openapi_extra=_BODY, responses=_ERRORS)
     async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> contract.UploadedFile:
         """Accept a file as if it had arrived in the inbox for its origin. Use its name to look up the outcome."""
         name, origin = query.name, query.origin

@@ -18,6 +18,8 @@ from typer.main import get_command
 
 from esrbridge.cli import app
 from esrbridge.drill.__main__ import drill
+from services.console.gateway import list_forwarded_operations
+from shared.db.releases import SERVICES
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -197,11 +199,18 @@ def _name_type(value):
 
 
 def _describe_routes():
-    for file in sorted((DOCS / "openapi").glob("*.json")):
-        document = json.loads(file.read_text("utf-8"))
+    """Yield each route under the service that carries it out, as the recordings have it."""
+    forwarded = {
+        f"{item.method} {item.path.replace(':path', '')}": item.service for item in list_forwarded_operations()
+    }
+    for name, own_service in (("console", "console"), ("senders", "ingest")):
+        document = json.loads((DOCS / f"openapi/{name}.json").read_text("utf-8"))
         for url, operations in document["paths"].items():
             for method, operation in operations.items():
-                yield from _describe_route(("routes", file.stem, f"{method.upper()} {url}"), operation, document)
+                route = f"{method.upper()} {url}"
+                services = [forwarded.get(route, own_service)] if url.startswith("/v1/") else SERVICES
+                for service in services:
+                    yield from _describe_route(("routes", service, route), operation, document)
 
 
 def _describe_route(path, operation, document):

@@ -130,7 +130,7 @@ async def test_the_public_port_serves_only_sender_routes_and_pages(start, servic
             if (await client.request(method, url, headers={"Host": f"127.0.0.1:{port}"})).status_code != 404:
                 served.add((method, path))
         assert (await client.get(f"http://127.0.0.1:{port}/metrics")).status_code == 200
-    expected = SENDER_ROUTES if service == "ingest" else {("GET", "/accessibility")}
+    expected = SENDER_ROUTES if service == "ingest" else {("GET", "/accessibility"), ("GET", "/openapi.json")}
     assert served == {*expected, ("GET", "/health/serving")}
 
 
@@ -147,6 +147,25 @@ async def test_the_public_port_takes_a_console_token_for_the_api_alone(start, tm
                 (OLD, "/v1/trusts/991/dead-letters", 404),
             ):
                 assert (await client.get(path, headers=bearer(sent))).status_code == status, (sent, path)
+
+
+async def test_each_port_of_the_console_describes_what_it_serves(start, tmp_path):
+    token = {"name": "anna", "token_file": "new", "grants": [{"trust": "992", "roles": ["help desk"]}]}
+    write_settings(tmp_path, {"vpd": "991"}, {"vpd": "992"}, console={"tokens": [token]})
+    async with start("console", follows=True, public_port=8001) as started:
+        transport = httpx2.ASGITransport(started.app)
+        for address in ("http://console:8000", "http://console:8001"):
+            async with httpx2.AsyncClient(transport=transport, base_url=address) as client:
+                paths = (await client.get("/openapi.json")).json()["paths"]
+                served = set()
+                for method, path in list_routes(started.app):
+                    # The token has no role at this trust, so a route that exists refuses it and does nothing.
+                    if (await client.request(method, fill(path, "991"), headers=bearer(NEW))).status_code != 404:
+                        served.add((method, path.replace(":path", "")))
+                assert served == {(method.upper(), path) for path in paths for method in paths[path]}
+                for headers in ({}, bearer(NEW)):
+                    for method, path in (("GET", "/v1/nothing"), ("DELETE", "/v1/needs")):
+                        assert (await client.request(method, path, headers=headers)).json().keys() == {"detail"}
 
 
 async def test_a_command_with_an_unknown_token_is_told_so_at_the_public_port(start):

@@ -10,7 +10,7 @@ from shared.db.releases import SERVICES
 from shared.messaging.topology import QUEUES
 from tests.service import harness
 from tests.service.harness import TOKEN, RunningService, bearer
-from tests.support.service_apis import api_routes, is_own, parse_metrics, routes, send_request
+from tests.support.service_apis import api_routes, parse_metrics, routes, send_request
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -82,10 +82,10 @@ async def test_metrics_name_the_service_and_every_loop_it_has(running: RunningSe
 @pytest.mark.sweep(3)
 async def test_the_openapi_document_is_served_and_describes_every_route(running: RunningService, service: str) -> None:
     response = await running.anonymous.get("/openapi.json")
-    offered = {route.path.replace(":path", "") for route in api_routes(running.app.routes) if is_own(route)}
+    offered = {route.path.replace(":path", "") for route in api_routes(running.app.routes)}
     document = response.json()
     assert response.status_code == 200
-    assert document["info"]["title"] == f"ESR Bridge: {service}"
+    assert document["info"]["title"] == ("ESR Bridge" if service == "console" else f"ESR Bridge: {service}")
     assert document["openapi"].startswith("3.")
     assert set(document["paths"]) == offered
     assert set(document["paths"]) >= ROUTES[service] | {"/health/live", "/health/ready", "/health/serving", "/metrics"}
@@ -94,6 +94,15 @@ async def test_the_openapi_document_is_served_and_describes_every_route(running:
         for operation in document["paths"][path].values():
             assert operation["security"] == [{"HTTPBearer": []}]
             assert operation["description"]
+
+
+async def test_an_unknown_route_or_method_is_answered_in_json(running: RunningService) -> None:
+    for client in (running.anonymous, running.client):
+        for path in ("/v1", "/v1/", "/v1/trusts/991/nothing-here", "/v1/trusts/991/nights/"):
+            for response in (await client.get(path), await client.post(path)):
+                assert (path, response.status_code, response.json()) == (path, 404, {"detail": "Not Found"})
+        response = await client.delete(routes(running.app)[0][1])
+        assert (response.status_code, response.json()) == (405, {"detail": "Method Not Allowed"})
 
 
 async def test_every_v1_route_requires_the_token(running: RunningService) -> None:

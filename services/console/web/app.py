@@ -65,8 +65,8 @@ class _SearchRoute(Route):
         return super().matches(scope) if has_search else (Match.NONE, {})
 
 
-def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
-    """Return the application."""
+def create_pages_app(site: ConsoleContext, *other_routes: Route) -> SecurityHeaders:
+    """Return the application, with any routes that are not pages."""
     rights = [(compile_path(path)[0], page.right) for (method, path), page in PAGES.items() if method == "GET"]
     routes: list[Route | Mount] = [
         _SearchRoute(path, endpoint(site, path, page, rights)) for (_, path), page in PAGES.items() if page.is_search
@@ -74,7 +74,7 @@ def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
     routes += [
         Route(path, endpoint(site, path, page, rights), methods=[method]) for (method, path), page in PAGES.items()
     ]
-    routes.append(Mount("/static", StaticFiles(directory=WEB_DIR / "static")))
+    routes += [*other_routes, Mount("/static", StaticFiles(directory=WEB_DIR / "static"))]
     pages = Starlette(routes=routes, exception_handlers=_exception_handlers(site))
     https = site.secure and (site.config.console.address or "").startswith("https")
     return SecurityHeaders(pages, https=https)

@@ -8,6 +8,7 @@ from services.console.web.access.guard import api_guard, load_api_clients
 from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.oidc import create_identity_provider
 from services.console.web.access.sessions import SessionStore
+from services.console.web.api_document import DOCUMENT_ROUTE
 from services.console.web.app import create_pages_app
 from services.console.web.context import ConsoleContext
 from shared.common.clock import Clock
@@ -44,7 +45,8 @@ def build_pages(context: Context) -> ASGIApp:
             sessions,
             provider=provider,
             faults=context.faults,
-        )
+        ),
+        DOCUMENT_ROUTE,
     )
 
 

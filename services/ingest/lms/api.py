@@ -26,6 +26,7 @@ from shared.audit.trail import record
 from shared.common.credentials import get_credential
 from shared.config import BridgeConfig
 from shared.config.shared_sites import list_neighbours
+from shared.contracts.base import ErrorResponse
 from shared.contracts.feeds import ingest as contract
 from shared.db.engine import TrustReader
 from shared.db.ledger import OutcomeLedger
@@ -40,8 +41,8 @@ MAX_BODY_BYTES: Final = 10 * 1024 * 1024
 Receipt = Annotated[str, Path(pattern=r"^[0-9a-f]{32}$")]
 
 BATCH_ERRORS: Final = {
-    404: {"description": "Unknown trust"},
-    413: {"description": "Request too large"},
+    404: {"description": "Unknown trust", "model": ErrorResponse},
+    413: {"description": "Request too large", "model": ErrorResponse},
     422: {"description": "Invalid batch", "model": contract.RejectedBatch},
 }
 

@@ -21,7 +21,19 @@ from shared.platform.service.component import Component
 HEALTH_ROUTE: Final = ("GET", "/health/serving")
 """Served for load balancers, which probe the port they forward to. The response identifies no trust."""
 
+_ON_PUBLIC_PORT: Final = "esrbridge.on_public_port"
+
 PublicFilter = Callable[[Scope], bool]
+
+
+def is_api_path(path: str) -> bool:
+    """Return whether a path belongs to the API, which answers in JSON even if it has no such route."""
+    return path == "/v1" or path.startswith("/v1/")
+
+
+def is_on_public_port(scope: Scope) -> bool:
+    """Return whether a request came to the public port."""
+    return _ON_PUBLIC_PORT in scope
 
 
 def create_public_filter(component: Component, routes: Sequence[BaseRoute]) -> PublicFilter:
@@ -32,9 +44,9 @@ def create_public_filter(component: Component, routes: Sequence[BaseRoute]) -> P
     def is_public(scope: Scope) -> bool:
         if any(scope["method"] == method and path.fullmatch(scope["path"]) for method, path in allowed):
             return True
-        token = Headers(scope=scope).get("authorization", "").partition(" ")[2]
-        if scope["path"].startswith("/v1/") and any(is_same_token(token, own) for own in component.public_tokens):
-            return True
+        if is_api_path(scope["path"]):
+            token = Headers(scope=scope).get("authorization", "").partition(" ")[2]
+            return any(is_same_token(token, own) for own in component.public_tokens)
         return component.pages is not None and all(route.matches(dict(scope))[0] is Match.NONE for route in private)
 
     return is_public
@@ -50,8 +62,12 @@ class PublicPortMiddleware:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle a request, taking the port from the socket address in ``server``, which headers cannot spoof."""
-        is_refused = scope["type"] == "http" and scope["server"][1] == self._port and not self._is_public(scope)
-        await (JSONResponse({"detail": "Not Found"}, 404) if is_refused else self._app)(scope, receive, send)
+        app = self._app
+        if scope["type"] == "http" and scope["server"][1] == self._port:
+            scope[_ON_PUBLIC_PORT] = True
+            if not self._is_public(scope):
+                app = JSONResponse({"detail": "Not Found"}, 404)
+        await app(scope, receive, send)
 
 
 @contextmanager

@@ -152,7 +152,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
             await engine.dispose()
             await asyncio.to_thread(TRACER.stop)
 
-    app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None)
+    app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None, redirect_slashes=False)
     app.state.is_stopping = lambda: False
     app.state.on_started = lambda: None
     app.add_middleware(WakeTasksMiddleware, wake=reloader.wake)

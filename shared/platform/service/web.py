@@ -9,6 +9,7 @@ from typing import Any
 from fastapi import APIRouter, Depends, FastAPI, Response
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 from sqlalchemy import Row, text
+from starlette.routing import Match, Mount
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from shared.common.transient_errors import get_error_code
@@ -26,6 +27,7 @@ from shared.platform.service.database_check import make_database_router
 from shared.platform.service.known_trusts import create_trust_check
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.person_fields import create_lookup_dependency
+from shared.platform.service.ports import is_api_path
 from shared.platform.service.routing import Vpd, handle, join_routers
 from shared.platform.service.scheduler_api import make_scheduler_router
 from shared.settings.config_source import ConfigSource
@@ -45,13 +47,21 @@ class WakeTasksMiddleware:
             self._wake()
 
 
+class _PagesMount(Mount):
+    """Leaves the API's paths to the router, whose 404 and 405 are JSON."""
+
+    def matches(self, scope: Scope) -> tuple[Match, Scope]:
+        return (Match.NONE, {}) if is_api_path(scope["path"]) else super().matches(scope)
+
+
 def create_http_app(
     context: Context, component: Component, loops: ServiceLoops, follower: ConfigSource, token: str
 ) -> FastAPI:
     """Return an app with all of a service's routes. Only the routes are used; they are copied into the real app."""
-    # The API docs load third-party scripts, which must not share an origin with signed-in pages.
-    docs, redoc = ("/docs", "/redoc") if component.pages is None else (None, None)
-    app = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
+    # The console's pages serve the public document. FastAPI's own comes with viewers that load third-party scripts,
+    # which must not share an origin with signed-in pages.
+    openapi_url = "/openapi.json" if component.pages is None else None
+    app = FastAPI(title=f"ESR Bridge: {component.name}", openapi_url=openapi_url)
     app.include_router(health_routes(component.name, context, loops, follower))
     guard = component.guard or create_token_guard(token, follower.relay_key, follower.config, component.sender_routes)
     add_api_routes(app, component, context.reader, lambda: follower.config.trusts, guard)
@@ -59,7 +69,7 @@ def create_http_app(
         database_router = make_database_router(context.work.engine, component.name)
         app.include_router(database_router, dependencies=[Depends(guard)], responses=ERROR_RESPONSES)
     if component.pages is not None:
-        app.mount("/", component.pages)
+        app.router.routes.append(_PagesMount("/", component.pages))
     return app
 
 

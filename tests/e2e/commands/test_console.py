@@ -80,6 +80,8 @@ def test_a_trusts_console_signs_in_once_works_by_itself_and_gives_way_to_command
         assert "Open the latest link" in browser.get("/trusts/999/files").text
         assert browser.get("/sign-in", params={"code": "guessed"}).status_code == 403
         assert browser.get("/", headers={"Host": "elsewhere.example"}).status_code == 400
+        assert browser.get("/openapi.json").json()["paths"] == {}
+        assert "has no API" in browser.get("/v1/needs").json()["detail"]
 
         [link] = read_links(log)
         assert TRUST["name"] in browser.get(link).text

@@ -52,11 +52,12 @@ def list_ports(values, service, direction, peer=None):
 @KINDS
 def test_only_pages_and_sender_routes_are_published(kind):
     rules = list_published(kind)
-    for path in ("/static/console.css", *(path for _, path in PAGES)):
+    for path in ("/static/console.css", "/openapi.json", *(path for _, path in PAGES)):
         assert route(rules, "bridge.example", path) == {("console", 8001)}
-    for path in ("/metrics", "/health/ready", "/openapi.json", "/v1/needs"):
+    for path in ("/metrics", "/health/ready"):
         assert route(rules, "bridge.example", path) == set()
-    assert route(rules, "bridge.example", "/v1/trusts/999/plan") == {("console", 8001)}  # only for console tokens
+    for path in ("/v1/trusts/999/plan", "/v1/needs"):
+        assert route(rules, "bridge.example", path) == {("console", 8001)}  # only for console tokens
     for _, path in SENDER_ROUTES:
         assert route(rules, "ingest.example", path) == {("ingest", 8001)}
     for service in ("console", "ingest"):

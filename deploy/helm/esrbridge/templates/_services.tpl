@@ -36,11 +36,11 @@ console's tokens, whatever is forwarded to it. Takes the `ingress` or `httpRoute
 console:
   host: {{ .host | quote }}
   rules:
-    - {port: public, number: 8001, exact: [/], prefixes: [/trusts, /static, /sign-in, /sign-out, /signed-out, /switch, /accessibility, /manual]}
+    - {port: public, number: 8001, exact: [/, /openapi.json], prefixes: [/trusts, /static, /sign-in, /sign-out, /signed-out, /switch, /accessibility, /manual]}
     {{- if .consoleApi }}
     - {port: http, number: 8000, exact: [], prefixes: [/v1]}
     {{- else if ne .host (.ingestHost | default "") }}
-    - {port: public, number: 8001, exact: [], prefixes: [/v1/trusts]}
+    - {port: public, number: 8001, exact: [], prefixes: [/v1]}
     {{- end }}
 {{- with .ingestHost }}
 ingest:
