@@ -18,15 +18,22 @@ _CALLERS: Final = (
 def render_http(documents: Mapping[str, Json]) -> str:
     """Return the page, given the documents of the console and the senders."""
     blocks = [
-        "These are all the routes that you may call. The services have others for each other, which may change in any "
-        "release. A [folder's console](console.md) has no API: use the commands with `--json`.",
+        (
+            "These are all the routes that you may call. The services have others for each other, which may change in "
+            "any release. A [folder's console](console.md) has no API: use the commands with `--json`."
+        ),
         "Send tokens as `Authorization: Bearer TOKEN`. [access.md](access.md) explains them.",
         render_table(("Caller", "Meaning"), _CALLERS),
-        "Every error under `/v1` is JSON with the key `detail`, also for an unknown route (404) or the wrong method "
-        "(405). [The public port](access.md#the-public-port) answers 404 to whatever it does not offer to the caller.",
+        (
+            "Every error under `/v1` is JSON with the key `detail`, also for an unknown route (404) or the wrong "
+            "method (405). [The public port](access.md#the-public-port) answers 404 to whatever it does not offer to "
+            "the caller."
+        ),
         "## At the console's address",
-        "[openapi/console.json](../openapi/console.json) has the parameters and responses. The console serves it as "
-        "`/openapi.json`, without a token.",
+        (
+            "[openapi/console.json](../openapi/console.json) has the parameters and responses. The console serves it "
+            "as `/openapi.json`, without a token."
+        ),
         "A route without a VPD needs the role for the trust `*`, but `GET /v1/needs` lists any token's own trusts.",
         _render_routes(documents["console"], is_api_path),
         "## For senders",
