@@ -4,6 +4,7 @@ import asyncio
 from contextlib import AsyncExitStack, asynccontextmanager
 
 import aio_pika
+import asyncpg
 import pytest
 from sqlalchemy.engine import make_url
 from structlog.testing import capture_logs
@@ -72,6 +73,25 @@ async def test_second_installation_is_refused_before_it_takes_a_message(
             assert "give this installation its own virtual host" in logs[-1]["error"]
         async with broker.subscribe("people.records", prefetch=1) as subscription:
             assert [message.message_id for message in await subscription.next(1, 0)] == ["1"]
+
+
+async def test_a_lost_broker_is_a_warning_and_a_first_start_is_not(start, database, rabbitmq_url):
+    async def count_marks():
+        connection = await asyncpg.connect(database)
+        count = await connection.fetchval("SELECT count(*) FROM settings.marks")
+        await connection.close()
+        return count
+
+    async def list_warnings_of_a_start():
+        await delete_exchanges(rabbitmq_url, "people.mark")
+        with capture_logs() as logs:
+            async with start(database):
+                await eventually(lambda: any(entry["event"] == "republishing finished" for entry in logs))
+                await eventually(count_marks)
+        return [entry["event"] for entry in logs if entry["log_level"] == "warning"]
+
+    assert await list_warnings_of_a_start() == []
+    assert await list_warnings_of_a_start() == ["broker state lost; republishing"]
 
 
 async def test_replicas_and_services_start_together(start, database):

@@ -42,6 +42,12 @@ async def save_marks(
     )
 
 
+async def has_marks(connection: AsyncConnection, service: str) -> bool:
+    """Return whether a service has ever stored a mark, and so has run on this database."""
+    query = text("SELECT EXISTS (SELECT FROM settings.marks WHERE service = :service)")
+    return bool(await connection.scalar(query, {"service": service}))
+
+
 class WorkReader:
     """Reads the marks and backlogs of some services. Each also has its outbox as a backlog."""
 

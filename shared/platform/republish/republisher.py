@@ -21,6 +21,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.consumer import BUSY_MESSAGES
 from shared.messaging.topology import QUEUES
+from shared.platform.progress.store import has_marks
 from shared.platform.republish.digests import Digests, load_digests
 
 JOB: Final = "retelling"
@@ -127,9 +128,15 @@ class StateRepublisher:
         if await self._broker.knows(self._marker):
             return
         async with self._work.engine.begin() as connection:
-            await self._add_requests(connection, self._vpds, "esrbridge", "the broker lost its data")
+            # A service's first marks come a minute after its start. It republishes without them too, to be safe.
+            is_lost = self._declared > 0 or await has_marks(connection, self._work.service)
+            why = "the broker lost its data" if is_lost else "the service is new to this broker"
+            await self._add_requests(connection, self._vpds, "esrbridge", why)
         await self._broker.remember(self._marker)
-        log.warning("broker state lost; republishing")
+        if is_lost:
+            log.warning("broker state lost; republishing")
+        else:
+            log.info("first start on this broker")
 
     async def _add_requests(self, connection: AsyncConnection, vpds: Sequence[str], who: str, why: str) -> None:
         values = {"after": "", "asked_at": self._work.clock.now(), "who": who, "why": why}
