@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from services.people import org_units, restriction_store, store
 from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails
+from services.people.derivation.news import is_news
 from services.people.derivation.partners import NO_PARTNERS, Partners, find_connected_trusts, read_partners
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.result import (
@@ -34,7 +35,7 @@ from services.people.links.store import close_open_pairs
 from services.people.offer_notes import note_offers
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.posts.joining import join_waiting
-from services.people.restriction_store import DerivationSettings
+from services.people.restriction_store import AppliedRules, DerivationSettings
 from services.people.store import PersonKey, StoredPerson
 from shared.common.approvals import Approvals
 from shared.config import BridgeConfig
@@ -71,14 +72,20 @@ class PersonDeriver:
         trust = self._config.last_said_of(vpd)
         return trust.people if trust else PeopleSettings()
 
-    def build_rules(self, vpd: str, settings: PeopleSettings, partners: Partners = NO_PARTNERS) -> DerivationRules:
+    def build_rules(
+        self, vpd: str, settings: PeopleSettings, partners: Partners = NO_PARTNERS, first_day: date = date.min
+    ) -> DerivationRules:
         """Build a trust's derivation rules from the given restriction settings."""
         trust = self._config.last_said_of(vpd)
         break_days = 0
         if trust and trust.accounts.suspend_on_termination and trust.accounts.reactivate_on_rehire:
             break_days = SHORT_BREAK_DAYS + trust.accounts.suspend_after_days
         return DerivationRules(
-            Restriction(settings), self._needs_ni_numbers(vpd), partners, short_break_days=break_days
+            Restriction(settings),
+            self._needs_ni_numbers(vpd),
+            partners,
+            short_break_days=break_days,
+            first_day=first_day,
         )
 
     async def sync_settings(self) -> None:
@@ -134,11 +141,10 @@ class PersonDeriver:
                     await self.apply_first(uow, vpd, self.configured_settings(vpd))
                 stored |= await restriction_store.lock_shared(uow.connection, missing)
             for vpd in trusts:
-                settings, partners = stored.get(vpd) or (
-                    self.configured_settings(vpd),
-                    read_partners(self._config, vpd),
+                applied = stored.get(vpd) or AppliedRules(
+                    self.configured_settings(vpd), read_partners(self._config, vpd)
                 )
-                rules[vpd] = self.build_rules(vpd, settings, partners)
+                rules[vpd] = self.build_rules(vpd, applied.settings, applied.partners, applied.first_day)
             # There are more only while another replica has newer settings.
             trusts = {partner for trust in rules.values() for partner in trust.partners.vpds} - rules.keys()
         return rules
@@ -182,10 +188,11 @@ class PersonDeriver:
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
         changed_pairs = await add_links(uow, locked, derived, self._work.clock.now())
-        rows = {
-            key: _publish_person(uow, key, stored[key].person, derived[key], locked.identities[key], reviewed)
-            for key in stored
-        }
+        rows = {}
+        for key, before in stored.items():
+            has_news = is_news(before.person, before.file_no, derived[key], day, rules[key[0]].first_day)
+            identity = locked.identities[key]
+            rows[key] = _publish_person(uow, key, before.person, derived[key], identity, reviewed, has_news=has_news)
         await store.save_people(uow.connection, {key: row for key, row in rows.items() if row != stored[key]})
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
         people = {key: (stored[key].person, row.person) for key, row in rows.items()}
@@ -291,9 +298,11 @@ def _publish_person(
     derived: DerivedPerson,
     identity: Identity,
     reviewed: Approvals | None,
+    *,
+    has_news: bool,
 ) -> StoredPerson:
     """Emit the event for any change, and return the row to store."""
-    event = event_for_change(before, derived.person)
+    event = event_for_change(before, derived.person, is_news=has_news)
     changed = event is not None or before.state != derived.person.state
     person = with_revision(derived.person, before.revision + 1 if changed else before.revision)
     if event is not None:

@@ -23,7 +23,7 @@ from services.people.derivation.jobs import (
     staff_group_and_role,
 )
 from services.people.derivation.last_assignment import add_leaving_date, apply_end_date
-from services.people.derivation.offers import end_lapsed_offers, read_notes
+from services.people.derivation.offers import end_lapsed_offers, find_offer_day, read_notes
 from services.people.derivation.omissions import read_slices
 from services.people.derivation.posts import combine_posts, select_posts
 from services.people.derivation.result import (
@@ -72,7 +72,8 @@ def derive_person(
     if any(record.leaves_with_last_assignment for record in people):
         assignments = [apply_end_date(assignment) for assignment in assignments]
         people = [add_leaving_date(record, assignments) for record in people]
-    people, assignments = end_lapsed_offers(people, assignments, read_notes(facts))
+    notes = read_notes(facts)
+    people, assignments = end_lapsed_offers(people, assignments, notes)
     current, posts = _current_slice(people, day), select_posts(facts, day)
     person = events.Person(person_id=person_id, state="unknown")
     needs_details = False
@@ -91,7 +92,10 @@ def derive_person(
     upcoming = None
     if person.state in ("unknown", "out_of_scope"):
         upcoming = _forecast_hire(people, assignments, day, places, rules)
-    return DerivedPerson(person, cause, due, needs_details, upcoming)
+    offered_on = None
+    if current and person.state == "applicant":
+        offered_on = find_offer_day(current, assignments, notes, day)
+    return DerivedPerson(person, cause, due, needs_details, upcoming, offered_on=offered_on)
 
 
 def _forecast_hire(

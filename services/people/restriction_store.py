@@ -1,7 +1,7 @@
 """Queries for applied restrictions and the audit of operator actions."""
 
 from collections.abc import Iterable
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -16,13 +16,26 @@ from shared.audit.trail import in_history
 from shared.config.people import PeopleSettings
 
 
-async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, tuple[PeopleSettings, Partners]]:
+class AppliedRules(NamedTuple):
+    """What a trust's row says about deriving its people."""
+
+    settings: PeopleSettings
+    partners: Partners
+    first_day: date = date.min
+
+
+async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, AppliedRules]:
     """Return each trust's applied restriction and partners, if any, locked against changes until the transaction ends.
 
     Everyone derived under the old restriction is therefore queued when a new one is applied.
     """
     rows = await connection.execute(_LOCK_SHARED, {"vpds": sorted(set(vpds))})
-    return {row.vpd: (parse_settings(row.content), msgspec.convert(row.partners, Partners)) for row in rows}
+    return {row.vpd: _parse_rules(row) for row in rows}
+
+
+def _parse_rules(row: Row[Any]) -> AppliedRules:
+    partners = msgspec.convert(row.partners, Partners)
+    return AppliedRules(parse_settings(row.content), partners, row.first_day or date.min)
 
 
 async def apply_first(
@@ -43,6 +56,7 @@ async def apply_first(
         who=who,
         why=why,
         at=at,
+        first_day=at.date(),
         ni_numbers=publish_ni_numbers,
         partners=msgspec.to_builtins(partners),
     )
@@ -121,7 +135,7 @@ def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
 
 
 _LOCK_SHARED: Final = text(
-    "SELECT vpd, content, partners FROM people.restrictions WHERE vpd = ANY(CAST(:vpds AS text[])) "
+    "SELECT vpd, content, partners, first_day FROM people.restrictions WHERE vpd = ANY(CAST(:vpds AS text[])) "
     "ORDER BY vpd FOR SHARE"
 )
 

@@ -85,6 +85,7 @@ RESTRICTIONS: Final = Table(
         server_default="[]",
         comment="those that were approved, until the next review",
     ),
+    Column("first_day", Date, comment="when the trust's people were first derived, if that is known"),
 )
 
 DUPLICATES: Final = Table(

@@ -2,11 +2,11 @@
 
 A type name is the routing key on ``bridge.events`` (``people.EmployeeHired``). Payloads are JSON. Changes are additive:
 a field may be added with a default; anything else is a new type with ``.v2`` in its name.
-Events carry only what consumers need, and they carry state. Each has a ``revision`` that increases with every change to
-its subject, so a consumer keeps the newest and does not depend on order.
+Events carry only what consumers need. One that carries state has a revision that increases with every change to its
+subject, so a consumer keeps the newest and does not depend on order. The others are notices, requests and replies.
 """
 
-from shared.events.catalogue import NAMES, TYPES, decode, encode
+from shared.events.catalogue import NAMES, TYPES, decode, encode, find_revision_field
 from shared.events.competency import (
     AchievementEvent,
     AchievementMissing,
@@ -91,6 +91,7 @@ from shared.events.outbound import (
     WithdrawalRejected,
 )
 from shared.events.people import (
+    ApplicantChanged,
     ApplicantOffered,
     ApplicantWithdrawn,
     DuplicatePersonSuspected,
@@ -99,6 +100,7 @@ from shared.events.people import (
     EmployeeRehired,
     EmployeeTerminated,
     HierarchyChanged,
+    LeaverChanged,
     NonStaffEnded,
     NonStaffRegistered,
     PersonEvent,
@@ -115,6 +117,7 @@ __all__ = [
     "AccountSuspended",
     "AchievementEvent",
     "AchievementMissing",
+    "ApplicantChanged",
     "ApplicantOffered",
     "ApplicantWithdrawn",
     "ArchivePurged",
@@ -174,6 +177,7 @@ __all__ = [
     "FullFilesSurplus",
     "HierarchyChanged",
     "Job",
+    "LeaverChanged",
     "Leaving",
     "LinksChanged",
     "ListedAssignment",
@@ -210,4 +214,5 @@ __all__ = [
     "WithdrawalRejected",
     "decode",
     "encode",
+    "find_revision_field",
 ]

@@ -77,6 +77,7 @@ from shared.events.outbound import (
     WithdrawalRejected,
 )
 from shared.events.people import (
+    ApplicantChanged,
     ApplicantOffered,
     ApplicantWithdrawn,
     DuplicatePersonSuspected,
@@ -85,8 +86,10 @@ from shared.events.people import (
     EmployeeRehired,
     EmployeeTerminated,
     HierarchyChanged,
+    LeaverChanged,
     NonStaffEnded,
     NonStaffRegistered,
+    PersonEvent,
 )
 from shared.events.terms import Event
 
@@ -114,11 +117,13 @@ _EVENTS_BY_SERVICE: Final = {
         AssignmentsRead,
     ),
     "people": (
+        ApplicantChanged,
         ApplicantOffered,
         ApplicantWithdrawn,
         EmployeeHired,
         EmployeeChanged,
         EmployeeTerminated,
+        LeaverChanged,
         EmployeeRehired,
         NonStaffRegistered,
         NonStaffEnded,
@@ -184,6 +189,27 @@ TYPES: Final[dict[str, type[Event]]] = {
 
 
 NAMES: Final = {event: name for name, event in TYPES.items()}
+
+
+_OTHER_REVISION_FIELDS: Final[dict[type[Event], str]] = {
+    AssignmentsChanged: "number",
+    AssignmentsRead: "number",
+    CertificationsListed: "number",
+    CertificationsMapped: "number",
+    FailedRecordsListed: "listed_at",
+    FilesRead: "at",
+    LmsChecked: "number",
+}
+"""The events whose state is ordered by a field of another name."""
+
+
+def find_revision_field(event: type[Event]) -> str | None:
+    """Return the field that is highest in a subject's newest event, or None if the event supersedes no other."""
+    if issubclass(event, PersonEvent):
+        return "person.revision"
+    if "revision" in event.__struct_fields__:
+        return "revision"
+    return _OTHER_REVISION_FIELDS.get(event)
 
 
 _ENCODER: Final = msgspec.json.Encoder()

@@ -14,7 +14,11 @@ class PersonEvent(Event, frozen=True, kw_only=True):
 
 
 class ApplicantOffered(PersonEvent, frozen=True, kw_only=True):
-    """An applicant received an offer (conditional, unconditional or accepted), or their details changed."""
+    """A person has just received an offer (conditional, unconditional or accepted)."""
+
+
+class ApplicantChanged(PersonEvent, frozen=True, kw_only=True):
+    """An applicant's details changed, or the bridge has found someone who already had an offer."""
 
 
 class ApplicantWithdrawn(PersonEvent, frozen=True, kw_only=True):
@@ -22,19 +26,23 @@ class ApplicantWithdrawn(PersonEvent, frozen=True, kw_only=True):
 
 
 class EmployeeHired(PersonEvent, frozen=True, kw_only=True):
-    """A person became an employee."""
+    """A person has just become an employee."""
 
 
 class EmployeeChanged(PersonEvent, frozen=True, kw_only=True):
-    """An employee's details changed."""
+    """An employee's details changed, or the bridge has found someone who was already employed."""
 
 
 class EmployeeTerminated(PersonEvent, frozen=True, kw_only=True):
-    """An employee left, or a leaver's details changed."""
+    """An employee has just left. If their state is not ``leaver``, they have left the scope or were deleted."""
+
+
+class LeaverChanged(PersonEvent, frozen=True, kw_only=True):
+    """A former employee's details or state changed, or the bridge has found someone who had already left."""
 
 
 class EmployeeRehired(PersonEvent, frozen=True, kw_only=True):
-    """A leaver was rehired under the same person ID."""
+    """A leaver has just been rehired under the same person ID."""
 
 
 class NonStaffRegistered(PersonEvent, frozen=True, kw_only=True):

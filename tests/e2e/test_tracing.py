@@ -71,7 +71,7 @@ async def test_traces_link_line_to_account_and_completion_to_confirmation(collec
 
     traces = collector.traces.values()
     span_names = [{span.name for span in trace} for trace in traces]
-    assert any({"person.upsert", "people.EmployeeHired", "lms ensure_account"} <= names for names in span_names)
+    assert any({"person.upsert", "people.EmployeeChanged", "lms ensure_account"} <= names for names in span_names)
     achieved = {"competency_element.upsert", "competency.CompetenceAchieved", "lms deliver certification"}
     assert any(achieved <= names for names in span_names)
     completed = {"completion.upsert", "competency.CertificationCompleted", "outbound.CompletionSent"}

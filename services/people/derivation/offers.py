@@ -73,6 +73,23 @@ def end_lapsed_offers(
     return people, assignments
 
 
+def find_offer_day(
+    current: PersonSlice, assignments: Sequence[AssignmentSlice], notes: Notes, day: date
+) -> date | None:
+    """Return the day of an applicant's latest offer: ESR's date, or else the day on which the bridge learned of it."""
+    applications = [item for item in assignments if item.in_scope_application and item.effective_start <= day]
+    first_slices: dict[str, PersonSlice | AssignmentSlice] = {}
+    for item in sorted(applications, key=lambda item: item.effective_start):
+        first_slices.setdefault(item.assignment_id, item)
+    days = []
+    for offer in first_slices.values() or [current]:
+        if not _is_undated(offer):
+            days.append(offer.effective_start)
+        elif note := notes.get(_name_offer(offer)):
+            days.append(date.fromisoformat(note[LEARNED_ON]))
+    return max(days, default=None)
+
+
 def _end(offer: SliceT, expected_start: date | None, hires: Sequence[date], notes: Notes) -> SliceT:
     if expected_start:
         last_day = min(expected_start, END_OF_TIME) + _AFTER_EXPECTED_START

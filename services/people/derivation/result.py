@@ -35,6 +35,8 @@ class DerivationRules:
     """Whether someone whose details were removed stays out of scope. False gives their state in ESR."""
     short_break_days: int = 0
     """A return is published if it is at most this many days after the last day, or with 0 never."""
+    first_day: date = date.min
+    """The day on which the trust's people were first derived. Nothing that had happened by then is news."""
 
 
 DEFAULT_RULES: Final = DerivationRules()
@@ -52,6 +54,8 @@ class DerivedPerson(msgspec.Struct, frozen=True, gc=False):
     """The person as an applicant, if ESR shows only a future hire. A returner's record is published like this."""
     scope_change: str = ""
     """The change that the restriction would make, and that ``person`` does not show yet; see ``scope``."""
+    offered_on: date | None = None
+    """The day from which an applicant has their offer."""
 
 
 def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events.Cause:

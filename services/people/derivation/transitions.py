@@ -10,18 +10,23 @@ NON_STAFF: Final = events.NON_STAFF_PREFIX
 _EventType = type[events.PersonEvent] | None
 
 
-def event_for_change(before: events.Person | None, after: events.Person) -> _EventType:
-    """Return the event type for a change, or None if there is nothing to publish."""
+def event_for_change(before: events.Person | None, after: events.Person, *, is_news: bool = True) -> _EventType:
+    """Return the event type for a change, or None if there is nothing to publish.
+
+    An offer, hire or leaving that is not news is published like a change of details.
+    """
     old = before.state if before else "unknown"
     if old == after.state:
         same = before is None or before == with_revision(after, before.revision)
         event_type = None if same else UPDATE_EVENTS.get(after.state)
     else:
         event_type = TRANSITIONS[old, after.state]
+        if event_type in _NEWS_EVENTS and not is_news:
+            event_type = UPDATE_EVENTS.get(after.state, event_type)
     if event_type is None and before and before.links != after.links:
         # A record that was withdrawn or deleted keeps its account and training, so its links still matter.
         return event_for_state(before) and event_for_state(with_revision(after, before.revision))
-    if event_type is events.EmployeeTerminated and after.person_id.startswith(NON_STAFF):
+    if event_type in (events.EmployeeTerminated, events.LeaverChanged) and after.person_id.startswith(NON_STAFF):
         return events.NonStaffEnded
     return event_type
 
@@ -29,12 +34,12 @@ def event_for_change(before: events.Person | None, after: events.Person) -> _Eve
 def event_for_state(person: events.Person) -> _EventType:
     """Return the event type that republishes a person's state, or None if they were never published."""
     if person.state not in ("unknown", "out_of_scope"):
-        return event_for_change(None, person) if person.state != "employee" else events.EmployeeChanged
+        return event_for_change(None, person, is_news=False)
     if person.revision <= 1:  # went straight from unknown to out of scope, so no event was ever published
         return None
     if person.person_id.startswith(NON_STAFF):
         return events.NonStaffEnded
-    return events.EmployeeTerminated if person.hire_date else events.ApplicantWithdrawn
+    return events.LeaverChanged if person.hire_date else events.ApplicantWithdrawn
 
 
 def with_revision(person: events.Person, revision: int) -> events.Person:
@@ -42,10 +47,12 @@ def with_revision(person: events.Person, revision: int) -> events.Person:
     return msgspec.structs.replace(person, revision=revision)
 
 
+_NEWS_EVENTS: Final = (events.ApplicantOffered, events.EmployeeHired, events.EmployeeRehired, events.EmployeeTerminated)
+
 UPDATE_EVENTS: Final[dict[str, type[events.PersonEvent]]] = {
-    "applicant": events.ApplicantOffered,
+    "applicant": events.ApplicantChanged,
     "employee": events.EmployeeChanged,
-    "leaver": events.EmployeeTerminated,
+    "leaver": events.LeaverChanged,
     "non_staff": events.NonStaffRegistered,
 }
 """The event for a change of details without a change of state."""
@@ -71,8 +78,8 @@ TRANSITIONS: Final[dict[tuple[str, str], _EventType]] = {
     ("employee", "applicant"): events.ApplicantOffered,
     ("employee", "leaver"): events.EmployeeTerminated,
     ("employee", "non_staff"): events.NonStaffRegistered,
-    ("leaver", "unknown"): events.EmployeeTerminated,
-    ("leaver", "out_of_scope"): events.EmployeeTerminated,
+    ("leaver", "unknown"): events.LeaverChanged,
+    ("leaver", "out_of_scope"): events.LeaverChanged,
     ("leaver", "applicant"): events.ApplicantOffered,
     ("leaver", "employee"): events.EmployeeRehired,
     ("leaver", "non_staff"): events.NonStaffRegistered,

@@ -167,7 +167,7 @@ async def test_same_points_the_secondary_record_at_the_primary(rig: PeopleRig) -
     result = await rig.commands.decide_duplicate(VPD, "2", "1", "same", **WHO)
     assert result.to_json() == {"person_id": "1", "other_person_id": "2", "state": "same"}
     assert ((await rig.person("1")).same_as, (await rig.person("2")).same_as) == ("2", "")
-    assert rig.take_events() == ["ApplicantOffered 1", "EmployeeChanged 2"]
+    assert rig.take_events() == ["ApplicantChanged 1", "EmployeeChanged 2"]
     assert await duplicate_pairs(rig) == [("1", "2", ["ni_number", "birth_date", "last_name"], "same")]
 
 

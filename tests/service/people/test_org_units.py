@@ -26,7 +26,7 @@ async def test_person_has_current_position_and_organisation_details(rig: PeopleR
     assert (employee.position_id, employee.position_name, employee.organisation_name) == ("P1", "Nurse", "Ward 1")
     assert (employee.staff_group, employee.job_role) == ("Nursing", "Staff Nurse")
     assert rig.take_events() == [
-        "HierarchyChanged organisation O1 Ward 1 True", "HierarchyChanged position P1 Nurse True", "EmployeeHired 1",
+        "HierarchyChanged organisation O1 Ward 1 True", "HierarchyChanged position P1 Nurse True", "EmployeeChanged 1",
     ]  # fmt: skip
 
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping
+from datetime import date
 from typing import Any
 
 import pytest
@@ -44,10 +45,20 @@ async def test_the_first_restriction_is_applied_at_once(database: str, passwords
     async with people_rigs(database, passwords, BANK) as (rig,):
         await rig.process(*staff())
         assert await states(rig) == {"1": "employee", "2": "out_of_scope", "3": "out_of_scope", "4": "employee"}
-        assert rig.take_events() == ["EmployeeHired 1", "EmployeeHired 4"]
+        assert rig.take_events() == ["EmployeeChanged 1", "EmployeeChanged 4"]
         status = (await rig.restrictions.show(VPD, 10)).to_json()
     assert status["applied"]["content"] == {"exclude": {"payrolls": ["Bank"]}}
     assert (status["applied"]["who"], status["waiting"], status["effect"]) == ("bridge.yaml", None, {})
+
+
+async def test_a_starter_is_hired_but_not_one_who_was_there_on_the_first_day(
+    database: str, passwords: Mapping[str, str]
+) -> None:
+    async with people_rigs(database, passwords) as (rig,):
+        await rig.process(person("1", hire_date="2026-03-02"), assignment("1"))
+        await rig.advance_to(date(2026, 3, 6))
+        await rig.process(person("2", hire_date="2026-03-05"), assignment("2"))
+        assert rig.take_events() == ["EmployeeChanged 1", "EmployeeHired 2"]
 
 
 async def test_changed_restriction_is_previewed_then_applied_and_audited(
@@ -82,7 +93,7 @@ async def test_a_restriction_widened_again_brings_people_back(database: str, pas
     async with people_rigs(database, passwords) as (rig,):
         await rig.decide_restriction("sam", "all of them")
         await rig.run_until_idle()
-        assert sorted(rig.take_events()) == ["ApplicantOffered 3", "EmployeeHired 2"]
+        assert sorted(rig.take_events()) == ["ApplicantChanged 3", "EmployeeChanged 2"]
 
 
 async def test_restriction_by_staff_group_follows_the_position(database: str, passwords: Mapping[str, str]) -> None:

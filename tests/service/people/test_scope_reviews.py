@@ -73,7 +73,8 @@ async def test_changed_target_changes_nothing_until_it_is_accepted(open_trust, r
             await rig.run_until_idle()
         await rig.people.settle_scope(VPD, 2)
         assert await describe(rig) == (before, True)
-        assert not [event for event in rig.take_events() if event.startswith(("EmployeeHired", "EmployeeTerminated"))]
+        about_employees = {event for event in rig.take_events() if event.startswith("Employee")}
+        assert about_employees <= {f"EmployeeChanged {person_id}" for person_id in before}
 
         await rig.decide_restriction("a.nother", "it has closed")
         await rig.run_until_idle()

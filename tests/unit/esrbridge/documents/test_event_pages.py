@@ -22,6 +22,17 @@ def test_every_event_has_a_page_listing_its_fields() -> None:
         assert (kind.__doc__ or "").splitlines()[0] in page
 
 
+def test_each_event_says_which_of_its_fields_is_its_revision_or_that_it_has_none() -> None:
+    pages = render_pages()
+    for name, kind in events.TYPES.items():
+        field = events.find_revision_field(kind)
+        said = f"`{field}`" if field else "none"
+        assert f"({name}.md) | {said} |" in pages[INDEX]
+        assert f"#delivery): {said}." in pages[f"{name}.md"]
+        assert field is None or field.partition(".")[0] in kind.__struct_fields__
+        assert field or "| `revision` |" not in pages[f"{name}.md"]
+
+
 def test_page_lists_the_consumers_of_the_event() -> None:
     assert "Consumed by `competency.events`, `outbound.events`." in render_pages()["people.EmployeeHired.md"]
 

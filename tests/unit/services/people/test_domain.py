@@ -103,8 +103,8 @@ EXPECTED_EVENTS = {
     ("employee", "out_of_scope"): "EmployeeTerminated",
     ("employee", "applicant"): "ApplicantOffered",
     ("employee", "leaver"): "EmployeeTerminated",
-    ("leaver", "unknown"): "EmployeeTerminated",
-    ("leaver", "out_of_scope"): "EmployeeTerminated",
+    ("leaver", "unknown"): "LeaverChanged",
+    ("leaver", "out_of_scope"): "LeaverChanged",
     ("leaver", "applicant"): "ApplicantOffered",
     ("leaver", "employee"): "EmployeeRehired",
     ("unknown", "non_staff"): "NonStaffRegistered",
@@ -139,9 +139,9 @@ def test_someone_never_seen_before_is_like_someone_unknown(now: PersonState) -> 
     [
         ("unknown", None),
         ("out_of_scope", None),
-        ("applicant", events.ApplicantOffered),
+        ("applicant", events.ApplicantChanged),
         ("employee", events.EmployeeChanged),
-        ("leaver", events.EmployeeTerminated),
+        ("leaver", events.LeaverChanged),
         ("non_staff", events.NonStaffRegistered),
     ],
 )
