@@ -70,6 +70,10 @@ def init(
         bool,
         typer.Option("--host", help="Add the trust to the services' folder of settings, and create that if needed."),
     ] = False,
+    systemd: Annotated[
+        bool,
+        typer.Option("--systemd", help="With --host: run the services as this account, without containers or root."),
+    ] = False,
     pilot: Annotated[
         Path | None,
         typer.Option(
@@ -81,7 +85,11 @@ def init(
     ] = None,
     data: Annotated[
         Path | None,
-        typer.Option(file_okay=False, help="With --host: where files and the archive go. Default: /srv/esrbridge."),
+        typer.Option(
+            file_okay=False,
+            help="With --host: where files and the archive go. Default: /srv/esrbridge, or with --systemd "
+            "~/.local/share/esrbridge.",
+        ),
     ] = None,
     ask: Annotated[bool, typer.Option(help="In a terminal, ask for whatever the options leave out.")] = True,
     sample: Annotated[
@@ -96,6 +104,9 @@ def init(
 
     With --host, the folder is for the services. It has a file for each trust, their profiles, frameworks and secrets,
     and Compose's .env and passwords. The first run also asks about sign-in and mail. Run it again for each trust.
+
+    With --systemd, a new folder gets user units instead of Compose's .env. This needs ESRBRIDGE_ADMIN_DATABASE_URL and
+    ESRBRIDGE_BROKER_URL. See docs/hosting/systemd.md.
     """
     from esrbridge.folder import CONFIG, clock_at
     from esrbridge.setup import new_folder
@@ -109,12 +120,12 @@ def init(
     )  # fmt: skip
     if sample and (lms or lms_url or client_id or lms_secret_file or esr or profile or host):
         raise typer.BadParameter("--sample sets up its own folder, LMS and ESR, so leave out their options")
-    if (pilot or data) and not host:
-        raise typer.BadParameter("--from and --data need --host")
+    if (pilot or data or systemd) and not host:
+        raise typer.BadParameter("--from, --data and --systemd need --host")
     if pilot and answers != Answers(vpd):
         raise typer.BadParameter("--from copies a trust's settings as they are, so leave out its options, except --vpd")
     if host:
-        _init_host(folder, answers, pilot, data, can_ask=ask and _is_terminal())
+        _init_host(folder, answers, pilot, data, for_systemd=systemd, can_ask=ask and _is_terminal())
         return
     with exit_on_error():
         new_folder.require_new(folder)
@@ -133,7 +144,9 @@ def init(
     typer.echo("\n".join(f"  {step}" for step in steps))
 
 
-def _init_host(path: Path, answers: "Answers", source: Path | None, data: Path | None, *, can_ask: bool) -> None:
+def _init_host(
+    path: Path, answers: "Answers", source: Path | None, data: Path | None, *, for_systemd: bool, can_ask: bool
+) -> None:
     from esrbridge.setup import host_folder
     from esrbridge.setup.answers import Interviewer
     from esrbridge.setup.host_answers import ask_about_host
@@ -142,7 +155,7 @@ def _init_host(path: Path, answers: "Answers", source: Path | None, data: Path |
     from esrbridge.setup.pilot import read_pilot
 
     with exit_on_error():
-        folder = host_folder.open_host_folder(path, data)
+        folder = host_folder.open_host_folder(path, data, for_systemd=for_systemd)
         interviewer = Interviewer(can_ask=can_ask, require_new_trust=folder.require_new_trust)
         pilot = read_pilot(source, answers.vpd) if source else None
         if pilot is None:

@@ -1,4 +1,7 @@
-"""Writes a host's files so that the containers' user can read its settings and secrets, but not its passwords."""
+"""Writes a host's files so that the containers' user can read its settings and secrets, but not its passwords.
+
+Without containers, only the account that writes the secrets and passwords can read them.
+"""
 
 import os
 import tempfile
@@ -47,13 +50,17 @@ def make_data_folder(path: Path) -> None:
         os.chown(path, CONTAINER_USER, CONTAINER_USER)
 
 
-def write_file(path: Path, content: bytes) -> None:
-    """Write a file whole, because running services may read it. A password is protected by its folder."""
+def write_file(path: Path, content: bytes, *, is_for_containers: bool = True) -> None:
+    """Write a file whole, because running services may read it. A container's password is protected by its folder."""
     make_folder(path.parent)
     with tempfile.NamedTemporaryFile(dir=path.parent, prefix=".", suffix=".part", delete=False) as file:
         file.write(content)
-    is_secret = path.parent.name == FileKind.SECRET
-    if is_secret and can_give_to_containers():
-        os.chown(file.name, -1, CONTAINER_USER)
-    Path(file.name).chmod(0o640 if is_secret else 0o644)
+    mode = 0o644
+    if not is_for_containers and path.parent.name in (FileKind.SECRET, PASSWORDS):
+        mode = 0o600
+    elif path.parent.name == FileKind.SECRET:
+        mode = 0o640
+        if can_give_to_containers():
+            os.chown(file.name, -1, CONTAINER_USER)
+    Path(file.name).chmod(mode)
     Path(file.name).replace(path)

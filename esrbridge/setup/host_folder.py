@@ -8,11 +8,12 @@ from typing import Final
 
 from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
-from esrbridge.setup import compose_files, host_files
+from esrbridge.setup import compose_files, host_files, plain_processes
 from esrbridge.setup.compose_files import DEFAULT_DATA, ENV, TRUSTS_FOLDER
 from esrbridge.setup.host_answers import HostAnswers
 from esrbridge.setup.new_folder import SCHEMA, require_new
 from esrbridge.setup.pilot import Pilot
+from esrbridge.setup.plain_processes import PlainHost
 from esrbridge.setup.templates import render_template
 from esrbridge.setup.trust_copy import TrustCopy, TrustDraft, check_copy, copy_trust
 from shared.config.frameworks import FRAMEWORK
@@ -37,15 +38,32 @@ class HostFolder:
     path: Path
     trusts_folder: Path
     env: str = ""
-    """The ``.env`` to write. Empty unless the folder is new."""
+    """The ``.env`` to write. Empty unless the folder is new, and for Compose."""
     data: Path = DEFAULT_DATA
     framework: Path | None = None
     vpds: frozenset[str] = frozenset()
+    plain_host: PlainHost | None = None
+    """What to write instead of ``env``, if the folder is new, and for plain processes."""
 
     @property
     def is_new(self) -> bool:
         """Whether the folder has no settings yet."""
-        return bool(self.env)
+        return bool(self.env or self.plain_host)
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the services run as plain processes, and not in containers."""
+        return bool(self.plain_host) if self.is_new else _has_plain_processes(self.path)
+
+    def find_data(self, name: str) -> Path | None:
+        """Return the host's folder for ``files``, ``archive`` or ``exports``, if its variables name one."""
+        module = plain_processes if self.is_plain else compose_files
+        found: Path | None = module.find_data_folder(self.path, name)
+        return found
+
+    def write(self, path: Path, content: bytes) -> None:
+        """Write one of the folder's files, for whoever runs the services."""
+        host_files.write_file(path, content, is_for_containers=not self.is_plain)
 
     def locate_trust(self, vpd: str, *, is_waiting: bool = False) -> Path:
         """Return the file for a trust's settings."""
@@ -70,23 +88,18 @@ class AddedTrusts:
     """The secrets that someone has yet to save."""
 
 
-def open_host_folder(path: Path, data: Path | None) -> HostFolder:
+def open_host_folder(path: Path, data: Path | None, *, for_systemd: bool) -> HostFolder:
     """Read a host's folder, which need not exist. Raises ConfigurationError if no trust can be added to it."""
-    if hasattr(os, "geteuid") and os.geteuid() == host_files.CONTAINER_USER:
-        raise ConfigurationError(
-            "the containers' own user must not own the passwords. Use deploy/compose/init, or `docker run --user root`"
-        )
+    _require_right_user(is_plain=for_systemd or _has_plain_processes(path))
     if (path / FileKind.SECRET / "admin_database_url").exists():
         raise ConfigurationError(
             f"{path / FileKind.SECRET} has the database's passwords. First move to one folder of "
             "settings: see docs/hosting/upgrade-notes.md"
         )
     if not os.path.lexists(path / CONFIG):
-        require_new(path)
-        if any((path / TRUSTS_FOLDER).glob("*.y*ml*")):
-            raise ConfigurationError(f"{path} has trusts but no {CONFIG}. Restore that file, or choose another folder")
-        data = (data or DEFAULT_DATA).absolute()
-        return HostFolder(path, path / TRUSTS_FOLDER, compose_files.render_env(path, data), data)
+        return _open_new_folder(path, data, is_plain=for_systemd or _has_plain_processes(path))
+    if for_systemd and not _has_plain_processes(path):
+        raise ConfigurationError(f"--systemd applies only to a new folder, and {path} has settings")
     settings = read_settings(path / CONFIG)
     if settings.folder is None and settings.faults:
         raise ConfigurationError(f"{settings.faults[0]}. Correct that first")
@@ -95,12 +108,38 @@ def open_host_folder(path: Path, data: Path | None) -> HostFolder:
             f"{path / CONFIG} has no 'trusts_from', so it is not a host's. To take it over, give a new folder and "
             f"--from {path}"
         )
-    files = compose_files.find_data_folder(path, "files")
-    if data and (files is None or files.resolve() != (data / "files").resolve()):
-        raise ConfigurationError(f"--data applies only to a new folder. To move the data, edit {path / ENV}")
     framework = read_yaml(read_text(path / CONFIG)).data.get(FRAMEWORK)
     vpds = frozenset(section.vpd for section in settings.sections)
-    return HostFolder(path, settings.folder, framework=path / framework if framework else None, vpds=vpds)
+    folder = HostFolder(path, settings.folder, framework=path / framework if framework else None, vpds=vpds)
+    files = folder.find_data("files")
+    if data and (files is None or files.resolve() != (data / "files").resolve()):
+        variables = path / (plain_processes.ENV if folder.is_plain else ENV)
+        raise ConfigurationError(f"--data applies only to a new folder. To move the data, edit {variables}")
+    return folder
+
+
+def _has_plain_processes(path: Path) -> bool:
+    return (path / plain_processes.ENV).exists()
+
+
+def _require_right_user(*, is_plain: bool) -> None:
+    if is_plain and host_files.can_give_to_containers():
+        raise ConfigurationError("the services must own these files. Run this as their account, and not as root")
+    if not is_plain and hasattr(os, "geteuid") and os.geteuid() == host_files.CONTAINER_USER:
+        raise ConfigurationError(
+            "the containers' own user must not own the passwords. Use deploy/compose/init, or `docker run --user root`"
+        )
+
+
+def _open_new_folder(path: Path, data: Path | None, *, is_plain: bool) -> HostFolder:
+    require_new(path)
+    if any((path / TRUSTS_FOLDER).glob("*.y*ml*")):
+        raise ConfigurationError(f"{path} has trusts but no {CONFIG}. Restore that file, or choose another folder")
+    if is_plain:
+        data = (data or plain_processes.get_default_data()).absolute()
+        return HostFolder(path, path / TRUSTS_FOLDER, data=data, plain_host=plain_processes.read_plain_host(path, data))
+    data = (data or DEFAULT_DATA).absolute()
+    return HostFolder(path, path / TRUSTS_FOLDER, compose_files.render_env(path, data), data)
 
 
 def prepare_trusts(folder: HostFolder, drafts: Sequence[TrustDraft], pilot: Pilot | None) -> tuple[TrustCopy, ...]:
@@ -129,45 +168,51 @@ def add_trusts(
     for path in (folder.trusts_folder, folder.path / FileKind.PROFILE, folder.path / FileKind.FRAMEWORK):
         host_files.make_folder(path)
     missing = _write_host(folder, host, pilot.framework if pilot else None) if host else []
-    files = compose_files.find_data_folder(folder.path, "files")
+    files = folder.find_data("files")
     is_waiting = bool(pilot and pilot.has_data)
     for trust in trusts:
         for name, content in trust.files.items():
             if not (folder.path / name).exists():
-                host_files.write_file(folder.path / name, content)
-        if files:
+                folder.write(folder.path / name, content)
+        if files and folder.is_plain:
+            plain_processes.make_trust_folders(files, trust.vpd)
+        elif files:
             compose_files.make_trust_folders(files, trust.vpd)
-        host_files.write_file(folder.locate_trust(trust.vpd, is_waiting=is_waiting), trust.text.encode())
+        folder.write(folder.locate_trust(trust.vpd, is_waiting=is_waiting), trust.text.encode())
         missing += trust.missing
     return AddedTrusts(folder, tuple(trusts), is_waiting, _name_token_file(host) if host else "", tuple(missing))
 
 
 def _write_host(folder: HostFolder, host: HostAnswers, framework: Path | None) -> list[str]:
     """Write what all trusts share, and return the secrets that are still missing."""
-    compose_files.make_data_folders(folder.data)
-    compose_files.write_passwords(folder.path)
+    if folder.plain_host:
+        plain_processes.write_plain_host(folder.path, folder.data, folder.plain_host)
+    else:
+        compose_files.make_data_folders(folder.data)
+        compose_files.write_passwords(folder.path)
+        if not os.path.lexists(folder.path / ENV):
+            folder.write(folder.path / ENV, folder.env.encode())
     secrets = {_name_token_file(host): compose_files.make_password()}
     secrets |= {_CLIENT_SECRET: host.client_secret} if host.issuer else {}
     secrets |= {_MAIL_PASSWORD: host.mail_password} if host.mail_user else {}
     for name, secret in secrets.items():
         if secret:
-            host_files.write_file(folder.path / name, f"{secret}\n".encode())
+            folder.write(folder.path / name, f"{secret}\n".encode())
     if framework:
-        host_files.write_file(folder.path / _FRAMEWORK, framework.read_bytes())
+        folder.write(folder.path / _FRAMEWORK, framework.read_bytes())
     settings = render_template(
         "host.yaml",
         host=host,
         schema=SCHEMA,
+        ports=plain_processes.PORTS if folder.is_plain else {},
         trusts_folder=TRUSTS_FOLDER,
         framework=_FRAMEWORK if framework else "",
         token_file=_name_token_file(host),
         client_secret_file=_CLIENT_SECRET,
         mail_password_file=_MAIL_PASSWORD,
     )
-    if not os.path.lexists(folder.path / ENV):
-        host_files.write_file(folder.path / ENV, folder.env.encode())
-    host_files.write_file(folder.path / SCHEMA, render_schema().encode())
-    host_files.write_file(folder.path / CONFIG, settings.encode())
+    folder.write(folder.path / SCHEMA, render_schema().encode())
+    folder.write(folder.path / CONFIG, settings.encode())
     return [name for name in secrets if not (folder.path / name).exists()]
 
 

@@ -2,21 +2,15 @@
 
 import shlex
 from collections.abc import Iterator
-from typing import Final
 
 from esrbridge.folder import CONFIG
 from esrbridge.settings.validation import validate_settings
-from esrbridge.setup.compose_files import find_data_folder
+from esrbridge.setup.host_commands import ComposeCommands, HostCommands, SystemdCommands
 from esrbridge.setup.host_files import CONTAINER_USER, can_give_to_containers
 from esrbridge.setup.host_folder import AddedTrusts
 from esrbridge.setup.pilot import Pilot
 from shared.config.named_files import FileKind
 from shared.formats.parsing.yaml_reader import read_yaml
-
-_IN_CONSOLE: Final = "docker compose exec console esrbridge"
-_IN_ADMIN: Final = "docker compose run --rm admin esrbridge admin"
-_CONSOLE: Final = "http://console:8000"
-_START: Final = "docker compose up -d --wait"
 
 
 def describe_result(added: AddedTrusts, pilot: Pilot | None) -> Iterator[str]:
@@ -31,7 +25,13 @@ def describe_result(added: AddedTrusts, pilot: Pilot | None) -> Iterator[str]:
                 yield f"  Copied {origin} to {name}."
     yield "Next:"
     steps = [*_list_repairs(added), *(pilot.left_out if pilot else ())]
-    steps += _list_move_steps(added, pilot) if pilot and added.is_waiting else _list_start_steps(added)
+    commands = SystemdCommands(folder) if folder.is_plain else ComposeCommands(folder)
+    if folder.is_new:
+        steps += commands.list_preparations()
+    if pilot and added.is_waiting:
+        steps += _list_move_steps(added, pilot, commands)
+    else:
+        steps += _list_start_steps(added, commands)
     yield from (f"  {step}" for step in steps)
 
 
@@ -42,46 +42,45 @@ def _list_repairs(added: AddedTrusts) -> Iterator[str]:
     if not added.is_waiting:
         _, errors = validate_settings(folder.path / CONFIG, secrets=False)
         yield from (f"Correct {error}" for error in errors)
-    if folder.is_new and not can_give_to_containers():
+    if folder.is_new and not folder.is_plain and not can_give_to_containers():
+        yield "Without containers, start again with --systemd: see docs/hosting/systemd.md"
         secrets, data = (shlex.quote(str(path)) for path in (folder.path / FileKind.SECRET, folder.data))
         owner = f"-o {CONTAINER_USER} -g {CONTAINER_USER}"
         yield f"For Compose, run as root: chgrp -R {CONTAINER_USER} {secrets} && chmod 2750 {secrets}"
         yield f"For Compose, run as root: install -d {owner} -m 750 {data}/files {data}/archive {data}/exports"
 
 
-def _list_start_steps(added: AddedTrusts) -> Iterator[str]:
+def _list_start_steps(added: AddedTrusts, commands: HostCommands) -> Iterator[str]:
     if added.folder.is_new:
-        yield _START
+        yield from commands.list_start()
     for trust in added.trusts:
-        yield f"{_IN_CONSOLE} doctor {_CONSOLE} --trust {trust.vpd}"
+        yield commands.call_console("doctor", trust.vpd)
         if not read_yaml(trust.text).data.get("esr"):
-            yield f"deploy/compose/put {trust.vpd} from-esr FULL_FILE"
-        yield f"{_IN_CONSOLE} files list {_CONSOLE} --trust {trust.vpd}"
+            yield commands.deliver_file(trust.vpd)
+        yield commands.call_console("files list", trust.vpd)
 
 
-def _list_move_steps(added: AddedTrusts, pilot: Pilot) -> Iterator[str]:
+def _list_move_steps(added: AddedTrusts, pilot: Pilot, commands: HostCommands) -> Iterator[str]:
     """Yield the steps of docs/hosting/moving.md. A trust that started empty would repeat the pilot's work."""
     folder, vpds = added.folder, [trust.vpd for trust in added.trusts]
-    exports = find_data_folder(folder.path, "exports") or "EXPORTS"
-    files = find_data_folder(folder.path, "files") or "FILES"
+    files = folder.find_data("files") or "FILES"
     source = shlex.quote(str(pilot.folder))
     yield "The pilot has data, so the services do not read these settings yet. See docs/hosting/moving.md"
     if folder.is_new:
-        yield "docker compose run --rm migrate"
+        yield from commands.list_migration()
     for vpd in vpds:
-        yield f'{_IN_ADMIN} pause {vpd} --why "moving here"'
+        yield commands.run_as_owner(f'pause {vpd} --why "moving here"')
         yield shlex.join(["mv", str(folder.locate_trust(vpd, is_waiting=True)), str(folder.locate_trust(vpd))])
     if folder.is_new:
-        yield _START
+        yield from commands.list_start()
     for vpd in vpds:
         export = f'esrbridge admin export {vpd} {vpd}.zip --folder {source} --hand-over --why "moving to the host"'
         yield f"Where the pilot runs: {export}"
     for vpd in vpds:
-        yield f"install -o {CONTAINER_USER} -m 600 {vpd}.zip {exports}/"
-        yield f'{_IN_ADMIN} import {vpd} /exports/{vpd}.zip --files files --archive archive --why "moving here" --yes'
+        yield from commands.list_import(vpd)
     for vpd in vpds:
         yield f"Move any files that wait in the pilot's {vpd}/to-esr and {vpd}/to-lms to those in {files}"
         yield f"Point trust {vpd}'s transfers and senders at this host, and bring any file that came after the export"
     for vpd in vpds:
-        yield f'{_IN_ADMIN} resume {vpd} --why "imported"'
+        yield commands.run_as_owner(f'resume {vpd} --why "imported"')
     yield "Delete the exports, which are not encrypted, and then the pilot's data, which later erasures do not reach"
