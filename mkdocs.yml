@@ -53,6 +53,7 @@ nav:
       - hosting/README.md
       - hosting/containers.md
       - hosting/kubernetes.md
+      - hosting/systemd.md
       - hosting/commands.md
       - hosting/sign-in.md
       - hosting/changes.md
