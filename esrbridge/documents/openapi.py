@@ -120,7 +120,7 @@ def _build_document(title: str, description: str, offered: Sequence[_OfferedRout
     routes = [item.route for item in offered]
     document = get_openapi(title=title, version=RELEASE, description=description, routes=routes)
     for item in offered:
-        (method,) = item.route.methods or ()
+        (method,) = item.route.methods or set()
         described = document["paths"][item.route.path_format][method.lower()]
         described["description"] += f"\n\nCallers: {item.callers}."
         described["x-callers"] = item.callers

@@ -30,7 +30,7 @@ def test_each_event_says_which_of_its_fields_is_its_revision_or_that_it_has_none
         assert f"({name}.md) | {said} |" in pages[INDEX]
         assert f"#delivery): {said}." in pages[f"{name}.md"]
         assert field is None or field.partition(".")[0] in kind.__struct_fields__
-        assert field or "| `revision` |" not in pages[f"{name}.md"]
+        assert field or not {"revision", "person"} & set(kind.__struct_fields__)
 
 
 def test_page_lists_the_consumers_of_the_event() -> None:

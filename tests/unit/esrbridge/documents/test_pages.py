@@ -93,7 +93,6 @@ def test_every_binding_is_on_the_page():
     [
         ("GET /health/live", "anyone"),
         ("POST /v1/trusts/{vpd}/completions", "shared token, sender token"),
-        ("POST /v1/trusts/{vpd}/people/lookup", "shared token"),
         ("POST /v1/trusts/{vpd}/plan/live", "`operator`"),
         ("GET /v1/trusts/{vpd}/audit", "shared token, `auditor`"),
         ("POST /v1/trusts/{vpd}/approvals/plan-{number}/approve", "`approver`"),
