@@ -169,7 +169,7 @@ def _build_router(service: Service, context: Context) -> APIRouter:
     for feature in service.features:
         if feature.add_routes:
             feature.add_routes(router, context)
-    if not service.personal_data:
+    if not service.personal_data or service.name == "console":  # it asks the others, and nobody asks it
         return router
     erasures = [context.share(build) for build in service.erasure_builders]
     inspections = [erasure.inspect for erasure in erasures if erasure.inspect]
