@@ -13,6 +13,7 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
@@ -23,10 +24,12 @@ from sqlalchemy import text
 
 from bench.quiet_night.__main__ import watch_memory
 from esrbridge.demo.run import run_demo
-from esrbridge.demo_folder import MorningClock, read_day
+from esrbridge.demo.scenario import Scenario
+from esrbridge.demo_folder import THIRD_DAY, read_day
 from esrbridge.embedded import Bridge
-from esrbridge.tables import Tables, with_tables
+from esrbridge.once import with_bridge
 from services.console.warehouse.maker import TableMaker
+from shared.platform.service.runtime import freeze_loaded_code
 
 PEOPLE: Final = 18_000
 MAX_SECONDS: Final = 5.0
@@ -63,23 +66,35 @@ def _time(owner: type, name: str) -> None:
     setattr(owner, name, timed)
 
 
-async def _read_megabytes(folder: Path) -> float:
-    async def read(tables: Tables) -> float:
-        async with tables.database.connect() as connection:
-            return float(await connection.scalar(_SIZE))
-
-    return await with_tables(folder, MorningClock(folder), read)
+async def _read_megabytes(bridge: Bridge) -> float:
+    async with bridge.database.connect() as connection:
+        return float(await connection.scalar(_SIZE))
 
 
-async def run_nights(folder: Path, people: int, seed: int, *, is_first: bool) -> Night:
-    """Run the demo's first three nights, or one more."""
-    before = 0.0 if is_first else await _read_megabytes(folder)
-    _seconds.clear()
-    await run_demo(folder, people, seed, Console(file=io.StringIO()), next_night=not is_first)
-    night = Night(_seconds["run"], _seconds["until_idle"] - _seconds["run"], await _read_megabytes(folder) - before)
-    label = "The first three nights" if is_first else str(read_day(folder))
-    print(f"{label}: tables {night.tables:.1f} s and {night.megabytes:.1f} MB, all else {night.rest:.1f} s", flush=True)
-    return night
+async def run_nights(folder: Path, people: int, seed: int, count: int) -> list[Night]:
+    """Return the cost of some nights. The bridge stays open, as services do, and the night before warms it up."""
+    screen = Console(file=io.StringIO())
+    if read_day(folder) is None:
+        await run_demo(folder, people, seed, screen)
+        print(f"The first three nights: tables {_seconds['run']:.0f} s", flush=True)
+    scenario = Scenario(folder, people, seed, screen)
+    nights = []
+
+    async def run(bridge: Bridge) -> dict[str, Any]:
+        for _ in range(1 + count):
+            day = (read_day(folder) or THIRD_DAY) + timedelta(days=1)
+            before = await _read_megabytes(bridge)
+            _seconds.clear()
+            freeze_loaded_code()
+            await scenario.run_until(bridge, day)
+            tables, size = _seconds["run"], await _read_megabytes(bridge)
+            night = Night(tables, _seconds["until_idle"] - tables, size - before)
+            print(f"{day}: tables {tables:.1f} s, {night.megabytes:.1f} of {size:.0f} MB; all else {night.rest:.0f} s")
+            nights.append(night)
+        return {}
+
+    await with_bridge(folder, scenario.clock, run)
+    return nights[1:]
 
 
 def measure_fetch(folder: Path) -> None:
@@ -109,11 +124,7 @@ def main() -> None:
     with TemporaryDirectory() as place:
         Path(place).chmod(0o755)  # the server may run as another user
         folder = options.folder or Path(place, "trust")
-        if read_day(folder) is None:
-            asyncio.run(run_nights(folder, options.people, options.seed, is_first=True))
-        nights = [
-            asyncio.run(run_nights(folder, options.people, options.seed, is_first=False)) for _ in range(options.nights)
-        ]
+        nights = asyncio.run(run_nights(folder, options.people, options.seed, options.nights))
         measure_fetch(folder)
     seconds, megabytes = median(night.tables for night in nights), median(night.megabytes for night in nights)
     share = median(night.tables / night.rest for night in nights)

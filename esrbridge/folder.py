@@ -18,6 +18,9 @@ CONFIG: Final = "bridge.yaml"
 STATE: Final = "state"
 """Name of the subfolder that holds the database and the archive."""
 
+SERVICES_ENV: Final = "services.env"
+"""Only the folder of settings of a host with plain processes has this."""
+
 NOW: Final = "ESRBRIDGE_NOW"
 """Environment variable that freezes the business clock for commands and services. For rehearsals only."""
 

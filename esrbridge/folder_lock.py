@@ -12,7 +12,7 @@ from typing import Final
 
 import typer
 
-from esrbridge.folder import STATE
+from esrbridge.folder import SERVICES_ENV, STATE
 from shared.errors import ConfigurationError
 
 _WORK: Final = "lock"
@@ -26,6 +26,8 @@ _WAITING: Final = "waiting.lock"
 @contextmanager
 def lock_folder(folder: Path) -> Iterator[None]:
     """Lock a folder for a command. Raises ConfigurationError if another command has it and no console is open."""
+    if (folder / SERVICES_ENV).exists():  # a command would otherwise start an empty bridge there
+        raise ConfigurationError(f"{folder} has the settings of running services. Give the console's address instead")
     with _open_lock(folder, _WORK) as lock:
         if not _try_lock(lock, fcntl.LOCK_EX):
             if not _is_locked(folder, _CONSOLE, fcntl.LOCK_SH):

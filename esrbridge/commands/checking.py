@@ -69,7 +69,7 @@ def check(
     Warnings do not change the exit code. They include two trusts on one LMS site without a shared-site or merger
     agreement, such an agreement between different sites, and an agreement that the other trust does not match.
     """
-    from esrbridge.settings.agreements import find_warnings
+    from esrbridge.settings.agreements import find_grant_warnings, find_warnings
     from esrbridge.settings.local_competences import find_local_warnings
     from esrbridge.settings.profiles import check_profiles, write_samples
     from esrbridge.settings.reach import describe_changes, list_changes, list_reaches
@@ -84,7 +84,7 @@ def check(
         trusts, errors = validate_settings(file, secrets=secrets)
         reading = read_settings(file)
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *reading.all_warnings]
-        warnings += [*find_target_warnings(reading), *find_local_warnings(reading)]
+        warnings += [*find_target_warnings(reading), *find_local_warnings(reading), *find_grant_warnings(reading)]
         profiles = list(check_profiles(reading, with_built_in=samples is not None))
         reaches = list_reaches(reading)
         changes = list_changes(read_settings(_locate(against)), reading) if against else []

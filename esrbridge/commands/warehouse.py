@@ -37,7 +37,9 @@ def fetch(
     set_id: Annotated[
         str, typer.Option("--set", help="A night, such as 2026-03-31, or a closed month, such as 2026-03.")
     ] = LATEST,
-    reveal: Annotated[bool, typer.Option("--reveal", help="Write names.csv too.")] = False,
+    reveal: Annotated[
+        bool, typer.Option("--reveal", help="Write names.csv too. Without it, an earlier one is deleted.")
+    ] = False,
     json_: JsonOption = False,
     trust: Trust = "",
     now: Now = None,
@@ -56,7 +58,7 @@ async def _fetch_set(session: "Session", set_id: str, folder: Path, *, reveal: b
     found.tables = [name for name in found.tables if reveal or name != "names"]
     _prepare_folder(folder)
     with TemporaryDirectory(prefix=".fetching-", dir=folder) as place:
-        for name in found.tables:
+        for name in reversed(found.tables):  # the names first, because they may be refused
             operation = GET_NAMES.at(found.id) if name == "names" else GET_TABLE.at(found.id, name)
             with create_private_file(Path(place, f"{name}.csv")) as file:
                 async for part in session.stream(operation, version=found.version):

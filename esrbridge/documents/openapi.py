@@ -138,6 +138,9 @@ def _add_refusals(responses: Json) -> None:
         "description": "The token may not make this request",
         "content": {"application/json": {"schema": _ERROR}},
     }
+    for status, response in responses.items():  # FastAPI gives an error the media type of its route's success
+        if status >= "400" and "content" in response:
+            response["content"] = {"application/json": next(iter(response["content"].values()))}
     if "422" in responses:
         invalid = responses["422"]["content"]["application/json"]
         if invalid["schema"] == _INVALID_FIELDS:

@@ -27,7 +27,9 @@ def render_feed() -> str:
     """Return ``docs/reference/feed.md``."""
     meanings = read_field_docs(FeedEventType)
     types = render_table(("Type", "Meaning"), [(f"`{kind}`", meanings[kind.name]) for kind in FeedEventType])
-    return render_page("A trust's feed of events", "`shared/contracts/warehouse/feed.py`", [read_template("feed.md"), types])
+    return render_page(
+        "A trust's feed of events", "`shared/contracts/warehouse/feed.py`", [read_template("feed.md"), types]
+    )
 
 
 def _list_columns(table: Table) -> Iterator[tuple[str, str, str]]:

@@ -1,9 +1,10 @@
-"""Warns about trusts' agreements and LMS sites that do not fit together. The settings are still valid."""
+"""Warns about trusts' agreements, LMS sites and grants that do not fit together. The settings are still valid."""
 
 from collections.abc import Collection, Iterator
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.agreements import Agreement
+from shared.config.console import EVERY_TRUST
 from shared.config.loading import LoadedSettings
 from shared.config.shared_sites import identify_site, list_same_site, list_site_partners
 from shared.config.validation_errors import SettingsError
@@ -21,6 +22,17 @@ def find_warnings(reading: LoadedSettings) -> list[SettingsError]:
             if texts := _check_agreement(config, trust, agreement, known):
                 warnings.append(section.describe_problem(("agreements", index), *texts))
     return sorted(warnings, key=lambda warning: (warning.file, warning.line))
+
+
+def find_grant_warnings(reading: LoadedSettings) -> Iterator[SettingsError]:
+    """Yield a warning for each trust that is granted and is not in the settings."""
+    if reading.console is None:
+        return
+    grants = [*reading.console.grants, *(grant for token in reading.console.tokens for grant in token.grants)]
+    known = {EVERY_TRUST, *(section.vpd for section in reading.sections)}
+    for vpd in sorted({grant.trust for grant in grants} - known):
+        text = f"a grant names trust {vpd}, which is not in the settings"
+        yield SettingsError(str(reading.path), 0, "console", text, "Correct the VPD, or remove the grant.")
 
 
 def _check_site(config: BridgeConfig, trust: TrustConfig) -> Iterator[tuple[str, str]]:

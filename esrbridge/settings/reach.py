@@ -4,10 +4,11 @@ import hashlib
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from difflib import SequenceMatcher
 
 from shared.config import TrustConfig
 from shared.config.all_trusts import ALL_TRUSTS
-from shared.config.effective import HIDDEN, NOT_SET, list_effective_settings
+from shared.config.effective import HIDDEN, NOT_SET, format_value, list_effective_settings
 from shared.config.loading import LoadedSettings, format_errors
 from shared.errors import ConfigurationError
 from shared.settings.parts import Parts, split_config
@@ -89,12 +90,15 @@ class _ValidTrust:
     settings: TrustConfig
     profiles: dict[str, str]
 
-    def describe(self) -> dict[str, str]:
-        """Return the values in words, with a checksum for the content of each profile and of the framework."""
-        rows = dict(row for setting in list_effective_settings(self.settings) for row in setting.list_rows())
-        rows |= {f"content of {name}": _digest(text) for name, text in self.profiles.items()}
+    def describe(self) -> dict[str, list[str]]:
+        """Return each value's entries in words, and a checksum of each profile and of the framework."""
+        rows: dict[str, list[str]] = {}
+        for setting in list_effective_settings(self.settings):
+            entries = setting.value if setting.has_sections else [setting.value]
+            rows[".".join(setting.key)] = [format_value(entry) for entry in entries]
+        rows |= {f"content of {name}": [_digest(text)] for name, text in self.profiles.items()}
         if framework := self.settings.compliance.loaded_framework:
-            rows["content of the framework"] = _digest(framework.model_dump_json())
+            rows["content of the framework"] = [_digest(framework.model_dump_json())]
         return rows
 
 
@@ -107,9 +111,10 @@ def _list_valid(settings: LoadedSettings, parts: Parts) -> dict[str, _ValidTrust
 def _compare(old: _ValidTrust, new: _ValidTrust) -> Iterator[tuple[str, str, str]]:
     before, after = old.describe(), new.describe()
     for key in before.keys() | after.keys():
-        was, now = before.get(key, NOT_SET), after.get(key, NOT_SET)
-        if was != now:
-            yield key, was, now
+        was, now = before.get(key, []), after.get(key, [])
+        for change, start, end, new_start, new_end in SequenceMatcher(None, was, now, autojunk=False).get_opcodes():
+            if change != "equal":
+                yield key, "; ".join(was[start:end]) or NOT_SET, "; ".join(now[new_start:new_end]) or NOT_SET
     if before == after and old.settings.model_dump() != new.settings.model_dump():
         yield "a value that is not shown", HIDDEN, HIDDEN
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
-from esrbridge.folder import CONFIG
+from esrbridge.folder import CONFIG, SERVICES_ENV
 from esrbridge.settings.passwords import ADMINISTRATORS_URL, read_roles
 from esrbridge.settings.variables import read_variable
 from esrbridge.setup.compose_files import make_password
@@ -22,7 +22,7 @@ from shared.common.own_folders import mark_own_folder
 from shared.db.rights.roles import Roles
 from shared.errors import ConfigurationError
 
-ENV: Final = "services.env"
+ENV: Final = SERVICES_ENV
 """The variables that all services share. It also marks a folder as one for plain processes."""
 UNITS: Final = "systemd"
 ADMIN: Final = "admin"

@@ -26,10 +26,15 @@ class EffectiveSetting:
         """Whether it is neither null nor empty."""
         return self.value not in (None, "", [])
 
+    @property
+    def has_sections(self) -> bool:
+        """Whether it is a list of sections, such as rules."""
+        return isinstance(self.value, list) and any(isinstance(entry, dict) for entry in self.value)
+
     def list_rows(self) -> Iterator[tuple[str, str]]:
         """Yield its name and its value in words. A list of sections has a row for each value of each entry."""
         name = ".".join(self.key)
-        if not (isinstance(self.value, list) and any(isinstance(entry, dict) for entry in self.value)):
+        if not self.has_sections:
             yield name, format_value(self.value)
             return
         for number, entry in enumerate(self.value, start=1):

@@ -16,13 +16,12 @@ from shared.warehouse.tables import TABLES, Row
 
 AnyRow = TypeVar("AnyRow", bound=Row)
 
-_FASTEST: Final = 1
 _STAMP_BYTES: Final = 12
 
 
 def pack(rows: Sequence[Row]) -> bytes:
     """Return the stored form."""
-    return zlib.compress(msgspec.json.encode(rows), _FASTEST)
+    return zlib.compress(msgspec.json.encode(rows))
 
 
 NO_ROWS: Final = pack([])

@@ -169,7 +169,10 @@ def test_a_reader_of_the_feed_that_stops_ends_with_the_people_of_the_tables(trus
     new_reader = FeedReader(trust)
     new_reader.read()
     assert late_reader.people == new_reader.people == index_people(fetch(trust)[1])
-    assert execute(trust, "SELECT count(*) FROM console.table_rows WHERE replaced_on IS NOT NULL") == 0
+    replaced = (
+        "SELECT count(*) - count(DISTINCT (name, person_id)) FROM console.table_rows WHERE first_day < '2026-04-01'"
+    )
+    assert execute(trust, replaced) == 0
 
 
 def test_a_set_says_what_was_not_verified_and_is_made_again_when_the_file_comes(trust):

@@ -27,9 +27,8 @@ def table_rows(metadata: MetaData) -> Table:
         Column("name", Text, primary_key=True, comment="of the warehouse's table"),
         Column("person_id", Text, primary_key=True, comment="empty for tasks that are not about one person"),
         Column("first_day", Date, primary_key=True),
-        Column("replaced_on", Date),
         Column("stamp", Text, nullable=False),
-        Column("content", LargeBinary, nullable=False),
+        Column("content", LargeBinary, comment="null: the person has none from then on"),
     )
 
 

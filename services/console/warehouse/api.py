@@ -120,11 +120,18 @@ def add_warehouse_routes(router: APIRouter, context: Context) -> None:
     async def read_feed(vpd: Vpd, query: feed.FeedQuery) -> list[feed.FeedEvent]:
         """List the events that follow ``after``, the oldest first. Ask again until none come. This is audited."""
         async with context.reader.trust(vpd) as connection:
-            stored = await feed_store.list_events(connection, vpd, int(query.after or 0), query.limit)
+            stored = await feed_store.list_events(connection, vpd, _read_cursor(query.after), query.limit)
         if stored:
             declare_view("feed: read with names" if query.reveal else "feed: read")
             note_people(post["manager_person_id"] for row in stored for post in row.data["posts"])
         return [_to_cloud_event(row, reveal=query.reveal) for row in stored]
+
+
+def _read_cursor(after: str) -> int:
+    """Refuse a cursor that no event can have had. Its reader would silently miss all that follow."""
+    if after and not (after.isdecimal() and feed_store.is_possible(int(after))):
+        raise HTTPException(422, "'after' is not the id of an event. Give the last id that you got, or leave it out")
+    return int(after or 0)
 
 
 @contextmanager

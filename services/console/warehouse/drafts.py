@@ -1,5 +1,6 @@
 """Collects from the services what has changed since a trust's last set of tables."""
 
+import asyncio
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -60,30 +61,37 @@ class DraftCollector:
 
     async def collect_all_but_training(self) -> bool:
         """Return False if a file is only partly applied, so that the set has to wait."""
-        known = await self._load_stamps("requirements")
-        found = await self._client.call(sources.GET_COMPLIANCE_CHANGES.at(self._vpd), stamps=known)
+        found, places = await asyncio.gather(
+            self._collect_requirements(), self._client.call(sources.GET_DELIVERY_STAMPS.at(self._vpd))
+        )
         if found.is_loading:
             return False
-        self._end_others("requirements", known, found.requirement_stamps)
-        for person_id, content in from_text(found.requirements).items():
-            self.draft.changes["requirements"][person_id] = StampedRows(found.requirement_stamps[person_id], content)
-        await self._collect_people()
-        await self._choose_training(found)
-        await self._replace_table("misses", await self._fetch_misses())
-        await self._replace_table("tasks", await self._fetch_tasks())
+        await asyncio.gather(
+            self._collect_people(), self._choose_training(found, places), self._collect_misses(), self._collect_tasks()
+        )
         return True
 
     async def collect_some_training(self) -> None:
         """Read a page of the training that has changed."""
         unread = self.draft.unread_training
         page = next(iter_pages(unread))
-        training = await self._client.call(sources.LIST_TRAINING.at(self._vpd), person_ids=page)
         records = [self.draft.merged.get(person_id, [person_id]) for person_id in page]
-        all_answers = await self._client.call(sources.LIST_ANSWERS.at(self._vpd), people=records)
+        training, all_answers = await asyncio.gather(
+            self._client.call(sources.LIST_TRAINING.at(self._vpd), person_ids=page),
+            self._client.call(sources.LIST_ANSWERS.at(self._vpd), people=records),
+        )
         for person_id, answers in zip(page, all_answers, strict=True):
             stamp = unread.pop(person_id)
             own = [rows.build_training_row(item, answers) for item in training.get(person_id, ())]
             self.draft.changes["training"][person_id] = StampedRows(stamp if rows.is_settled(own) else "", pack(own))
+
+    async def _collect_requirements(self) -> sources.ComplianceChanges:
+        known = await self._load_stamps("requirements")
+        found = await self._client.call(sources.GET_COMPLIANCE_CHANGES.at(self._vpd), stamps=known)
+        self._end_others("requirements", known, found.requirement_stamps)
+        for person_id, content in from_text(found.requirements).items():
+            self.draft.changes["requirements"][person_id] = StampedRows(found.requirement_stamps[person_id], content)
+        return found
 
     async def _collect_people(self) -> None:
         known = await self._load_stamps("people")
@@ -97,9 +105,8 @@ class DraftCollector:
                 for person_id, content in from_text(sent).items():
                     self.draft.changes[name][person_id] = StampedRows(stamps[person_id], content)
 
-    async def _choose_training(self, found: sources.ComplianceChanges) -> None:
+    async def _choose_training(self, found: sources.ComplianceChanges, places: sources.Stamps) -> None:
         known = await self._load_stamps("training")
-        places = await self._client.call(sources.GET_DELIVERY_STAMPS.at(self._vpd))
         self.draft.merged = found.merged
         self._end_others("training", known, found.training_stamps)
         for person_id, decided in found.training_stamps.items():
@@ -108,7 +115,7 @@ class DraftCollector:
             if stamp != known.get(person_id):
                 self.draft.unread_training[person_id] = stamp
 
-    async def _fetch_misses(self) -> dict[str, list[Row]]:
+    async def _collect_misses(self) -> None:
         by_person: dict[str, list[Row]] = defaultdict(list)
         after = ""
         while True:
@@ -116,10 +123,11 @@ class DraftCollector:
             for miss in page:
                 by_person[miss.person_id].append(rows.build_miss_row(miss))
             if len(page) < MAX_ROWS:
-                return by_person
+                break
             after = page[-1].cursor
+        await self._replace_table("misses", by_person)
 
-    async def _fetch_tasks(self) -> dict[str, list[Row]]:
+    async def _collect_tasks(self) -> None:
         context, trust = self._context, self.draft.trust
         async with context.work.reading() as connection:
             own_issues = await context.share(build_issue_check)(connection, [trust], context.clock.now())
@@ -130,7 +138,7 @@ class DraftCollector:
         by_person: dict[str, list[Row]] = defaultdict(list)
         for task in report.tasks:
             by_person[task.person_id].append(rows.build_task_row(task))
-        return by_person
+        await self._replace_table("tasks", by_person)
 
     async def _replace_table(self, name: TableName, by_person: Mapping[str, Sequence[Row]]) -> None:
         known = await self._load_stamps(name)

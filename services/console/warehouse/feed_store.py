@@ -1,7 +1,7 @@
 """Stores the feed. Whoever adds events holds the trust's lock, so they commit in the order of their numbers."""
 
 from collections.abc import Sequence
-from datetime import date, datetime
+from datetime import UTC, date, datetime, timedelta
 from typing import Any, Final
 
 from sqlalchemy import Row, select, text
@@ -12,6 +12,13 @@ from services.console.warehouse.events import Event
 from shared.contracts.warehouse.feed import FeedEventType
 from shared.db.bulk import build_unnest, execute_bulk, to_json
 from shared.db.conditions import one_of
+
+_NUMBERS_PER_SECOND: Final = 1_000_000
+
+
+def is_possible(number: int) -> bool:
+    """Whether an event can have a number by now. The database's clock may be ahead of this one."""
+    return number <= (datetime.now(UTC) + timedelta(days=1)).timestamp() * _NUMBERS_PER_SECOND
 
 
 async def add_events(connection: AsyncConnection, vpd: str, events: Sequence[Event], now: datetime) -> None:
@@ -40,7 +47,8 @@ async def delete_old_events(connection: AsyncConnection, vpd: str, oldest: date)
 _ADD: Final = text(f"""
 INSERT INTO console.feed (vpd, number, person_id, type, at, data)
 SELECT :vpd, place + (
-    SELECT greatest(max(number), CAST(extract(epoch FROM now()) * 1000000 AS bigint)) FROM console.feed WHERE vpd = :vpd
+    SELECT greatest(max(number), CAST(extract(epoch FROM now()) * {_NUMBERS_PER_SECOND} AS bigint))
+    FROM console.feed WHERE vpd = :vpd
 ), person_id, type, :now, CAST(data AS jsonb) FROM {build_unnest("person_id", "type", "data", place="integer")}
 """)
 """Numbers follow the clock, so that after a restore new events still come after every reader's cursor."""

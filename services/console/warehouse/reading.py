@@ -41,7 +41,8 @@ def offer_month(month: TableSet, stored: Sequence[StoredSet]) -> OfferedSet:
         return OfferedSet(month, None, month)
     tables = [name for name in TABLES if name in month.tables or name not in MONTH_TABLES]
     version = make_stamp((month.version, night.version))
-    return OfferedSet(month.model_copy(update={"tables": tables, "version": version}), night, month)
+    joined = {"tables": tables, "version": version, "made_at": max(month.made_at, night.made_at)}
+    return OfferedSet(month.model_copy(update=joined), night, month)
 
 
 def _describe_night(night: StoredSet) -> TableSet:

@@ -86,17 +86,14 @@ async def save_rows(
 ) -> None:
     """Store people's rows from a day on. None ends them, and ``before`` has those that they had so far."""
     table = {"vpd": vpd, "name": name, "day": day}
-    restamped, ended, added = [], [], []
+    restamped, added = [], []
     for person_id, rows in changes.items():
-        if rows and rows.content == before.get(person_id):
-            restamped.append((person_id, rows.stamp))
-            continue
-        if person_id in before:
-            ended.append((person_id,))
-        if rows:
-            added.append((person_id, *rows))
+        stamp, content = rows or ("", None)
+        if content != before.get(person_id):
+            added.append((person_id, stamp, content))
+        elif rows:
+            restamped.append((person_id, stamp))
     await execute_bulk(connection, _RESTAMP, ("person_id", "stamp"), restamped, **table)
-    await execute_bulk(connection, _END, ("people",), ended, **table)
     await execute_bulk(connection, _ADD, ("person_id", "stamp", "content"), added, **table)
 
 
@@ -112,34 +109,45 @@ DELETE FROM console.table_sets WHERE vpd = :vpd AND (day = :day OR day < :oldest
 """)
 
 _DELETE_UNUSED_ROWS: Final = text("""
-DELETE FROM console.table_rows r WHERE vpd = :vpd AND replaced_on IS NOT NULL AND NOT EXISTS (
-    SELECT FROM console.table_sets s WHERE s.vpd = :vpd AND s.day >= r.first_day AND s.day < r.replaced_on)
+DELETE FROM console.table_rows WHERE ctid = ANY(ARRAY(
+    SELECT ctid FROM (
+        SELECT ctid, first_day, lead(first_day) OVER (PARTITION BY name, person_id ORDER BY first_day) AS replaced_on
+        FROM console.table_rows WHERE vpd = :vpd
+    ) r WHERE replaced_on <= :oldest AND NOT EXISTS (
+        SELECT FROM console.table_sets s WHERE s.vpd = :vpd AND s.day >= r.first_day AND s.day < r.replaced_on)))
 """)
 
-_IN_TABLE: Final = "r.vpd = :vpd AND r.name = :name"
-_ON_DAY: Final = f"{_IN_TABLE} AND first_day <= :day AND (replaced_on IS NULL OR replaced_on > :day)"
-_OF_PEOPLE: Final = "person_id = ANY(CAST(:people AS text[]))"
+_IN_TABLE: Final = "FROM console.table_rows r WHERE r.vpd = :vpd AND r.name = :name"
+_OF_PERSON: Final = f"{_IN_TABLE} AND r.person_id = t.person_id AND first_day <= :day ORDER BY first_day DESC LIMIT 1"
 
-_STAMPS: Final = text(f"SELECT person_id, stamp FROM console.table_rows r WHERE {_IN_TABLE} AND replaced_on IS NULL")
-_PEOPLE: Final = text(f"SELECT person_id FROM console.table_rows r WHERE {_ON_DAY} AND content <> :no_rows ORDER BY 1")
+_STAMPS: Final = text(f"""
+SELECT person_id, stamp FROM (
+    SELECT DISTINCT ON (person_id) person_id, stamp, content IS NULL AS has_ended {_IN_TABLE}
+    ORDER BY person_id DESC, first_day DESC
+) newest WHERE NOT has_ended
+""")
+
+_PEOPLE: Final = text(f"""
+SELECT person_id FROM (
+    SELECT DISTINCT ON (person_id) person_id, content <> :no_rows AS has_rows {_IN_TABLE} AND first_day <= :day
+    ORDER BY person_id DESC, first_day DESC
+) newest WHERE has_rows ORDER BY person_id
+""")
+
 _ROWS: Final = text(f"""
-SELECT person_id, (SELECT content FROM console.table_rows r WHERE {_ON_DAY} AND r.person_id = t.person_id)
-FROM unnest(CAST(:people AS text[])) AS t(person_id)
+SELECT person_id, (SELECT content {_OF_PERSON}) FROM unnest(CAST(:people AS text[])) AS t(person_id)
 """)
-"""A subquery for each person uses the key even before a new trust's rows have statistics."""
 
 _RESTAMP: Final = text(f"""
-UPDATE console.table_rows r SET stamp = t.stamp FROM {build_unnest("person_id", "stamp")}
-WHERE {_ON_DAY} AND r.person_id = t.person_id AND r.stamp <> t.stamp
-""")
-
-_END: Final = text(f"""
-WITH same_day AS (DELETE FROM console.table_rows r WHERE {_IN_TABLE} AND {_OF_PEOPLE} AND first_day = :day)
-UPDATE console.table_rows r SET replaced_on = :day
-WHERE {_IN_TABLE} AND {_OF_PEOPLE} AND first_day < :day AND replaced_on IS NULL
+WITH newest AS MATERIALIZED (
+    SELECT t.*, (SELECT first_day {_OF_PERSON}) AS first_day FROM {build_unnest("person_id", "stamp")}
+)
+UPDATE console.table_rows r SET stamp = n.stamp FROM newest n
+WHERE (r.vpd, r.name, r.person_id, r.first_day) = (:vpd, :name, n.person_id, n.first_day) AND r.stamp <> n.stamp
 """)
 
 _ADD: Final = text(f"""
 INSERT INTO console.table_rows (vpd, name, person_id, first_day, stamp, content)
 SELECT :vpd, :name, person_id, :day, stamp, content FROM {build_unnest("person_id", "stamp", content="bytea")}
+ON CONFLICT (vpd, name, person_id, first_day) DO UPDATE SET stamp = excluded.stamp, content = excluded.content
 """)

@@ -84,7 +84,8 @@ def make_answer_router(context: Context) -> APIRouter:
     async def list_starter_accounts(vpd: Vpd, query: starters.PeriodQuery) -> dict[str, starters.AccountStatus]:
         """Show, by person ID, whether the account is ready for each applicant and each person hired in the period."""
         today = clock.today()
-        async with reader.trust(vpd) as connection:
+        # Row-level security would keep the index of addresses from being used, and read all accounts for each starter.
+        async with context.work.reading() as connection:
             people = await store.list_starters(connection, vpd, query.first, query.last)
             accounts = await store.load_account_facts(connection, get_trust(vpd), people, today)
         return {facts.row.person_id: _STARTER_STATUSES[judge_sign_in(facts, vpd, today)] for facts in accounts}

@@ -25,6 +25,8 @@ def make_source_router(context: Context) -> APIRouter:
         states = {}
         for vpd in outcomes.keys() & progress.keys():
             doubts = [figures.text for figures in outcomes[vpd] if not figures.verified]
+            if not doubts and not progress[vpd].is_checked:
+                doubts = ["The outcomes had not been checked since the latest changes."]
             states[vpd] = contract.NightState(**progress[vpd]._asdict(), doubts=doubts)
         return states
 

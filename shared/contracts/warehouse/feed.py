@@ -68,7 +68,7 @@ class FeedEvent(ResponseModel):
 class FeedQuery(RevealQuery):
     """Query parameters for a page of the feed."""
 
-    after: str = Field(default="", pattern=r"^[0-9]{0,18}$", description="The id of the last event that you have.")
+    after: str = Field(default="", max_length=100, description="The id of the last event that you have.")
     limit: Limit = MAX_ROWS
 
 

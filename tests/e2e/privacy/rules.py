@@ -14,6 +14,8 @@ LISTS_OF_POSITIONS = re.compile(r"requirements/(choices|draft)")
 """These list the trust's positions with their numbers of staff. Here each has one holder, who is not identified."""
 TEXTS_ABOUT_FILES = re.compile(r"completions[ /](files|text)")
 """These reveal ESR's words about a whole file, which could name anyone."""
+WRITES_SEVERAL_FILES = "reports tables fetch"
+"""Each of its files is a view of its own."""
 
 
 @dataclass(frozen=True)
@@ -24,6 +26,7 @@ class Entry:
     action: str
     outcome: str
     people: set[MarkedPerson]
+    subject: str = ""
 
 
 class Rules:
@@ -76,7 +79,8 @@ class Rules:
                 yield "shows the stranger whose number clashes", self._describe(values)
 
     def _check_view(self, exchange, entries, disclosed):
-        if len(entries) > 1:
+        views = len({entry.subject for entry in entries}) if exchange.call.name == WRITES_SEVERAL_FILES else 1
+        if len(entries) > views:
             yield "writes several entries for one view", ", ".join(entry.action for entry in entries)
         concerned = self._find_concerned(exchange, disclosed)
         for entry in (entry for entry in entries if entry.outcome == "done"):

@@ -88,7 +88,13 @@ async def read_trail(trust):
 
     found = {person: await read(person=person.reference) for person in trust.cast.values()}
     return [
-        Entry(datetime.fromisoformat(row["at"]), row["action"], row["outcome"], {p for p in found if key in found[p]})
+        Entry(
+            datetime.fromisoformat(row["at"]),
+            row["action"],
+            row["outcome"],
+            {p for p in found if key in found[p]},
+            row["subject"],
+        )
         for key, row in sorted((await read()).items(), key=lambda item: datetime.fromisoformat(item[0][0]))
     ]
 

@@ -86,7 +86,8 @@ async def test_a_token_gets_its_own_trust_and_names_only_with_their_right(site):
         ("tables/2026-13/people.csv", 404, "no such set"),
         ("tables/latest/staff.csv", 404, "The tables are people, posts"),
         ("tables/latest/people.csv?version=old", 409, "made again"),
-        ("feed?after=yesterday", 422, "after"),
+        ("feed?after=yesterday", 422, "not the id"),
+        ("feed?after=999999999999999999", 422, "not the id"),
     ],
 )
 async def test_a_mistaken_request_is_told_why(site, path, status, words):

@@ -51,6 +51,30 @@ def test_check_says_what_an_edit_changes_for_whom(file, old, new, lines):
     assert [line for line in printed[:-1] if not line.startswith(str(edited))] == lines
 
 
+def test_a_removed_rule_is_one_change(tmp_path):
+    for name, subjects in (
+        ("old", "fire_safety resuscitation moving_handling"),
+        ("new", "resuscitation moving_handling"),
+    ):
+        shared = {"compliance": {"rules": [{"subject": subject} for subject in subjects.split()]}}
+        (tmp_path / name).write_text(yaml.safe_dump({"all_trusts": shared, "trusts": [{"vpd": "991"}]}))
+    printed = run_cli("check", tmp_path / "new", "--against", tmp_path / "old", "--no-secrets").stdout
+    assert [line for line in printed.splitlines() if "->" in line] == [
+        "compliance.rules: subject: fire_safety -> not set, for 991"
+    ]
+
+
+def test_check_warns_of_a_grant_for_a_mistyped_trust(file):
+    file.write_text(SETTINGS + "console: {grants: [{group: analysts, trust: '919', roles: [viewer]}]}\n")
+    assert "a grant names trust 919" in run_cli("check", file, "--no-secrets").stdout
+
+
+def test_a_hosts_folder_of_settings_is_not_made_into_a_bridge(file):
+    file.with_name("services.env").touch()
+    assert "the console's address" in run_cli("reports", "tables", "list", file.parent, code=2).stderr
+    assert not file.with_name("state").exists()
+
+
 def test_a_trusts_values_are_shown_with_their_file_and_line(file):
     printed = run_cli("admin", "settings", file, "--trust", "993", "--json").stdout
     shown = {row["key"]: (row["value"], row["origin"], row["line"]) for row in json.loads(printed)}

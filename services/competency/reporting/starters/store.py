@@ -16,9 +16,11 @@ async def list_candidates(connection: AsyncConnection, vpd: str, first: date, la
     return set(await connection.scalars(_CANDIDATES, {"vpd": vpd, "first": first, "last": last}))
 
 
-async def load_decisions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> dict[str, list[Decision]]:
-    """Return the decisions of those of these people who have any, without removed ones."""
-    rows = await connection.execute(_DECISIONS, {"vpd": vpd, "people": person_ids})
+async def load_decisions(
+    connection: AsyncConnection, vpd: str, person_ids: Sequence[str], *, with_removed: bool = False
+) -> dict[str, list[Decision]]:
+    """Return the decisions of those of these people who have any."""
+    rows = await connection.execute(_DECISIONS, {"vpd": vpd, "people": person_ids, "with_removed": with_removed})
     return {person_id: _DECODER.decode(encoded) for person_id, encoded in rows.all()}
 
 
@@ -29,7 +31,8 @@ SELECT person_id FROM competency.staff WHERE vpd = :vpd AND (state = 'applicant'
 # One value for each person, because a year's starters have tens of thousands of decisions.
 _DECISIONS: Final = text("""
 SELECT person_id, '[' || string_agg(CAST(decision AS text), ',') || ']' FROM competency.decisions
-WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND verdict <> 'removed' GROUP BY person_id
+WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND (:with_removed OR verdict <> 'removed')
+GROUP BY person_id
 """)
 
 _DECODER: Final = msgspec.json.Decoder(list[Decision])

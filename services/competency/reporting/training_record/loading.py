@@ -2,10 +2,12 @@
 
 from collections.abc import Collection, Sequence
 from itertools import chain
+from operator import attrgetter
 
 import msgspec
 
 from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.starters.store import load_decisions as load_own_decisions
 from services.competency.reporting.training_record.trainings import PersonDecision
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import people as store
@@ -27,9 +29,8 @@ async def load_record_catalogue(
 
 async def load_decisions(connection: Connection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:
     """Return the decisions of some records."""
-    keys = [(vpd, person_id) for person_id in person_ids]
-    stored = await store.load_decisions(connection, keys)
-    decisions = [(key[1], entry.decision) for key in keys for _, entry in sorted(stored.get(key, {}).items())]
+    stored = await load_own_decisions(connection, vpd, person_ids, with_removed=True)
+    decisions = [(key, item) for key in person_ids for item in sorted(stored.get(key, ()), key=attrgetter("identity"))]
     from_esr = [(owner, item) for owner, item in decisions if item.source == "esr"]
     parked = {item.key: owner for owner, item in from_esr if item.verdict.startswith("parked")}
     elements = await _load_elements(connection, [(vpd, owner) for owner in set(parked.values())], parked)

@@ -27,9 +27,8 @@ def upgrade() -> None:
         sa.Column("name", sa.Text, primary_key=True, comment="of the warehouse's table"),
         sa.Column("person_id", sa.Text, primary_key=True, comment="empty for tasks that are not about one person"),
         sa.Column("first_day", sa.Date, primary_key=True),
-        sa.Column("replaced_on", sa.Date),
         sa.Column("stamp", sa.Text, nullable=False),
-        sa.Column("content", sa.LargeBinary, nullable=False),
+        sa.Column("content", sa.LargeBinary, comment="null: the person has none from then on"),
         schema="console",
     )
     op.create_table(
