@@ -48,7 +48,7 @@ async def _load_record(
         is_expected, assessed_on = True, max(day, individual.starts_on or day)
     person_ids = individual.person_ids if individual else (person_id,)
     requirements = await load_requirements(connection, vpd, config, assessed_on, person_ids)
-    catalogue = await load_record_catalogue(connection, vpd, config, requirements)
+    catalogue = await load_record_catalogue(connection, vpd, config, requirements.definitions)
     person = individual or Individual(person_id, person_id, traits=())
     personal = requirements.for_person(person)
     stored = await load_holdings(connection, vpd, [person_id, *duplicates])

@@ -1,18 +1,17 @@
 """Loads what people's training is grouped from."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter
 
 import msgspec
 
-from services.competency.reporting.requirements.requirements import Requirements
 from services.competency.reporting.starters.store import load_decisions as load_own_decisions
 from services.competency.reporting.training_record.trainings import PersonDecision
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import people as store
 from services.competency.training.store.lms_certifications import load_certifications
-from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.catalogue import Catalogue, Definition
 from services.competency.training.translation.training_records import Element
 from shared.config import BridgeConfig
 from shared.db.engine import Connection
@@ -20,11 +19,11 @@ from shared.db.facts import FactStore
 
 
 async def load_record_catalogue(
-    connection: Connection, vpd: str, config: BridgeConfig, requirements: Requirements
+    connection: Connection, vpd: str, config: BridgeConfig, definitions: Mapping[str, Definition]
 ) -> Catalogue:
-    """Return the requirements' competences, with the active mappings and the LMS's certifications."""
+    """Return the competences, with the active mappings and the LMS's certifications."""
     mappings = await versions.load_active_mappings(connection, vpd, config)
-    return Catalogue(requirements.definitions, mappings, await load_certifications(connection, vpd))
+    return Catalogue(definitions, mappings, await load_certifications(connection, vpd))
 
 
 async def load_decisions(connection: Connection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:

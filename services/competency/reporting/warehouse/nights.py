@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 
 from services.competency.reporting.compliance.loading import load_requirements
+from services.competency.reporting.compliance.requirement_versions import load_settings
 from services.competency.reporting.compliance.store.individuals import load_expiries, load_holdings, load_individuals
 from services.competency.reporting.compliance.store.month_ends import is_loading
 from services.competency.reporting.requirements.requirements import list_limits
@@ -13,6 +14,7 @@ from services.competency.reporting.training_record.loading import load_decisions
 from services.competency.reporting.training_record.trainings import PersonDecision, PlacedTraining, group_trainings
 from services.competency.reporting.warehouse import store
 from services.competency.reporting.warehouse.requirement_rows import iter_requirement_rows
+from services.competency.training.store.definitions import load_definitions
 from services.competency.training.translation.catalogue import Catalogue, version_family
 from shared.common.release import RELEASE
 from shared.config import BridgeConfig
@@ -34,9 +36,10 @@ async def find_changes(
     staff = [person for person in people if person.has_started(day)]
     expiries = await load_expiries(connection, vpd, staff, day, list_limits(requirements.variants))
     rows = iter_requirement_rows(staff, requirements, expiries, day)
-    stamps, changed = await asyncio.to_thread(_pack_changed, rows, known)
-    catalogue = _stamp_catalogue(await load_record_catalogue(connection, vpd, config, requirements))
-    versions = await store.load_training_versions(connection, vpd, day)
+    (stamps, changed), versions = await asyncio.gather(
+        asyncio.to_thread(_pack_changed, rows, known), store.load_training_versions(connection, vpd, day)
+    )
+    catalogue = _stamp_catalogue(await load_record_catalogue(connection, vpd, config, requirements.definitions))
     return ComplianceChanges(
         requirement_stamps=stamps,
         requirements=to_text(changed),
@@ -52,8 +55,9 @@ async def list_training(
     connection: Connection, vpd: str, config: BridgeConfig, day: date, person_ids: Sequence[str]
 ) -> dict[str, list[ListedTraining]]:
     """Return some people's training, as their pages group it."""
-    requirements = await load_requirements(connection, vpd, config, day, person_ids=())
-    catalogue = await load_record_catalogue(connection, vpd, config, requirements)
+    settings = await load_settings(connection, vpd, config, day)
+    definitions = await load_definitions(connection, vpd, settings.base_framework)
+    catalogue = await load_record_catalogue(connection, vpd, config, definitions)
     people = await load_individuals(connection, vpd, person_ids)
     holdings = await load_holdings(connection, vpd, person_ids)
     humans = {key: person.human for person in people for key in person.person_ids}
