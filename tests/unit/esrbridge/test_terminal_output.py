@@ -114,7 +114,11 @@ def run(monkeypatch, tmp_path):
         async def download(_client, operation, **_fields):
             return json.dumps(build_example(operation.response, is_empty=is_empty)).encode()
 
+        async def stream(_client, _operation, **_fields):
+            yield b"trust,day"
+
         monkeypatch.setattr(ServiceClient, "call", call)
+        monkeypatch.setattr(ServiceClient, "stream", stream)
         monkeypatch.setattr(ServiceClient, "download", download)
         for module in (files, options, people):
             monkeypatch.setattr(module, "is_terminal", lambda: is_terminal)

@@ -18,7 +18,7 @@ ACCOUNTS: Final[dict[str, tuple[RoleName, ...]]] = {
     "manager": ("manager",),
     "everything": ALL_ROLES,
 }
-"""One account per role, valid for every trust in the demo."""
+"""One account for each role that has pages, valid for every trust in the demo."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -93,7 +93,8 @@ def test_wildcard_grant_covers_only_served_trusts() -> None:
 
 def test_a_demonstration_has_an_account_for_each_role() -> None:
     accounts = DemoAccounts(BridgeConfig(trusts=(build_trust_config(vpd="991"),)))
-    assert {roles[0] for roles in ACCOUNTS.values() if len(roles) == 1} == set(ROLES)
+    without_pages = {"warehouse", "warehouse with names"}
+    assert {roles[0] for roles in ACCOUNTS.values() if len(roles) == 1} == set(ROLES) - without_pages
     caller = accounts.authenticate("viewer", accounts.password)
     assert caller is not None
     assert caller.rights("991") == {Right.SEE, Right.REPORTS}
