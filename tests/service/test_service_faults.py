@@ -36,6 +36,7 @@ async def assert_api_returns_503(running: RunningService, service: str) -> None:
         if "/retention/2026" in path:  # these trusts have no such step
             continue
         query = "q=1&name=a.csv&first=2026-03-01&last=2026-03-31&day=2026-03-01&person_id=id:1&person_ids=1"
+        query += "&version=a&table=people" if "/table-sources/" in path else ""
         response = await send_request(running, method, f"{path}?{query}&file=a.csv&line=2")
         assert (path, response.status_code) == (path, 503)
         if response.json()["detail"].startswith("people did not respond"):  # a person is looked up first

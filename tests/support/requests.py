@@ -26,6 +26,7 @@ SAMPLES = {
     "last": "2026-03-31",
     "last_file": "CS_991_CST_CMP_20260303_00000001.DAT",
     "people": {},
+    "stamps": {},
     "events": [],
     "old_person_id": "1",
     "new_person_id": "2",

@@ -62,6 +62,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
         filled["name"] = "mappings"
     step = STEPS.get(app.title.rpartition(" ")[2], "")
     filled |= {"step": step if word == "a" else word, "day": "2026-03-03", "checksum": word}
+    filled |= {"set_id": word, "table": "people" if word == "a" else word}
     requests = [
         (method, route.path.replace(":path", "").format(**filled))
         for route in api_routes(app.routes)

@@ -78,7 +78,7 @@ class DraftCollector:
         records = [self.draft.merged.get(person_id, [person_id]) for person_id in page]
         training, all_answers = await asyncio.gather(
             self._client.call(sources.LIST_TRAINING.at(self._vpd), person_ids=page),
-            self._client.call(sources.LIST_ANSWERS.at(self._vpd), people=records),
+            self._client.call(sources.LIST_ANSWERS.at(self._vpd), groups=records),
         )
         for person_id, answers in zip(page, all_answers, strict=True):
             stamp = unread.pop(person_id)

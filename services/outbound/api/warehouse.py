@@ -43,6 +43,6 @@ def make_source_router(context: Context) -> APIRouter:
         trust = require_trust(context.config, vpd)
         # Row-level security would keep the index of addresses from being used, and read all accounts for each person.
         async with context.work.reading() as connection:
-            return await answer_people(connection, trust, body.people, clock.today())
+            return await answer_people(connection, trust, body.groups, clock.today())
 
     return router

@@ -59,7 +59,7 @@ class ListedTraining(Training):
 class RecordGroups(RequestModel):
     """Some people, each as the person IDs of their records."""
 
-    people: list[list[str]]
+    groups: list[list[str]]
 
 
 class MonthPeopleQuery(RequestModel):

@@ -56,6 +56,7 @@ CASES = [
     ("admin nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
     ("completions worklist FOLDER --json", 0, "[]"),
+    ("reports tables fetch FOLDER --output tables", 2, "warehouse: true"),
     ("tasks list FOLDER --json", 0, "totals"),
     ("completions recall show FOLDER 1", 2, "there is no recall 1"),
     ("admin notify test http://127.0.0.1:1 --trust 999", 2, "set ESRBRIDGE_API_TOKEN"),
