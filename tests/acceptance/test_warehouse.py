@@ -224,5 +224,7 @@ def test_training_has_the_answers_of_the_persons_page_on_each_night(trust):
     trust.esr.delete(element)
     trust.apply_mappings(mappings=mappings[:1] + mappings[2:])
     run_night()
+    trust.lms.delete_account(account(other))
+    run_night()
     assert {("future", "yes"), ("counts", "sent"), ("removed_in_esr", "no")} <= {item[:2] for item in seen}
     assert {"lms_down", "lost"} <= {item[3] for item in seen}
