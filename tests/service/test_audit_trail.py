@@ -50,6 +50,9 @@ UNAUDITED_POSTS |= {
     "erasure.CHECK_REASON",
     "lookup.LIST_HELD",
     "lookup.LOOK_UP_PERSON",
+    *("sources.GET_COMPLIANCE_CHANGES", "sources.LIST_TRAINING", "sources.LIST_ANSWERS"),
+    *("sources.GET_PEOPLE_ROWS", "sources.GET_MONTH_ROWS"),
+    "feed.READ_FEED",  # its handler records each page that has events, and no empty poll
 }
 
 

@@ -93,7 +93,7 @@ async def read_trail(trust):
             row["action"],
             row["outcome"],
             {p for p in found if key in found[p]},
-            row["subject"],
+            row["about"],
         )
         for key, row in sorted((await read()).items(), key=lambda item: datetime.fromisoformat(item[0][0]))
     ]

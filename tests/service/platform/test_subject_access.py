@@ -21,6 +21,8 @@ from shared.db.engine import TrustReader, make_engine
 from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import PersonalDataTable
 from shared.platform.subject_access_api import add_export_route
+from shared.warehouse.packing import pack
+from shared.warehouse.tables import NameRow
 from tests.support.tables import sample_row
 
 SERVICES: Final = {
@@ -75,10 +77,11 @@ def test_every_table_is_classified_as_personal_or_not(service: str) -> None:
 
 def test_every_table_of_the_console_is_erased_or_has_no_data_about_staff() -> None:
     erased = {"dead_letters", "edits", "letter_staff"}  # by services.console.erasure
+    erased |= {entry.table.name for entry in load_service("console").personal_data}
     impersonal = COMMON_TABLES | {
         "operations", "operation_letters", "matters", "night_issues", "task_marks", "failing_files",
         "acknowledgements", "told",
-        "comparisons", "listed_failures",
+        "comparisons", "listed_failures", "table_sets",
         "notices", "failing_recipients", "sessions", "sign_ins", "attempts", "scheduled_steps",
     }  # fmt: skip
     assert {table.name for table in CONSOLE.tables.values()} - impersonal == erased
@@ -92,6 +95,8 @@ def row_about(table: Table, person: str) -> dict[str, Any]:
     identifiers |= {"person_id": person, "owner": person, "human": person, "user_idnumber": f"991-{person}"}
     identifiers |= {"key": f"user/991-{person}"} if table.name == "site_memory" else {}
     identifiers |= {"position": len(person) + ord(person[0])} if table.name == "plan_items" else {}
+    if table.name == "month_rows":
+        identifiers |= {"name": "names", "content": pack([NameRow(person, "", "", "")])}
     if table.schema == "confirmations":  # a summary is about those whose items it rejected
         identifiers |= {"state": "rejected", "answer_file": f"file-{person}", "answer_line": 2, "line": 2}
         identifiers |= {"message_text": person}
