@@ -6,6 +6,7 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
+from pydantic import ValidationError
 
 from esrbridge.commands.options import (
     JsonOption,
@@ -26,6 +27,9 @@ if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
 SET_FILE: Final = "set.json"
+
+_FILES: Final = (*(f"{table}.csv" for table in TABLES), SET_FILE)
+_TABLE_START: Final = "trust,day,person_id,".encode("utf-8-sig")
 
 _TEXT: Final = ("Wrote the tables of {id}: {tables}.", "[They were verified.{verified!x}]", "[Not verified. {notes}]")
 
@@ -82,16 +86,26 @@ def _read_set_id(typed: str) -> str:
 
 def _prepare_folder(folder: Path) -> None:
     """Refuse a folder in which the tables would overwrite someone's own files."""
-    if not (folder / SET_FILE).exists():
-        for path in (folder / f"{name}.csv" for name in TABLES):
-            if path.exists():
-                raise ConfigurationError(f"{path} exists, and is not from a set of tables. Choose another --output")
+    for path in (folder / name for name in _FILES):
+        if path.exists() and not _is_from_a_set(path):
+            raise ConfigurationError(f"{path} exists, and is not from a set of tables. Choose another --output")
     folder.mkdir(parents=True, exist_ok=True)
+
+
+def _is_from_a_set(path: Path) -> bool:
+    if path.name != SET_FILE:
+        with path.open("rb") as file:
+            return file.read(len(_TABLE_START)) == _TABLE_START
+    try:
+        TableSet.model_validate_json(path.read_bytes())
+    except ValidationError:
+        return False
+    return True
 
 
 def _replace_set(source: Path, folder: Path) -> None:
     """Leave no table of the earlier set, which would be taken for one of this."""
-    for name in (*(f"{table}.csv" for table in TABLES), SET_FILE):
+    for name in _FILES:
         if (source / name).exists():
             (source / name).replace(folder / name)
         else:

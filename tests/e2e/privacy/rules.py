@@ -63,9 +63,9 @@ class Rules:
         if roles & SEE_EVERYTHING:
             return True
         if roles & {"warehouse", "warehouse with names"}:
-            owners = self._marks.owners[value]
-            unnamed = {own.lower() for one in owners for own in (one.person_id, one.employee_number, one.post)}
-            return value in unnamed or ("warehouse with names" in roles and value not in self._marks.secrets)
+            people = self._marks.owners[value]
+            is_id_or_post = any(value in (p.person_id, p.employee_number, p.post.lower()) for p in people)
+            return is_id_or_post or ("warehouse with names" in roles and value not in self._marks.secrets)
         is_in_ward = any(person.ward == WARD for person in self._marks.owners[value])
         return value not in self._marks.secrets and ("help desk" in roles or ("manager" in roles and is_in_ward))
 

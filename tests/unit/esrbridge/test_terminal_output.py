@@ -115,7 +115,7 @@ def run(monkeypatch, tmp_path):
             return json.dumps(build_example(operation.response, is_empty=is_empty)).encode()
 
         async def stream(_client, _operation, **_fields):
-            yield b"trust,day"
+            yield "trust,day,person_id,state".encode("utf-8-sig")
 
         monkeypatch.setattr(ServiceClient, "call", call)
         monkeypatch.setattr(ServiceClient, "stream", stream)
