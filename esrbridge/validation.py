@@ -22,6 +22,7 @@ from shared.esr.profile import list_profiles, load_profile
 from shared.esr.sense.folder import FolderSense
 from shared.esr.validate import Validation, validate_file
 from shared.formats.parsing.names import is_ignored_name
+from shared.formats.parsing.text import WINDOWS
 from shared.lms.files import LmsProfile, LmsValidation, is_lms_profile, load_lms_profile, validate_lms_file
 
 SKIPPED: Final = "passed over"
@@ -44,13 +45,15 @@ class ValidationReporter(Protocol):
         ...
 
 
-def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, reporter: ValidationReporter) -> bool:
+def validate_path(
+    path: Path, profile: str, vpd: str | None, bars: Progress, reporter: ValidationReporter, encoding: str = WINDOWS
+) -> bool:
     """Validate a file, or all files in a folder in name order, and return whether they are all valid.
 
     Raises ConfigurationError for an unknown profile or an empty folder, and OSError if a single file cannot be read. An
     unreadable file within a folder is reported as a result instead.
     """
-    check = _create_checker(profile, vpd, bars)
+    check = _create_checker(profile, vpd, bars, encoding)
     if not path.is_dir():
         if not path.is_file():  # reading a pipe would block
             raise ConfigurationError(f"{path} is not a file")
@@ -90,10 +93,12 @@ def _skip_reason(entry: Path) -> str:
     return ""
 
 
-def _create_checker(name: str, vpd: str | None, bars: Progress) -> Callable[[Path, ValidationReporter], bool]:
+def _create_checker(
+    name: str, vpd: str | None, bars: Progress, encoding: str
+) -> Callable[[Path, ValidationReporter], bool]:
     """Return a function that validates a file against the named ESR or LMS profile."""
     if is_lms_profile(name):
-        lms = load_lms_profile(name)
+        lms = load_lms_profile(name).with_encoding(encoding)
         return lambda file, reporter: _check_lms(file, lms, vpd, bars, reporter)
     esr, built_in = load_profile(name), name if name in list_profiles() else ""
     sense = FolderSense(esr)

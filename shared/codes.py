@@ -27,8 +27,8 @@ class LmsCode(Code):
 
     L001 = (
         "L001",
-        "the file is not text in the profile's encoding",
-        "Set the export to use the profile's encoding (UTF-8 by default), then export again.",
+        "the file is not text in UTF-8, UTF-16 or the expected encoding",
+        "Save or export it as CSV UTF-8. For Excel's MS-DOS or Macintosh form, you can set `csv_encoding` instead.",
     )
     L002 = (
         "L002",
@@ -195,18 +195,26 @@ class LmsCode(Code):
     )
     L302 = (
         "L302",
-        "the file's character encoding had to be guessed (warning)",
+        "the file is not Unicode, and was read as Excel's MS-DOS or Macintosh form (warning)",
         "Check any names with accents. In future, save the file as CSV UTF-8.",
     )
     L303 = (
         "L303",
         "a name contains a symbol that should probably be a letter, and was loaded unchanged (warning)",
-        "Correct the name and save the file as CSV UTF-8 or as a workbook. Other formats cannot store some letters.",
+        (
+            "Correct the name and save the file as CSV UTF-8 or as a workbook. For Excel's MS-DOS or Macintosh form, "
+            "you can set `csv_encoding` instead."
+        ),
     )
     L304 = (
         "L304",
         "the workbook has hidden rows or columns, which are read like the others (warning)",
         "Hiding or filtering a row does not leave it out. Delete what should not be loaded.",
+    )
+    L305 = (
+        "L305",
+        "the last rows look like remarks, and are left out (warning)",
+        "If one of them is meant to be loaded, fill in its other cells. Otherwise no action is needed.",
     )
 
 

@@ -10,6 +10,7 @@ import typer
 from rich.console import Console
 
 from esrbridge.commands.options import (
+    EncodingOption,
     JsonOption,
     Now,
     TargetArgument,
@@ -124,6 +125,7 @@ def validate(
     path: Annotated[Path, typer.Argument(help="A file, or a folder of files.", exists=True)],
     profile: Annotated[str, typer.Option(help="Name of a built-in profile, or path to a profile file.")] = "esr-cstf",
     vpd: Annotated[str, typer.Option(help="VPD of the trust that the file must belong to.")] = "",
+    encoding: EncodingOption = "windows-1252",
     json_: JsonOption = False,
     max_faults: Annotated[int, typer.Option(min=0, help="Maximum errors per file with --json.")] = DEFAULT_MAX_ERRORS,
     summary: Annotated[
@@ -155,14 +157,14 @@ def validate(
             if is_lms_profile(profile):
                 raise ConfigurationError("--summary is for ESR files. Leave it out to check a file from the LMS")
             shareable = SummaryReporter(as_json=json_, many=path.is_dir())
-            is_valid = validate_path(path, profile, vpd or None, bars, shareable)
+            is_valid = validate_path(path, profile, vpd or None, bars, shareable, encoding)
             shareable.close()
         elif json_:
             as_json = JsonReporter(many=path.is_dir(), max_faults=max_faults)
-            is_valid = validate_path(path, profile, vpd or None, bars, as_json)
+            is_valid = validate_path(path, profile, vpd or None, bars, as_json, encoding)
             as_json.close()
         else:
-            is_valid = validate_path(path, profile, vpd or None, bars, TextReporter())
+            is_valid = validate_path(path, profile, vpd or None, bars, TextReporter(), encoding)
     raise typer.Exit(SUCCESS if is_valid else ATTENTION)
 
 

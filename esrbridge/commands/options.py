@@ -26,6 +26,7 @@ from shared.errors import (
     NoSuchPersonError,
     UnclearPersonError,
 )
+from shared.formats.parsing.text import CodePage
 
 if TYPE_CHECKING:
     from esrbridge.targets.target import Target
@@ -62,6 +63,10 @@ def _note_json(context: typer.Context, as_json: bool) -> bool:
 
 Now = Annotated[datetime | None, date_option(help="Run as if it were this UK local time.", metavar="DATETIME")]
 TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="A folder, or the URL of the console.")]
+EncodingOption = Annotated[
+    CodePage,
+    typer.Option(help="Of a table that is not UTF-8 or UTF-16. Excel's MS-DOS form is cp850."),
+]
 JsonOption = Annotated[bool, typer.Option("--json", callback=_note_json, help="Print JSON instead of text.")]
 CsvOutput = Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)]
 Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]

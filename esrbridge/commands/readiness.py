@@ -7,7 +7,15 @@ from typing import Annotated, Any
 
 import typer
 
-from esrbridge.commands.options import JsonOption, exit_on_error, print_json, print_lines, returns, run_async
+from esrbridge.commands.options import (
+    EncodingOption,
+    JsonOption,
+    exit_on_error,
+    print_json,
+    print_lines,
+    returns,
+    run_async,
+)
 
 
 def _file_option(text: str) -> Any:  # noqa: ANN401 - as in typer.Option
@@ -34,6 +42,7 @@ def readiness(
     competences_column: Annotated[list[str] | None, _column_option("competences")] = None,
     lms_users_column: Annotated[list[str] | None, _column_option("lms-users")] = None,
     lms_completions_column: Annotated[list[str] | None, _column_option("lms-completions")] = None,
+    encoding: EncodingOption = "windows-1252",
     preview: Annotated[bool, typer.Option("--preview", help="Only show and remember how the files are read.")] = False,
     json_: JsonOption = False,
 ) -> None:
@@ -52,7 +61,7 @@ def readiness(
     from shared.esr.reports.columns import COMPETENCE_REPORT, STAFF_LIST_WITH_PEOPLE, ReportType
 
     def describe(option: str, path: Path, report: ReportType, columns: list[str] | None) -> Spreadsheet:
-        return Spreadsheet(option, path, report, parse_column_options(columns, f"--{option}-column"))
+        return Spreadsheet(option, path, report, parse_column_options(columns, f"--{option}-column"), encoding)
 
     has_connection = bool(lms_url or client_id or lms_secret_file)
     has_export_option = bool(lms_users or lms_completions or lms_users_column or lms_completions_column)

@@ -7,12 +7,14 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from shared.errors import ConfigurationError
-from shared.esr.reports.columns import EVERY_SUBJECT, ColumnChoice, ReportRow, ReportType, SkippedRow
+from shared.esr.reports.columns import EVERY_SUBJECT, ColumnChoice, ReportRow, ReportType
 from shared.esr.reports.layouts import DATES_ACROSS_CHOICE, names_impossible_layout
 from shared.esr.reports.lms_vocabulary import rank_lms_facts
 from shared.esr.reports.preview import ReportPreview, preview_report
 from shared.esr.reports.reading import read_report
+from shared.formats.parsing.data_rows import SkippedRow
 from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.text import WINDOWS
 
 _EXPORT_LIMITS: Final = frozenset({30_000, 65_000, 65_536, 150_000, 500_000, 1_048_576})
 """The usual limits of Power BI, Oracle BI and Excel, with or without the headings. A cut file need not say so."""
@@ -26,6 +28,7 @@ class Spreadsheet:
     path: Path
     report: ReportType
     changes: ColumnChoice = field(default_factory=dict)
+    encoding: str = WINDOWS
     choice: ColumnChoice = field(default_factory=dict)
     row_count: int = 0
     unread_columns: list[str] = field(default_factory=list)
@@ -40,7 +43,7 @@ class Spreadsheet:
         kept = {fact: heading for fact, heading in remembered.items() if heading not in taken}
         self.changes = {**kept, **self.changes}
         with self._open() as file:
-            preview = preview_report(file, self.report, {}, self.changes)
+            preview = preview_report(file, self.report, {}, self.changes, self.encoding)
         self.choice = preview.choice
         self.unread_columns = [heading for heading in preview.headings if heading not in self.choice.values()]
         return preview
@@ -51,7 +54,7 @@ class Spreadsheet:
             self.row_count = 0
             self.skipped_rows = []
             last_line = 0
-            for row in read_report(file, self.report, self.choice, self.skipped_rows.append):
+            for row in read_report(file, self.report, self.choice, self.skipped_rows.append, self.encoding):
                 self.row_count += row.line != last_line
                 last_line = row.line
                 yield row

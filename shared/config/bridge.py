@@ -37,6 +37,7 @@ from shared.config.retention import RetentionSettings
 from shared.config.secret_file import Sender
 from shared.config.surges import SurgePolicy
 from shared.formats.framework.meanings import Framework, load_built_in
+from shared.formats.parsing.text import WINDOWS, CodePage
 
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 
@@ -168,6 +169,9 @@ class TrustConfig(MappingSet):
     """The connection for ESR's files. Without one, another system fills ``from-esr`` and empties ``to-esr``."""
     posts: PostSettings = PostSettings()
     """A staff list or GO feed, for the wards, positions and managers that ESR's feed lacks."""
+    csv_encoding: CodePage = WINDOWS
+    """The encoding of lists and exports that are not UTF-8 or UTF-16: ``cp850`` for Excel's *CSV (MS-DOS)*, and
+    ``macintosh`` for *CSV (Macintosh)*. An export's profile can name another."""
     lms: LmsSettings = LmsSettings()
     """The trust's learning management system."""
     people: PeopleSettings = PeopleSettings()

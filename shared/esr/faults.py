@@ -366,7 +366,7 @@ class RecordCode(Code):
 _WARNINGS = frozenset(
     {
         RecordCode.R105, RecordCode.R109, RecordCode.R112, RecordCode.R113, RecordCode.R114, RecordCode.R116,
-        RecordCode.B208, RecordCode.B209, LmsCode.L301, LmsCode.L302, LmsCode.L303, LmsCode.L304,
+        RecordCode.B208, RecordCode.B209, LmsCode.L301, LmsCode.L302, LmsCode.L303, LmsCode.L304, LmsCode.L305,
     }
 )  # fmt: skip
 _WARNING_VALUES = frozenset(code.value for code in _WARNINGS)

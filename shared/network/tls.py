@@ -19,7 +19,7 @@ from typing import Final
 import certifi
 
 from shared.errors import ConfigurationError
-from shared.formats.parsing.text import BYTE_ORDER_MARKS, NotTextError, read_text
+from shared.formats.parsing.text import read_text
 
 CA_FILE_VARIABLE: Final = "ESRBRIDGE_CA_FILE"
 NOT_TRUSTED: Final = "certificate not trusted"
@@ -160,11 +160,9 @@ def _read_own_authorities(sources: tuple[_Version, ...]) -> str:
 def _read_ca_file(path: Path, setting: str = "") -> str:
     """Return a file's certificates as plain PEM, without any byte order mark, comments or keys."""
     try:
-        content = path.read_bytes()
-        text = read_text(path) if content.startswith(tuple(BYTE_ORDER_MARKS)) else content.decode("ascii", "replace")
-        certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(text))
+        certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(read_text(path)))
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates)
-    except (OSError, ValueError, NotTextError):  # ssl.SSLError is an OSError
+    except (OSError, ValueError):  # ssl.SSLError is an OSError
         raise CaFileError(f"{path}{setting}: no readable PEM certificates found") from None
     return certificates
 

@@ -24,7 +24,7 @@ from shared.formats.parsing.dates import is_serial
 from shared.formats.parsing.grids import Grid, open_grids
 from shared.formats.parsing.headings import fold_heading
 from shared.formats.parsing.months import Year, parse_month, parse_month_name, parse_year
-from shared.formats.parsing.rows import Row, UnreadableFileError
+from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError
 from shared.formats.parsing.titles import is_footnote
 from shared.sheets.figure_tables import PERCENT, FigureTable, Line, find_tables, is_month
 
@@ -47,7 +47,7 @@ def read_rows(content: bytes) -> list[ImportRow | ImportProblems]:
     """Return the months of a workbook or CSV file, and then any problems. Raises DecisionError if it has no table."""
     reader = _FigureReader()
     try:
-        grids = open_grids(io.BytesIO(content))
+        grids = open_grids(io.BytesIO(content), TextFormat())
         for grid in grids:
             reader.read_sheet(grid, f"sheet {grid.name[:40]!r}, " if len(grids) > 1 else "")
     except UnreadableFileError as error:

@@ -21,8 +21,8 @@ from shared.contracts.lms.accounts import (
 from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.headings import Heading, Headings
+from shared.formats.parsing.known_columns import open_table
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.formats.parsing.tables import CsvFormat, open_table
 from shared.formats.spreadsheets import Sheet
 
 PERSON: Final = "Person ID"
@@ -73,19 +73,16 @@ def read_decisions(content: bytes) -> list[PersonDecision]:
     decisions: dict[str, tuple[int, PersonDecision]] = {}
     errors = []
     try:
-        table = open_table(io.BytesIO(content), _REQUIRED, CsvFormat())
-        for row in table.scan():
+        for number, cells in open_table(io.BytesIO(content), _REQUIRED).scan_by_heading():
             try:
-                if len(row.cells) != table.width:
-                    raise DecisionError(f"it has {len(row.cells)} cells, but there are {table.width} headings")  # noqa: TRY301
-                decision = _parse_row({name: row.cells[index] for name, index in table.columns.items()})
+                decision = _parse_row(cells)
             except DecisionError as error:
-                errors.append(f"row {row.line}: {error.sentence}")
+                errors.append(f"row {number}: {error.sentence}")
                 continue
             if decision is not None:
-                line, first = decisions.setdefault(decision.person_id, (row.line, decision))
+                line, first = decisions.setdefault(decision.person_id, (number, decision))
                 if first != decision:
-                    errors.append(f"row {row.line}: row {line} has a different decision for this person")
+                    errors.append(f"row {number}: row {line} has a different decision for this person")
     except UnreadableFileError as error:
         errors.append(error.sentence)
     if not errors and not 0 < len(decisions) <= MAX_DECISIONS:

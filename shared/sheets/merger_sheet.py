@@ -11,8 +11,8 @@ from shared.contracts.lms.mergers import IMPORT_NUMBERS, MAX_PAIRS, NumberPair, 
 from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.headings import Heading, Headings
+from shared.formats.parsing.known_columns import KnownTable, open_table
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.formats.parsing.tables import CsvFormat, Table, open_table
 from shared.sheets.match_sheet import CONFIRM, parse_confirmation
 
 _SIDES: Final = {"Old": ("Old", "Previous", "Former"), "New": ("New",)}
@@ -30,20 +30,16 @@ def read_pairs(content: bytes) -> list[NumberPair]:
     """Read a workbook or CSV file. Raises DecisionError, which names the rows to correct."""
     pairs, problems = [], []
     try:
-        table = _open(content)
-        for row in table.scan():
+        for line, cells in _open(content).scan_by_heading():
             try:
-                if len(row.cells) != table.width:
-                    raise DecisionError(f"it has {len(row.cells)} cells, but there are {table.width} headings")  # noqa: TRY301
-                cells = {name: row.cells[index] for name, index in table.columns.items()}
                 is_confirmed = parse_confirmation(cells.pop(CONFIRM, ""))
                 numbers = {name: _parse_number(cell, name) for name, cell in cells.items()}
             except DecisionError as error:
-                problems.append(f"row {row.line}: {error.sentence}")
+                problems.append(f"row {line}: {error.sentence}")
                 continue
             fields = {name.lower().replace(" ", "_"): number for name, number in numbers.items() if number}
             if fields:
-                pairs.append(NumberPair.model_validate(fields | {"row": row.line, "confirmed": is_confirmed}))
+                pairs.append(NumberPair.model_validate(fields | {"row": line, "confirmed": is_confirmed}))
     except UnreadableFileError as error:
         problems.append(error.sentence)
     if not problems and not 0 < len(pairs) <= MAX_PAIRS:
@@ -53,7 +49,7 @@ def read_pairs(content: bytes) -> list[NumberPair]:
     return pairs
 
 
-def _open(content: bytes) -> Table:
+def _open(content: bytes) -> KnownTable:
     """Open the table by the first pair of columns that it has. Without any, the error is about employee numbers."""
     errors = []
     for needed in ((f"Old {old}", f"New {new}") for old in _KINDS for new in _KINDS):
@@ -64,7 +60,7 @@ def _open(content: bytes) -> Table:
             for name in (f"{side_name} {kind_name}",)
         ]
         try:
-            return open_table(io.BytesIO(content), Headings((*headings, *_OPTIONAL)), CsvFormat())
+            return open_table(io.BytesIO(content), Headings((*headings, *_OPTIONAL)))
         except UnreadableFileError as error:
             errors.append(error)
     raise errors[0]

@@ -61,12 +61,16 @@ def build_sources(context: Context) -> dict[tuple[str, str], FileSource]:
     profiles = context.share(load_usable_profiles)
     sources: dict[tuple[str, str], FileSource] = {}
     for trust in list_readable_trusts(context):
-        default_profile = completions_profile(trust.lms.completions_profile)
-        file_profiles = {name: completions_profile(profile) for name, profile in trust.lms.file_profiles.items()}
+        encoding = trust.csv_encoding
+        default_profile = completions_profile(trust.lms.completions_profile).with_encoding(encoding)
+        file_profiles = {
+            name: completions_profile(profile).with_encoding(encoding)
+            for name, profile in trust.lms.file_profiles.items()
+        }
         neighbours = list_neighbours(context.config, trust)
         sources[trust.vpd, "esr"] = EsrFileSource(profiles[trust.vpd])
         sources[trust.vpd, "lms"] = LmsFileSource(default_profile, trust.vpd, file_profiles, neighbours)
-        sources[trust.vpd, "trust"] = NonStaffFileSource(context.work.clock)
+        sources[trust.vpd, "trust"] = NonStaffFileSource(context.work.clock, encoding)
         sources[trust.vpd, "posts"] = build_post_source(trust, profiles[trust.vpd])
     return sources
 

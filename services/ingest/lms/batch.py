@@ -15,7 +15,7 @@ from services.ingest.lms.neighbours import is_neighbours_account
 from shared.codes import LmsCode
 from shared.common.number_references import make_reference
 from shared.formats.parsing.dates import MonthFirstDetector
-from shared.formats.parsing.text import BYTE_ORDER_MARKS, decode_text
+from shared.formats.parsing.text import decode_text
 from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, RowParser, native_profile
 
 MAX_BATCH_RECORDS: Final = 5000
@@ -135,7 +135,7 @@ def _completions_csv(items: Sequence[Mapping[str, str]]) -> bytes:
 def parse_items(body: bytes, name: str) -> list[Any] | None:
     """Return the list called ``name`` in a JSON object, or None. Raises BatchTooLargeError."""
     try:
-        document = msgspec.json.decode(decode_text(body) if body.startswith(tuple(BYTE_ORDER_MARKS)) else body)
+        document = msgspec.json.decode(decode_text(body))
     except (ValueError, RecursionError):
         return None
     items = document.get(name) if isinstance(document, dict) else None

@@ -7,7 +7,8 @@ from pathlib import Path
 from services.ingest.domain import TRUST_STREAM
 from services.ingest.source import FileCheckResult, FileOffset, FileSource, SourceLine
 from shared.common.clock import Clock
-from shared.formats.parsing.tables import open_table
+from shared.formats.parsing.known_columns import open_table
+from shared.formats.parsing.text import WINDOWS
 from shared.lms.files import check_lms_file, non_staff_profile, read_completions
 from shared.lms.files.non_staff import list_absent_fields
 from shared.lms.files.subjects import ABSENT_COLUMNS
@@ -19,8 +20,9 @@ class NonStaffFileSource(FileSource):
 
     exchange = LMS
 
-    def __init__(self, clock: Clock | None = None) -> None:
+    def __init__(self, clock: Clock | None = None, encoding: str = WINDOWS) -> None:
         self._clock = clock
+        self._profile = non_staff_profile().with_encoding(encoding)
 
     def identify(self, name: str) -> FileCheckResult:
         """Return the file kind, which is the same for all lists."""
@@ -30,13 +32,13 @@ class NonStaffFileSource(FileSource):
     def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         """Check that the file is text, has the expected header and has the right columns in every row."""
         del vpd
-        result = check_lms_file(path, non_staff_profile())
+        result = check_lms_file(path, self._profile)
         return replace(self.identify(name), records=result.data_records, faults=result.faults, warnings=result.warnings)
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""
         del name
-        profile = non_staff_profile()
+        profile = self._profile
         with path.open("rb") as file:
             absent = list_absent_fields(profile, open_table(file, profile.headings, profile).columns)
         rows = read_completions(

@@ -15,6 +15,7 @@ from shared.errors import DecisionError
 from shared.esr.reports.columns import STAFF_LIST, ColumnChoice
 from shared.esr.reports.preview import ReportPreview, preview_report
 from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.text import WINDOWS
 from shared.platform.service.component import Context
 from shared.platform.service.routing import Vpd, handle
 
@@ -70,9 +71,11 @@ async def _preview_newest(
     if status.newest is None:
         raise DecisionError(f"There is no staff list to read. Upload one, or put it in the folder {vpd}/from-posts.")
     name = status.newest.name
+    trust = context.config.trust(vpd)
+    encoding = trust.csv_encoding if trust else WINDOWS
     path = archive_path(vpd, status.newest.sha256)
     try:
-        preview = await asyncio.to_thread(_preview_file, path, status.columns, changes)
+        preview = await asyncio.to_thread(_preview_file, path, status.columns, changes, encoding)
     except UnreadableFileError as error:
         raise DecisionError(f"The list {name} cannot be read: {error.sentence}") from None
     except FileNotFoundError:
@@ -81,6 +84,6 @@ async def _preview_newest(
     return contract.ColumnPreview(file=name, is_saved=is_saved, **dict(preview))
 
 
-def _preview_file(path: Path, remembered: ColumnChoice, changes: ColumnChoice) -> ReportPreview:
+def _preview_file(path: Path, remembered: ColumnChoice, changes: ColumnChoice, encoding: str) -> ReportPreview:
     with path.open("rb") as file:
-        return preview_report(file, STAFF_LIST, remembered, changes)
+        return preview_report(file, STAFF_LIST, remembered, changes, encoding)

@@ -17,5 +17,5 @@ def build_post_source(trust: TrustConfig, feed: Profile) -> FileSource:
     if gaps := find_post_gaps(trust):
         return StaffListSource(trust.vpd, share, gaps[0].text)
     if trust.posts.is_staff_list:
-        return StaffListSource(trust.vpd, share)
+        return StaffListSource(trust.vpd, share, encoding=trust.csv_encoding)
     return SecondFeedSource(load_trust_profile(trust.posts.profile, trust.vpd), share)

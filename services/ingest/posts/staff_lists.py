@@ -24,6 +24,7 @@ from shared.esr.reports.unit_ids import Members, UnitRegister
 from shared.esr.translation.posts import PostShare
 from shared.esr.translation.vocabulary import ADDED_FACTS, LISTED_POSTS, POST, SINCE_EVER
 from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.text import WINDOWS
 from shared.messaging.topology import RECORDS
 from shared.platform.erasure.rules import MANAGER_NUMBER
 
@@ -47,7 +48,8 @@ class StaffListSource(FileSource):
 
     exchange = RECORDS
 
-    def __init__(self, vpd: str, share: PostShare, refusal: str = "") -> None:
+    def __init__(self, vpd: str, share: PostShare, refusal: str = "", encoding: str = WINDOWS) -> None:
+        self._encoding = encoding
         self._vpd = vpd
         self._share = share
         self._refusal = refusal
@@ -101,7 +103,7 @@ class StaffListSource(FileSource):
         if self._refusal or not self._choice:
             raise FileRefusedError(FileCode.F022, self._refusal or _NO_CHOICE)
         with path.open("rb") as file:
-            yield from read_report(file, STAFF_LIST, self._choice)
+            yield from read_report(file, STAFF_LIST, self._choice, encoding=self._encoding)
 
 
 def _build_lines(posts: Sequence[ListedPost], share: PostShare) -> Iterator[SourceLine]:

@@ -8,7 +8,9 @@ from shared.esr.reports.columns import EVERY_SUBJECT, LEVELS, OWN_NUMBERS, Colum
 from shared.esr.reports.suggestion import suggest_columns
 from shared.esr.reports.tables import ReportTable
 from shared.esr.reports.vocabulary import is_neutral_heading
+from shared.formats.parsing.headings import Heading
 from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.tables import choose_table
 
 
 def list_choice_problems(report: ReportType, choice: ColumnChoice) -> list[str]:
@@ -46,16 +48,15 @@ def select_table(tables: Sequence[ReportTable], report: ReportType, choice: Colu
     best = max(with_rows, key=lambda table: table.count_headings(choice.values()))
     if message := describe_changed_headings(best, report, choice):
         raise UnreadableFileError(LmsCode.L002, best.line, f"{message}. Choose the columns again")
+    candidates = [best]
     for other in with_rows:
         missing = len(choice) - other.count_headings(choice.values())
         is_near_miss = missing == 1 and len(choice) > 2 and len(other.columns) == len(best.columns)
-        if other is not best and other.sample and (not missing or is_near_miss):
-            message = "more than 1 sheet has these headings. Put all the rows on 1 sheet, and delete or hide the others"
-            raise UnreadableFileError(LmsCode.L007, 1, message)
-    if line := best.find_stray_data(best.titles):
-        message = f"row {line} looks like data, but the headings are in row {best.line}. Move them above it"
-        raise UnreadableFileError(LmsCode.L002, line, message)
-    return best
+        if other is not best and (not missing or is_near_miss):
+            candidates.append(other)
+    table = choose_table(candidates)
+    table.check_surroundings({column.index: Heading(column.heading, needed=False) for column in table.columns})
+    return table
 
 
 def describe_changed_headings(table: ReportTable, report: ReportType, choice: ColumnChoice) -> str:

@@ -64,14 +64,6 @@ class ReportRow:
     """Chosen facts that have no column for this row's subject, in a report with subjects across the top."""
 
 
-@dataclass(frozen=True, slots=True)
-class SkippedRow:
-    """A row that is not data. The reason never quotes it."""
-
-    line: int
-    reason: str
-
-
 LEVELS: Final = tuple(f"level_{number}" for number in range(1, 11))
 """The organisations above a ward, from the top down."""
 

@@ -12,6 +12,7 @@ from shared.esr.reports.cells import read_number_or_nothing
 from shared.esr.reports.columns import PERSONAL_FACTS
 from shared.esr.reports.tables import ReportTable, SampledColumn
 from shared.esr.reports.vocabulary import rank_facts
+from shared.formats.parsing.grids import list_filled
 
 _MIN_BLANK_SHARE: Final = 0.25
 _MIN_BLANKS: Final = 2
@@ -21,7 +22,8 @@ def count_grouped_columns(table: ReportTable) -> int:
     """Return how many of the leftmost columns leave repeated values blank."""
     if not table.sample or not table.columns[0].texts[0]:
         return 0
-    page_starts = {row.line for above, row in itertools.pairwise(table.top) if table.furniture.is_repeated(above)}
+    pairs = itertools.pairwise(table.top)
+    page_starts = {row.line for above, row in pairs if table.furniture.repeats(list_filled(above.cells))}
     continuing = set(range(1, len(table.sample)))
     for count, column in enumerate(table.columns):
         seen: set[tuple[str, ...]] = set()

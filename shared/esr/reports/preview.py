@@ -7,14 +7,16 @@ from pydantic import BaseModel
 
 from shared.esr.reports.across import SUBJECT_FACTS, choose_subject_columns
 from shared.esr.reports.choices import describe_changed_headings, list_choice_problems, select_table
-from shared.esr.reports.columns import EVERY_SUBJECT, ColumnChoice, ReportRow, ReportType, SkippedRow
+from shared.esr.reports.columns import EVERY_SUBJECT, ColumnChoice, ReportRow, ReportType
 from shared.esr.reports.fit import explain_misfit
 from shared.esr.reports.layouts import explain_impossible_layout, explain_missing_columns
 from shared.esr.reports.reading import ReportReader
 from shared.esr.reports.suggestion import suggest_columns
-from shared.esr.reports.tables import ReportTable, SampledColumn, find_tables
+from shared.esr.reports.tables import ReportTable, SampledColumn, open_report
 from shared.esr.reports.vocabulary import names_manager, names_other_person, rank_facts
+from shared.formats.parsing.data_rows import SkippedRow
 from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.text import WINDOWS
 
 _SHOWN_ROWS: Final = 5
 _SHOWN_FAULTS: Final = 5
@@ -31,13 +33,13 @@ class ReportPreview(BaseModel):
 
 
 def preview_report(
-    file: BinaryIO, report: ReportType, remembered: ColumnChoice, changes: ColumnChoice
+    file: BinaryIO, report: ReportType, remembered: ColumnChoice, changes: ColumnChoice, encoding: str = WINDOWS
 ) -> ReportPreview:
     """Preview the remembered choice if it still fits, or else a suggested one.
 
     ``changes`` override either, and an empty heading means no column. Raises UnreadableFileError if there is no table.
     """
-    tables = find_tables(file, report, top_only=True)
+    tables = open_report(file, report, encoding, top_only=True)
     remembered = {name: heading for name, heading in remembered.items() if heading and name in report.facts_by_name}
     previews = {table: _propose_choice(table, report, remembered, changes) for table in tables}
 

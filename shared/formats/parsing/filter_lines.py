@@ -49,9 +49,11 @@ class FilterLines:
         return self.is_open
 
 
-def is_condition(cells: Sequence[str]) -> bool:
+def is_condition(filled: Sequence[str]) -> bool:
     """Return whether a row is only like ``Ward is Ash``. By itself that proves nothing: a course can be called so."""
-    texts = _list_texts(cells)
+    if not filled or (" " not in filled[0] and "=" not in filled[0] and filled[0].lower() not in _NO_TEXT):
+        return False  # the usual row of data
+    texts = _list_texts(filled)
     return bool(texts and _CONDITION.match(texts[0])) and _are_words(texts[1:])
 
 

@@ -1,96 +1,114 @@
-"""Opens a file as rows of cells, for callers that do not know its headings."""
+"""Opens any file that a user brings as rows of cells: delimited text, or the visible sheets of a workbook."""
 
 import itertools
+import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from contextlib import suppress
+from dataclasses import dataclass
+from io import SEEK_END
 from typing import BinaryIO, Final
 
 from shared.codes import LmsCode
+from shared.common.atomic_files import MOST_BYTES
 from shared.formats.parsing.cell_errors import MERGED
-from shared.formats.parsing.rows import Row, UnreadableFileError, read_rows
-from shared.formats.parsing.tables import DELIMITERS, MAX_HEADING_SEARCH_ROWS, CsvFormat, read_signature
-from shared.formats.parsing.utf16 import as_utf_8
-from shared.formats.parsing.workbooks import Sheet, is_workbook, read_sheet_tops, read_sheets
+from shared.formats.parsing.file_cache import FileCache
+from shared.formats.parsing.headings import fold_heading
+from shared.formats.parsing.rows import TOP, Row, TextFormat, UnreadableFileError, read_blocks, read_rows
+from shared.formats.parsing.text import detect_encoding
+from shared.formats.parsing.workbooks import Sheet, is_workbook, read_sheets
 
-_OTHER_FORMATS: Final = (b"%pdf", b"<htm", b"<!do", b"<?xm", b"<tab", b"mime")
+_DELIMITERS: Final = ";\t,|"
+"""The earlier one wins a tie. Names contain commas, and those of competences contain bars."""
+_RATED_ROWS: Final = 100
+_SAMPLE_BLOCKS: Final = 4
+_OTHER_FORMAT: Final = re.compile(
+    rb"[\s\x80-\xff]*(%PDF|MIME-Version|<(!doctype|!--|\?xml|html|head|meta|style|body|div|table)\b)", re.IGNORECASE
+)
 """Reporting tools also save web pages under the name .xls."""
+_UTF_8_LETTER: Final = re.compile(rb"\A\xef\xbb\xbf|[\xc3-\xc5][\x80-\xbf]|\xe2\x80[\x80-\xbf]")
+_ENCODINGS: Final = FileCache[str]()
 
 
+@dataclass(frozen=True, eq=False)
 class TextGrid:
     """The rows of delimited text."""
 
+    file: BinaryIO
+    form: TextFormat
     name = ""
     counts_from_1904 = False
 
-    def __init__(self, file: BinaryIO, delimiter: str) -> None:
-        self._file = file
-        self._form = CsvFormat(delimiter=delimiter)
-
-    def read_rows(self, after: Row | None = None) -> Iterator[Row]:
-        """Yield the rows that are not blank, from the top or after a row."""
-        start = after or Row(0, 0, 0, [])
-        self._file.seek(start.offset)
-        for row in read_rows(self._file, self._form, start.offset, start.last_line):
+    def read_rows(self, after: Row = TOP, heading_line: int = 0) -> Iterator[Row]:
+        """Yield the rows that are not blank."""
+        del heading_line
+        for row in read_rows(self.file, self.form, after):
             if "".join(row.cells).strip(" \t\u00a0\x00\x1a"):
                 yield row
 
-    def has_line_ending(self, row: Row) -> bool:
-        """Return whether a row's line was finished. This moves the read position."""
-        self._file.seek(row.offset - 1)
-        return self._file.read(1) in b"\r\n"
-
-    def rate_delimiter(self) -> int:
-        """Return a number that is higher the more regularly the delimiter divides the first rows."""
-        rows_by_width = Counter[int]()
-        with suppress(UnreadableFileError):  # a wrong delimiter breaks the quoting
-            for row in itertools.islice(self.read_rows(), 2 * MAX_HEADING_SEARCH_ROWS):
-                rows_by_width[len(row.cells)] += len(row.cells) > 1
-        return max(rows_by_width.values(), default=0)
-
 
 class SheetGrid:
-    """The rows of a sheet, each as wide as the sheet, with merged cells filled in."""
+    """The rows of a sheet, each as wide as the sheet."""
 
     def __init__(self, sheet: Sheet) -> None:
-        self._sheet = sheet
+        self.sheet = sheet
         self.name = sheet.name
         self.counts_from_1904 = sheet.counts_from_1904
 
-    def read_rows(self, after: Row | None = None) -> Iterator[Row]:
-        """Yield the rows that are not blank, from the top or after a row."""
-        for row in self._sheet.rows(after.line if after else 0):
-            cells = row.cells + [""] * (self._sheet.width - len(row.cells))
-            for column, _, text in row.merged:
-                cells[column] = text
+    def read_rows(self, after: Row = TOP, heading_line: int = 0) -> Iterator[Row]:
+        """Yield the rows that are not blank, with merged cells filled in unless they continue a heading."""
+        for row in self.sheet.rows(after.last_line):
+            cells = row.cells + [""] * (self.sheet.width - len(row.cells))
+            for column, first_row, text in row.merged:
+                if first_row > heading_line:
+                    cells[column] = text
             yield Row(row.number, row.number, row.number, cells)
-
-    def has_line_ending(self, row: Row) -> bool:
-        """Return True: a workbook that was cut off does not open."""
-        del row
-        return True
 
 
 Grid = TextGrid | SheetGrid
 
 
-def open_grids(file: BinaryIO, top_rows: int = 0) -> list[Grid]:
+def open_grids(file: BinaryIO, form: TextFormat, *, headings: Set[str] = frozenset(), top_rows: int = 0) -> list[Grid]:
     """Return a text file's grid, or one for each visible sheet. With ``top_rows``, later rows may be missing.
 
-    Raises UnreadableFileError; OSError propagates.
+    ``headings`` are folded ones that the file may have. Raises UnreadableFileError; OSError propagates.
     """
-    signature = read_signature(file)
-    if is_workbook(signature):
-        sheets = read_sheet_tops(file, top_rows) if top_rows else read_sheets(file)
-        return [SheetGrid(sheet) for sheet in sheets]
-    if signature.lower() in _OTHER_FORMATS:
+    if file.seek(0, SEEK_END) > MOST_BYTES:
+        raise UnreadableFileError(LmsCode.L008, 1, f"the file is larger than {MOST_BYTES >> 30} GiB")
+    start = next(read_blocks(file), b"")
+    if is_workbook(start):
+        return [SheetGrid(sheet) for sheet in read_sheets(file, top_rows)]
+    if _OTHER_FORMAT.match(start.replace(b"\0", b"")):
         raise UnreadableFileError(LmsCode.L007, 1, "the file is a web page, XML or PDF. Save it as .xlsx or as CSV")
-    text = as_utf_8(file)
-    # A comma loses a tie with a tab or a semicolon, because names contain commas.
-    delimiters = sorted(DELIMITERS, key=",|".find)
-    return [max((TextGrid(text, delimiter) for delimiter in delimiters), key=TextGrid.rate_delimiter)]
+    encoding = _ENCODINGS.load(file, form.encoding, lambda: _find_encoding(file, form.encoding))
+    delimiters = _DELIMITERS if form.delimiter in _DELIMITERS else form.delimiter + _DELIMITERS
+    grids = [TextGrid(file, TextFormat(encoding=encoding, delimiter=sign, quote=form.quote)) for sign in delimiters]
+    return [max(grids, key=lambda grid: _rate_delimiter(grid, headings))]
 
 
 def list_filled(cells: list[str]) -> list[str]:
     """Return the text of the cells that have any of their own."""
     return [text for text in map(str.strip, cells) if text and text != MERGED]
+
+
+def _find_encoding(file: BinaryIO, code_page: str) -> str:
+    """A file may be too large for memory, and have its first accent in its last row."""
+    telling_blocks = itertools.dropwhile(lambda block: block.isascii() and b"\0" not in block, read_blocks(file))
+    sample = b"".join(itertools.islice(telling_blocks, _SAMPLE_BLOCKS))
+    encoding = detect_encoding(sample, code_page)
+    if not encoding.startswith("utf") and _UTF_8_LETTER.search(sample):
+        message = "the file mixes UTF-8 with another encoding. Correct its accents, and save it as CSV UTF-8"
+        raise UnreadableFileError(LmsCode.L001, 1, message)
+    return encoding
+
+
+def _rate_delimiter(grid: TextGrid, headings: Set[str]) -> tuple[int, int]:
+    """Return how many of the headings a delimiter brings out, and how many of the first rows it divides alike."""
+    most_headings = 0
+    rows_by_width = Counter[int]()
+    with suppress(UnreadableFileError):  # a wrong delimiter breaks the quoting
+        for row in itertools.islice(grid.read_rows(), _RATED_ROWS):
+            rows_by_width[len(row.cells)] += len(row.cells) > 1
+            if headings and len(row.cells) > most_headings:
+                most_headings = max(most_headings, len(headings & set(map(fold_heading, set(row.cells)))))
+    return most_headings, max(rows_by_width.values(), default=0)

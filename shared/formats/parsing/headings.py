@@ -73,6 +73,11 @@ class Headings:
         for heading in self.wanted:
             self._aliases[heading.name] = set(map(fold_heading, heading.aliases)) - set(self._folded.values())
 
+    @property
+    def spellings(self) -> set[str]:
+        """The folded form of every heading and alias."""
+        return set(self._folded.values()).union(*self._aliases.values())
+
     def find(self, cells: Sequence[str]) -> HeadingMatch:
         """Match a row against the headings: exactly first, then by letters and digits only."""
         by_folded: dict[str, list[int]] = {}

@@ -4,15 +4,18 @@ Python's ``csv`` reader parses the rows. It is fed line by line and never reads 
 known and reading can resume there later.
 """
 
+import codecs
 import csv
+import itertools
 from collections.abc import Iterator
-from typing import Any, BinaryIO, Final, Protocol
+from dataclasses import dataclass
+from typing import BinaryIO, Final, Literal
 
 import msgspec
 
 from shared.codes import LmsCode
 from shared.errors import FileRefusedError
-from shared.formats.parsing.code_pages import choose_code_page
+from shared.formats.parsing.text import WINDOWS
 
 MAX_ROW_BYTES: Final = 512 * 1024
 """The size limit of a row, even a multi-line one. Exceeding it suggests an unclosed quote or a wrong file type."""
@@ -20,28 +23,22 @@ MAX_ROW_BYTES: Final = 512 * 1024
 MAX_VALUE_CHARACTERS: Final = 64 * 1024
 """The maximum length of a value."""
 
-_CHUNK_BYTES: Final = 64 * 1024
-_SAMPLE_BYTES: Final = 256 * 1024
-_BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
+_BLOCK_BYTES: Final = 64 * 1024
+_TOO_LONG: Final = (
+    f"a value has no closing quote, or is over {MAX_VALUE_CHARACTERS:,} characters, or its row is over "
+    f"{MAX_ROW_BYTES >> 10} KiB"
+)
 
 
-class TextFormat(Protocol):
-    """The encoding and dialect of a text table."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TextFormat:
+    """How a text table is written."""
 
-    @property
-    def encoding(self) -> str:
-        """The encoding of a file that is not UTF-8. With "utf-8", the code page is detected."""
-        ...
-
-    @property
-    def delimiter(self) -> str:
-        """The character that separates values."""
-        ...
-
-    @property
-    def quote(self) -> str:
-        """The quote character, which is escaped by doubling. Empty if values are never quoted."""
-        ...
+    encoding: str = WINDOWS
+    """Of a file that is not Unicode."""
+    delimiter: str = ","
+    quote: str = '"'
+    """It is escaped by doubling. Empty if values are never quoted."""
 
 
 class Row(msgspec.Struct, frozen=True):
@@ -54,6 +51,11 @@ class Row(msgspec.Struct, frozen=True):
     last_line: int
     offset: int
     cells: list[str]
+    has_line_ending: bool = True
+
+
+TOP: Final = Row(0, 0, 0, [])
+"""The place before the first row."""
 
 
 class UnreadableFileError(FileRefusedError):
@@ -64,108 +66,101 @@ class UnreadableFileError(FileRefusedError):
         self.line = line
 
 
-def read_rows(file: BinaryIO, form: TextFormat, offset: int = 0, line: int = 0) -> Iterator[Row]:
-    """Yield the rows of ``file``, which must be positioned at ``offset``, after ``line`` lines.
+def refuse_cut_row(line: int) -> UnreadableFileError:
+    """Return the error for a file that ends in the middle of a row."""
+    message = (
+        f"the file seems to be cut off in the middle of row {line}. Export it again, or if that row is complete, open "
+        "the file in Excel and save it"
+    )
+    return UnreadableFileError(LmsCode.L010, line, message)
 
-    A line ends with CR, LF or both. Raises UnreadableFileError (L001, L004).
+
+def read_rows(file: BinaryIO, form: TextFormat, after: Row = TOP) -> Iterator[Row]:
+    """Yield the rows of a file that is in the format's encoding. A line ends with CR, LF or both.
+
+    Raises UnreadableFileError (L001, L004, L010).
     """
-    position = _ReadPosition(offset, line)
+    lines = _LineReader(file, form.encoding, after)
+    quoting: Literal[0, 3] = csv.QUOTE_MINIMAL if form.quote else csv.QUOTE_NONE
     rows = csv.reader(
-        _decode_lines(file, form.encoding, position), strict=True, skipinitialspace=True, **_dialect(form)
+        lines,
+        delimiter=form.delimiter,
+        quotechar=form.quote or None,
+        quoting=quoting,
+        strict=True,
+        skipinitialspace=True,
     )
     while True:
-        first_line = position.line + 1
-        position.row_bytes = 0
+        first_line = lines.number + 1
+        lines.row_bytes = 0
         try:
             cells = next(rows, None)
-        except UnicodeDecodeError:  # its message quotes the file's content
-            raise UnreadableFileError(LmsCode.L001, position.line) from None
+        except UnicodeError:  # its message quotes the file's content
+            raise UnreadableFileError(LmsCode.L001, max(lines.number, first_line)) from None
         except csv.Error:
-            raise UnreadableFileError(LmsCode.L004, first_line) from None
+            if lines.is_at_end and lines.number == first_line and not lines.has_ending:
+                raise refuse_cut_row(first_line) from None
+            raise UnreadableFileError(LmsCode.L004, first_line, _TOO_LONG) from None
         if cells is None:
             return
-        if position.row_bytes > MAX_VALUE_CHARACTERS and any(len(cell) > MAX_VALUE_CHARACTERS for cell in cells):
-            raise UnreadableFileError(LmsCode.L004, first_line)
+        if lines.row_bytes > MAX_VALUE_CHARACTERS and max(map(len, cells)) > MAX_VALUE_CHARACTERS:
+            raise UnreadableFileError(LmsCode.L004, first_line, _TOO_LONG)
         if cells:
-            yield Row(first_line, position.line, position.offset, cells)
+            yield Row(first_line, lines.number, lines.offset, cells, lines.has_ending)
 
 
-def _dialect(form: TextFormat) -> dict[str, Any]:
-    if not form.quote:
-        return {"delimiter": form.delimiter, "quoting": csv.QUOTE_NONE}
-    return {"delimiter": form.delimiter, "quotechar": form.quote}
+class _LineReader:
+    """Yields decoded lines, and knows where the last one ended."""
 
-
-class _ReadPosition:
-    """The current read position in a file."""
-
-    __slots__ = ("line", "offset", "row_bytes")
-
-    def __init__(self, offset: int, line: int) -> None:
-        self.offset = offset
-        self.line = line
+    def __init__(self, file: BinaryIO, encoding: str, after: Row) -> None:
+        self.offset = after.offset
+        self.number = after.last_line
         self.row_bytes = 0
-        """The bytes read so far in the current row."""
+        self.has_ending = True
+        self.is_at_end = False
+        self._codec = "utf-8" if encoding.startswith("utf") else encoding
+        is_wide = encoding.startswith("utf-16")
+        self._blocks = _read_as_utf_8(file, encoding, after.offset) if is_wide else read_blocks(file, after.offset)
+
+    def __iter__(self) -> Iterator[str]:
+        for line in _split_lines(self._blocks):
+            self.row_bytes += len(line)
+            if self.row_bytes > MAX_ROW_BYTES:
+                raise csv.Error
+            content = line if self.offset else line.removeprefix(codecs.BOM_UTF8)
+            self.number += 1
+            self.offset += len(line)
+            self.has_ending = line[-1] in b"\r\n"
+            yield content.decode(self._codec)
+        self.is_at_end = True
 
 
-def _decode_lines(file: BinaryIO, encoding: str, position: _ReadPosition) -> Iterator[str]:
-    """Yield decoded lines for ``csv.reader``, which reads no further than the end of the current row."""
-    codec = "utf-8"
-    for raw in _raw_lines(file):
-        if raw is None or position.row_bytes + len(raw) > MAX_ROW_BYTES:
-            raise csv.Error  # report it as an unclosed quote, which is the usual cause
-        size = len(raw)
-        content = raw if position.offset else raw.removeprefix(_BYTE_ORDER_MARK)
-        position.line += 1
-        position.offset += size
-        position.row_bytes += size
-        try:
-            text = content.decode(codec)
-        except UnicodeDecodeError:
-            if codec != "utf-8" or not (code_page := detect_code_page(file)):
-                raise
-            codec = code_page if encoding == "utf-8" else encoding
-            text = content.decode(codec)
-        yield text
+def read_blocks(file: BinaryIO, offset: int = 0) -> Iterator[bytes]:
+    """Yield a file's bytes from an offset, wherever others move its position meanwhile."""
+    for start in itertools.count(offset, _BLOCK_BYTES):
+        file.seek(start)
+        block = file.read(_BLOCK_BYTES)
+        if not block:
+            return
+        yield block
 
 
-def detect_code_page(file: BinaryIO) -> str:
-    """Detect the code page of the whole file, regardless of the read position; empty for ASCII and UTF-8.
-
-    If any line is non-ASCII UTF-8, lines that are not valid UTF-8 count as damaged and do not indicate a code page.
-    """
-    position, sample = file.tell(), bytearray()
-    file.seek(0)
-    try:
-        for line in _raw_lines(file):
-            if line is None or line.isascii():
-                continue
-            if _is_utf_8(line):
-                return ""
-            if len(sample) < _SAMPLE_BYTES:
-                sample += line
-    finally:
-        file.seek(position)
-    return choose_code_page(bytes(sample)) if sample else ""
+def _read_as_utf_8(file: BinaryIO, encoding: str, offset: int) -> Iterator[bytes]:
+    """Lines and offsets of UTF-16 are those of the same text in UTF-8, including its byte order mark."""
+    texts = codecs.iterdecode(read_blocks(file), encoding)
+    for block in codecs.iterencode(texts, "utf-8-sig" if encoding == "utf-16" else "utf-8"):
+        if offset < len(block):
+            yield block[offset:]
+        offset = max(offset - len(block), 0)
 
 
-def _is_utf_8(line: bytes) -> bool:
-    try:
-        line.decode()
-    except UnicodeDecodeError:
-        return False
-    return True
-
-
-def _raw_lines(file: BinaryIO) -> Iterator[bytes | None]:
-    """Yield lines including their line endings. If a line exceeds the row limit, yield None and stop."""
+def _split_lines(blocks: Iterator[bytes]) -> Iterator[bytes]:
+    """Yield lines with their endings. Stop after a piece of a line that exceeds the row limit."""
     rest = b""
-    while chunk := file.read(_CHUNK_BYTES):
-        lines = (rest + chunk).splitlines(keepends=True)  # bytes split only at CR, LF and CRLF
-        rest = lines.pop()  # may be incomplete, or end in the CR of a CRLF
+    for block in blocks:
+        *lines, rest = (rest + block).splitlines(keepends=True)  # the rest may end in the CR of a CRLF
         yield from lines
         if len(rest) > MAX_ROW_BYTES:
-            yield None
-            return
+            break
     if rest:
         yield rest

@@ -1,11 +1,13 @@
-"""Reads a small text file in any common encoding."""
+"""Turns bytes into text."""
 
-import codecs
 from pathlib import Path
-from typing import Final
+from typing import Final, Literal
 
-BYTE_ORDER_MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
-"""Byte order marks and their encodings. PowerShell's ``>`` writes UTF-16."""
+CodePage = Literal["windows-1252", "cp850", "macintosh"]
+"""The encodings of Excel's CSV, CSV (MS-DOS) and CSV (Macintosh). A few accents cannot tell them apart."""
+
+WINDOWS: Final = "windows-1252"
+_UNICODE: Final = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be")
 
 
 class NotTextError(ValueError):
@@ -15,18 +17,29 @@ class NotTextError(ValueError):
         super().__init__("not text")
 
 
-def decode_text(raw: bytes) -> str:
-    """Decode by the byte order mark, else as UTF-8, else as Windows-1252. Raises NotTextError."""
-    mark = next((mark for mark in BYTE_ORDER_MARKS if raw.startswith(mark)), b"")
-    for encoding in (BYTE_ORDER_MARKS[mark],) if mark else ("utf-8", "windows-1252"):
-        try:
-            text = raw[len(mark) :].decode(encoding)
-        except UnicodeDecodeError:
-            continue
-        if "\0" in text:
-            break  # binary data, such as a workbook, a DER certificate or UTF-16 without a BOM
-        return text
-    raise NotTextError
+def detect_encoding(content: bytes, code_page: str = WINDOWS) -> str:
+    """Return the codec for UTF-8, UTF-16 or the code page."""
+    import chardet  # noqa: PLC0415 - slow, and --help needs only the names above
+
+    detected = chardet.detect(
+        content,
+        max_bytes=len(content) + 1,
+        include_encodings=(*_UNICODE, code_page),
+        no_match_encoding=code_page,
+        compat_names=False,
+    )
+    return detected["encoding"] or "utf-8"  # a short text with a control character is taken for binary data
+
+
+def decode_text(content: bytes) -> str:
+    """Decode UTF-8, UTF-16 or Windows-1252. Raises NotTextError."""
+    try:
+        text = content.decode(detect_encoding(content))
+    except UnicodeDecodeError:  # its message quotes the content
+        raise NotTextError from None
+    if "\0" in text:
+        raise NotTextError
+    return text
 
 
 def read_text(path: Path) -> str:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
+from shared.formats.parsing.cell_errors import MERGED
 from shared.formats.parsing.dates import is_serial, parse_datetime
 from shared.formats.parsing.headings import Heading
 from shared.formats.parsing.rows import Row
@@ -25,7 +26,7 @@ _FOOTER: Final = re.compile(
     re.IGNORECASE,
 )
 _FIGURE: Final = re.compile(r"[\d.,\s]*")
-_ID: Final = re.compile(r"[^\s0-9]*[0-9]\S*")
+ID_PATTERN: Final = re.compile(r"[^\s0-9]*[0-9]\S*")
 
 
 def is_footnote(filled: Sequence[str]) -> bool:
@@ -47,7 +48,7 @@ def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns:
     It has the shape of a row ``below`` the headings, or most required columns filled and two IDs or dates in
     place, or many filled and an e-mail address.
     """
-    shapes = [_describe(row, columns) for row in below]  # first, because both may read from one file
+    shapes = [_describe(row, columns) for row in below]
     needed = {index for index, heading in columns.items() if heading.needed}
     for row in titles:
         shape = _describe(row, columns)
@@ -70,8 +71,8 @@ def _describe(row: Row, columns: Mapping[int, Heading]) -> dict[int, str]:
     """Return the kind of each filled cell in the known columns: date, id or text."""
     shape = {}
     for index, heading in columns.items():
-        if index < len(row.cells) and (text := row.cells[index].strip()):
+        if index < len(row.cells) and (text := row.cells[index].replace(MERGED, "").strip()):
             is_number = text.isdecimal() or is_serial(text)
             is_date = (heading.is_date or not is_number) and parse_datetime(text)
-            shape[index] = "date" if is_date else "id" if _ID.fullmatch(text) else "text"
+            shape[index] = "date" if is_date else "id" if ID_PATTERN.fullmatch(text) else "text"
     return shape

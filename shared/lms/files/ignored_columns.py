@@ -9,8 +9,8 @@ from typing import Final
 from shared.codes import LmsCode
 from shared.formats.parsing.dates import is_serial, parse_datetime
 from shared.formats.parsing.headings import fold_heading
+from shared.formats.parsing.known_columns import KnownTable
 from shared.formats.parsing.rows import Row, UnreadableFileError
-from shared.formats.parsing.tables import Table
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import WITHDRAWN
 
@@ -53,7 +53,7 @@ _MAX_REMEMBERED_VALUES: Final = 10_000
 class IgnoredColumnCheck:
     """Checks the ignored columns of completions and lists of people, unless the profile says to ignore any column."""
 
-    def __init__(self, profile: LmsProfile, table: Table) -> None:
+    def __init__(self, profile: LmsProfile, table: KnownTable) -> None:
         self._table = table
         self._headers = {field.name: field.header for field in profile.fields if field.header}
         self._is_list = profile.subject.record == "non_staff"

@@ -9,7 +9,6 @@ from unicodedata import normalize
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
 from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
-from shared.formats.parsing.code_pages import is_garbled_name
 from shared.formats.parsing.email_addresses import is_email_address
 from shared.formats.parsing.unicode import normalise_typography
 from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
@@ -20,6 +19,11 @@ from shared.lms.files.times import create_date_parsers
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})
+_GARBLED_NAME: Final = re.compile(
+    r"[\u00a1-\u00b3\u00b5\u00b6\u00b8-\u00bf\u00d7\u00f7\u0192\u201a\u201e-\u2030\u203a\u2122\ufffd]|\w\?|\?\w"
+    r"|[a-z][\u0152\u0160\u0178\u017d\u2018\u201c]|\u201d[a-z]"
+)
+"""A symbol, or a capital or quote inside a word, is what an accent becomes in the wrong encoding."""
 
 REQUIRED_FIELDS: Final = ("reference", "kind", "last_name", "start")
 """Fields required to add a person. Removal needs only the reference."""
@@ -106,7 +110,7 @@ class NonStaffRowParser:
         if fields["action"] == "put" and "first_name" not in fields:
             errors.append(self._field_error(RecordCode.R114, "first_name"))
         errors += [
-            self._field_error(LmsCode.L303, name) for name in _NAME_FIELDS if is_garbled_name(fields.get(name, ""))
+            self._field_error(LmsCode.L303, name) for name in _NAME_FIELDS if _GARBLED_NAME.search(values.get(name, ""))
         ]
         return fields, errors
 

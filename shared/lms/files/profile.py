@@ -5,7 +5,7 @@ describes the format.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from importlib import resources
 from pathlib import Path
@@ -17,7 +17,8 @@ from shared.esr.specification.extension import EXTENDS, require_complete
 from shared.esr.specification.yaml_source import Section, parse_yaml
 from shared.formats.file_snapshot import read_snapshot_or_file
 from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings, fold_heading
-from shared.formats.parsing.text import NotTextError
+from shared.formats.parsing.rows import TextFormat
+from shared.formats.parsing.text import WINDOWS, CodePage, NotTextError
 from shared.lms.files.extension import extend_lms_profile
 from shared.lms.files.patterns import has_month_first, read_formats, read_time_zone
 from shared.lms.files.subjects import ABSENT_COLUMNS, HISTORY, PLACEMENT_FIELDS, STATUSES, SUBJECTS, Subject
@@ -37,8 +38,8 @@ PersonForm = Literal["vpd-person_id", "person_id", "employee_number"]
 NUMBER_HEADINGS: Final = ("employee_number", "Employee No")
 """A file may have one of these columns in place of ``user_idnumber``."""
 
-_ENCODINGS: Final = ("utf-8", "iso-8859-1", "windows-1252")
-"""Encodings in which line endings are unambiguous single bytes, so lines can be split before decoding."""
+_ENCODINGS: Final = ("utf-8", "iso-8859-1", *get_args(CodePage))
+"""Unicode is recognised whichever is named. ``utf-8`` leaves other files to the trust's ``csv_encoding``."""
 
 _SETTINGS: Final = (
     "lms_profile",
@@ -76,20 +77,17 @@ class Field:
 
 
 @dataclass(frozen=True, slots=True)
-class LmsProfile:
+class LmsProfile(TextFormat):
     """One completion file format, created by ``load_lms_profile``. Safe to share.
 
-    ``quote`` is empty when nothing is quoted. ``formats`` lists, for each date or time (``subject.times``), the formats
-    to try in order: ``iso`` or a ``datetime.strptime`` pattern. ``zone`` applies to times without an offset.
+    ``formats`` lists, for each date or time (``subject.times``), the formats to try in order:
+    ``iso`` or a ``datetime.strptime`` pattern. ``zone`` applies to times without an offset.
     ``ignore_rows_without`` names fields; a row in which one is blank is not a completion. ``statuses`` maps the file's
     status texts, in lower case, to the bridge's names.
     """
 
     name: str
     version: str
-    encoding: str
-    delimiter: str
-    quote: str
     further_columns: ExtraColumnPolicy
     person: PersonForm
     zone: ZoneInfo
@@ -100,6 +98,11 @@ class LmsProfile:
     statuses: Mapping[str, str] = field(default_factory=dict)
     ignored_columns: frozenset[str] = frozenset()
     """Folded headings of columns that are known not to matter."""
+    names_encoding: bool = False
+
+    def with_encoding(self, code_page: str) -> "LmsProfile":
+        """Return the profile with this encoding for files that are not Unicode, unless it names its own."""
+        return self if self.names_encoding else replace(self, encoding=code_page)
 
     @property
     def headings(self) -> Headings:
@@ -223,10 +226,12 @@ def _build_profile(source: Section) -> LmsProfile:
     fields = tuple(_read_field(columns.section(name), name) for name in subject.fields if name in columns)
     _check_fields(columns, fields, subject)
     delimiter, quote = _read_delimiter_and_quote(file)
+    encoding = file.one_of("encoding", _ENCODINGS, "utf-8")
     return LmsProfile(
         name=source.text("lms_profile"),
         version=source.text("profile_version"),
-        encoding=file.one_of("encoding", _ENCODINGS, "utf-8"),
+        encoding=WINDOWS if encoding == "utf-8" else encoding,
+        names_encoding=encoding != "utf-8",
         delimiter=delimiter,
         quote=quote,
         further_columns=cast(

@@ -10,8 +10,8 @@ import msgspec
 
 from shared.codes import LmsCode, MessageCode
 from shared.esr.faults import Fault
+from shared.formats.parsing.known_columns import open_table
 from shared.formats.parsing.rows import Row, UnreadableFileError
-from shared.formats.parsing.tables import open_table
 from shared.lms.files.field_error import FieldError
 from shared.lms.files.non_staff import NonStaffRowParser
 from shared.lms.files.profile import LmsProfile

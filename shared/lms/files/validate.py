@@ -2,19 +2,18 @@
 
 import hashlib
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import BinaryIO, Final, Literal
+from typing import Final, Literal
 
 from shared.codes import LmsCode
 from shared.common.clock import LONDON
 from shared.esr.faults import Fault, FaultList
 from shared.formats.parsing.dates import MonthFirstDetector
-from shared.formats.parsing.rows import UnreadableFileError
-from shared.formats.parsing.tables import Table, open_table
-from shared.lms.files.cut_off import LastRowCheck, find_unended_line
+from shared.formats.parsing.known_columns import KnownTable, open_table
+from shared.formats.parsing.rows import Row, UnreadableFileError
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
 from shared.lms.files.subjects import SUBJECTS
@@ -61,55 +60,42 @@ def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) ->
 
     Invalid content never raises; OSError propagates. The checksum is not computed.
     """
-    with path.open("rb") as file:
-        structure, unfinished_line = _check_table(file, profile, max_faults)
-        if not unfinished_line or unfinished_line != find_unended_line(file):
-            return structure
-    faults = FaultList(max_faults)
-    for fault in structure.faults:
-        if fault.line != unfinished_line:
-            faults.add(fault)
-    faults.add(Fault(LmsCode.L010, unfinished_line, None, f"{LmsCode.L010.meaning} in line {unfinished_line}"))
-    return LmsStructure(structure.data_records, tuple(faults.listed), dict(faults.counts))
-
-
-def _check_table(file: BinaryIO, profile: LmsProfile, max_faults: int) -> tuple[LmsStructure, int]:
-    """Return the result, and the line at which the table ends as if it had been cut, or 0."""
-    from shared.lms.files.ignored_columns import IgnoredColumnCheck  # noqa: PLC0415 - compiles many patterns
-
     faults, records = FaultList(max_faults), 0
     warnings: tuple[Fault, ...] = ()
     try:
-        table = open_table(file, profile.headings, profile)
-        order, width = MonthFirstDetector[tuple[int, str]](), table.width
-        dates, checks_order = _find_date_columns(profile, table), not profile.month_first
-        ignored_columns = IgnoredColumnCheck(profile, table)
-        ending = LastRowCheck(width, [index for _, index in dates])
-        for row in table.scan():
-            records += 1
-            ending.add(row)
-            if len(row.cells) != width:
-                faults.add(Fault(LmsCode.L003, row.line, None, LmsCode.L003.meaning))
-                continue
-            ignored_columns.add(row)
-            if checks_order and not order.day_first:
-                for name, index in dates:
-                    order.add(row.cells[index], (row.line, name))
-        ignored_columns.finish()
-        if order.location:
-            faults.add(Fault(LmsCode.L009, *order.location, LmsCode.L009.meaning))
-        is_own_file = profile.subject is SUBJECTS["standings"]  # nobody could act on a warning about these
-        remarks = [] if is_own_file else table.list_warnings()
-        warnings = tuple(Fault(code, table.line, None, text) for code, text in remarks)
-        unfinished_line = ending.last.line if ending.last and ending.is_unfinished() else 0
+        with path.open("rb") as file:
+            table = open_table(file, profile.headings, profile)
+            for _ in _check_rows(table, profile, faults):
+                records += 1
+            is_own_file = profile.subject is SUBJECTS["standings"]  # nobody could act on a warning about these
+            remarks = [] if is_own_file else table.list_warnings()
+            warnings = tuple(Fault(code, table.line, None, text) for code, text in remarks)
     except UnreadableFileError as error:
         faults.add(Fault(error.file_code, error.line, None, error.sentence))
-        is_in_headings = error.file_code == LmsCode.L002 and not records
-        unfinished_line = error.line if is_in_headings or error.file_code == LmsCode.L004 else 0
-    return LmsStructure(records, tuple(faults.listed), dict(faults.counts), warnings=warnings), unfinished_line
+    return LmsStructure(records, tuple(faults.listed), dict(faults.counts), warnings=warnings)
 
 
-def _find_date_columns(profile: LmsProfile, table: Table) -> list[tuple[str, int]]:
+def _check_rows(table: KnownTable, profile: LmsProfile, faults: FaultList) -> Iterator[Row]:
+    """Yield each row, and add its faults. Raises UnreadableFileError."""
+    from shared.lms.files.ignored_columns import IgnoredColumnCheck  # noqa: PLC0415 - compiles many patterns
+
+    order = MonthFirstDetector[tuple[int, str]]()
+    dates = [] if profile.month_first else _find_date_columns(profile, table)
+    ignored_columns = IgnoredColumnCheck(profile, table)
+    for row in table.scan():
+        yield row
+        if len(row.cells) == table.width:
+            ignored_columns.add(row)
+            for name, index in () if order.day_first else dates:
+                order.add(row.cells[index], (row.line, name))
+        else:
+            faults.add(Fault(LmsCode.L003, row.line, None, LmsCode.L003.meaning))
+    ignored_columns.finish()
+    if order.location:
+        faults.add(Fault(LmsCode.L009, *order.location, LmsCode.L009.meaning))
+
+
+def _find_date_columns(profile: LmsProfile, table: KnownTable) -> list[tuple[str, int]]:
     dates = [field for field in profile.fields if field.name in profile.subject.times]
     return [(field.name, table.columns[field.header]) for field in dates if field.header in table.columns]
 

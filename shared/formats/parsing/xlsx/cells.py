@@ -9,16 +9,16 @@ from typing import Final
 
 import msgspec
 
-from shared.codes import LmsCode
 from shared.formats.parsing.cell_errors import MERGED, NO_RESULT
-from shared.formats.parsing.rows import MAX_ROW_BYTES, UnreadableFileError
-from shared.formats.parsing.xlsx.package import Attributes
+from shared.formats.parsing.rows import MAX_ROW_BYTES
+from shared.formats.parsing.xlsx.package import Attributes, refuse_size
 from shared.formats.parsing.xlsx.values import RichTextHandler, ValueConverter
 
-MAX_ROWS: Final = 250_000
-"""The maximum number of rows in a sheet, including blank rows."""
-MAX_CELLS: Final = 3_000_000
+MAX_ROWS: Final = 1_048_576
+"""Of a sheet, including blank rows. It is Excel's own limit."""
+MAX_CELLS: Final = 12_000_000
 """The maximum size of the range from A1 to the last row and column with a value. Formatting is not counted."""
+MAX_MERGED_CELLS: Final = 1_000_000
 
 _MAX_COLUMNS: Final = 16_384
 _COLUMN: Final = re.compile(r"[A-Za-z]{1,3}")
@@ -111,7 +111,7 @@ class SheetHandler(RichTextHandler):
                     covering[left] = (row.number, bottom, row.cells[left])
                     covering |= dict.fromkeys(range(left + 1, right + 1), (row.number, bottom, MERGED))
             if sum(len(text) for _, _, text in covering.values()) > MAX_ROW_BYTES:
-                raise UnreadableFileError(LmsCode.L008, row.number, "a row has too much text")
+                raise refuse_size(f"{MAX_ROW_BYTES:,} characters in a row", row.number)
             row.merged = tuple((column, top, text) for column, (top, _, text) in covering.items())
             yield row
 
@@ -129,7 +129,7 @@ class SheetHandler(RichTextHandler):
             return
         self._row_characters += len(text)
         if self._row_characters > MAX_ROW_BYTES:
-            raise UnreadableFileError(LmsCode.L008, self._row, "a row has too much text")
+            raise refuse_size(f"{MAX_ROW_BYTES:,} characters in a row", self._row)
         if column > self.width:
             self.width = column
             self._check_limits()
@@ -152,17 +152,11 @@ class SheetHandler(RichTextHandler):
             self._on_row(SheetRow(self._row, cells, self._row_hidden))
 
     def _check_limits(self) -> None:
-        if self._row > MAX_ROWS:
-            raise UnreadableFileError(LmsCode.L008, MAX_ROWS + 1, f"a sheet has more than {MAX_ROWS:,} rows")
-        if self._row * self.width > MAX_CELLS >= self._last_filled_row * self.width > MAX_CELLS - self.width:
-            message = (
-                f"a sheet has more than {MAX_CELLS:,} cells. Delete columns that are not needed, or save it as CSV"
-            )
-            raise UnreadableFileError(LmsCode.L008, self._row, message)
-        if self._row * self.width > MAX_CELLS or self.width > _MAX_COLUMNS:
-            raise UnreadableFileError(
-                LmsCode.L008, 1, "a sheet has data a long way outside its table. Remove that data"
-            )
+        if self._row > MAX_ROWS or self.width > _MAX_COLUMNS:
+            raise refuse_size(f"{MAX_ROWS:,} rows or {_MAX_COLUMNS:,} columns in a sheet", self._row)
+        if self._row * self.width > MAX_CELLS:
+            advice = "Delete columns that are not needed and anything far outside the table, or save it as CSV"
+            raise refuse_size(f"{MAX_CELLS:,} cells in a sheet, counting empty ones. {advice}", self._row)
 
     def _add_merge(self, cells: str) -> None:
         match = _RANGE.fullmatch(cells)
@@ -172,8 +166,8 @@ class SheetHandler(RichTextHandler):
         top, bottom = int(match[2]), int(match[4])
         if left <= right and top <= min(bottom, self._last_filled_row):
             self._merged_cells += right - left + 1
-            if self._merged_cells > MAX_CELLS:
-                raise ValueError("merged ranges overlap")
+            if self._merged_cells > MAX_MERGED_CELLS:
+                raise refuse_size(f"{MAX_MERGED_CELLS:,} merged cells in a sheet")
             self._merges[top].extend((left - 1, right - 1, bottom))
 
 

@@ -23,6 +23,11 @@ _MAX_LISTED_BYTES: Final = 96 * 1024 * 1024
 Attributes = dict[str, str]
 
 
+def refuse_size(limit: str, line: int = 1) -> UnreadableFileError:
+    """Return the error for a workbook that exceeds a limit."""
+    return UnreadableFileError(LmsCode.L008, line, f"the workbook has more than {limit}")
+
+
 class PartHandler:
     """Base class for XML part handlers. Element names are passed without a namespace prefix."""
 
@@ -56,7 +61,8 @@ class Package:
         if any(part.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED) for part in archive.infolist()):
             raise ValueError("workbooks use no other compression, and its decoder could take any amount of memory")
         self._names = {name.lower().replace("\\", "/"): name for name in archive.namelist()}
-        self._bytes_left = max_unpacked_bytes
+        self._max_unpacked_bytes = max_unpacked_bytes
+        self._unpacked_bytes = 0
 
     def read_contents(self) -> Contents:
         """Locate the parts through the workbook's relationships, since their names vary between applications."""
@@ -99,11 +105,12 @@ class Package:
 
     def read_chunks(self, part: str) -> Iterator[bytes]:
         """Yield a part's XML in pieces."""
-        with self._archive.open(self._names[part.lower()]) as file:
-            while chunk := file.read(_CHUNK_BYTES):  # count actual bytes; the ZIP directory's sizes may be wrong
-                self._bytes_left -= len(chunk)
-                if self._bytes_left < 0:
-                    raise UnreadableFileError(LmsCode.L008, 1)
+        member = self._archive.getinfo(self._names[part.lower()])
+        self._unpacked_bytes += member.file_size  # zipfile reads no more than this
+        if self._unpacked_bytes > self._max_unpacked_bytes:
+            raise refuse_size(f"{self._max_unpacked_bytes >> 20} MiB when it is unpacked")
+        with self._archive.open(member) as file:
+            while chunk := file.read(_CHUNK_BYTES):
                 yield chunk
 
     def _name_if_present(self, part: str) -> str:
@@ -118,9 +125,9 @@ def parse_chunks(chunks: Iterator[bytes], handler: PartHandler) -> None:
         parser.Parse(chunk, False)
         fed_bytes += len(chunk)
         if fed_bytes - parser.CurrentByteIndex > _MAX_TAG_BYTES or sum(map(len, handler.text)) > _MAX_TAG_BYTES:
-            raise ValueError("XML tag or text is too long")
+            raise refuse_size(f"{_MAX_TAG_BYTES >> 20} MiB in one XML tag or text")
         if sum(map(len, parser.intern)) > _MAX_NAME_CHARACTERS:
-            raise ValueError("too many distinct XML names")
+            raise refuse_size(f"{_MAX_NAME_CHARACTERS:,} characters of different XML names")
     parser.Parse(b"", True)
 
 
@@ -137,7 +144,7 @@ class _ElementCollector(PartHandler):
             self.elements.append((self._open[-1], name, attributes))
             self._bytes += 250 + sum(40 + 4 * len(value) for value in attributes.values())
             if self._bytes > _MAX_LISTED_BYTES:
-                raise UnreadableFileError(LmsCode.L008, 1)
+                raise refuse_size(f"{_MAX_LISTED_BYTES >> 20} MiB of sheets or styles")
         self._open.append(name)
 
     def end(self, name: str) -> None:
@@ -162,7 +169,7 @@ def _create_parser(
         nonlocal depth
         depth += 1
         if depth > _MAX_DEPTH:
-            raise ValueError("XML is nested too deeply")
+            raise refuse_size(f"{_MAX_DEPTH} levels of nested XML")
         text.clear()
         on_start(local_names[name], attributes)
 

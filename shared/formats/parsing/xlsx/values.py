@@ -5,11 +5,10 @@ from array import array
 from datetime import datetime, time
 from typing import Final
 
-from shared.codes import LmsCode
 from shared.formats.parsing.cell_errors import CELL_ERROR, NO_RESULT
 from shared.formats.parsing.dates import EXCEL_EPOCH, convert_serial
-from shared.formats.parsing.rows import MAX_ROW_BYTES, UnreadableFileError
-from shared.formats.parsing.xlsx.package import Attributes, Contents, Package, PartHandler
+from shared.formats.parsing.rows import MAX_ROW_BYTES
+from shared.formats.parsing.xlsx.package import Attributes, Contents, Package, PartHandler, refuse_size
 
 _MAX_EXACT_NUMBER: Final = 10**15
 """Spreadsheets store 15 significant digits."""
@@ -47,7 +46,7 @@ class RichTextHandler(PartHandler):
             self.runs.append("".join(self.text))
             self._characters += len(self.runs[-1]) + 1
             if self._characters > MAX_ROW_BYTES:
-                raise UnreadableFileError(LmsCode.L008, 1, "a cell has too much text")
+                raise refuse_size(f"{MAX_ROW_BYTES:,} characters in a cell")
         elif name == "rPh":
             del self.runs[self._runs_before_hint :]
 
@@ -79,7 +78,7 @@ class SharedStrings(RichTextHandler):
         self._buffer += self.take_string().encode()
         self._offsets.append(len(self._buffer))
         if len(self._buffer) + len(self._offsets) * self._offsets.itemsize > self._max_bytes:
-            raise UnreadableFileError(LmsCode.L008, 1)
+            raise refuse_size(f"{self._max_bytes >> 20} MiB of different texts")
 
     def get(self, index: int) -> str:
         """Return the string at ``index``. Raises IndexError if it is out of range."""

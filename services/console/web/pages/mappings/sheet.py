@@ -23,8 +23,8 @@ from shared.formats.cstf import format_competence_name
 from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.headings import Heading, Headings
+from shared.formats.parsing.known_columns import KnownTable, open_table
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.formats.parsing.tables import CsvFormat, Table, open_table
 from shared.formats.parsing.unicode import normalise_typography
 from shared.formats.spreadsheets import FORMULA_PREFIXES
 
@@ -121,7 +121,7 @@ def read_with_warnings(content: bytes, existing: MappingSet, names: DisplayNames
 def parse(content: bytes) -> ParsedSheet:
     """Read a spreadsheet's cells. Raises SheetError."""
     try:
-        table = open_table(io.BytesIO(content), _EXPECTED_HEADINGS, CsvFormat())
+        table = open_table(io.BytesIO(content), _EXPECTED_HEADINGS)
         if not {ID, COMPETENCE} & table.columns.keys():
             raise SheetError(f"the '{COMPETENCE}' column is missing")
         rows = dict(_read_cells(table))
@@ -134,7 +134,7 @@ def parse(content: bytes) -> ParsedSheet:
     )
 
 
-def _read_cells(table: Table) -> Iterator[tuple[int, dict[str, str]]]:
+def _read_cells(table: KnownTable) -> Iterator[tuple[int, dict[str, str]]]:
     order = MonthFirstDetector[str]()
     columns = {name: table.columns[heading] for name, heading in _FIELDS.items() if heading in table.columns}
     for line in table.scan():

@@ -4,7 +4,6 @@ The report must have the columns id, element, log type, action, info and run ID.
 run "with problems" has applied the valid rows, and one without can still skip rows.
 """
 
-import csv
 import io
 import re
 from collections.abc import Iterator, Sequence
@@ -13,10 +12,16 @@ from itertools import groupby
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError
+from shared.formats.parsing.cell_errors import restore_whole_number
+from shared.formats.parsing.headings import Heading, Headings
+from shared.formats.parsing.known_columns import open_table
+from shared.formats.parsing.rows import UnreadableFileError
 from shared.lms.products.totara.hr_import.state import SentRow
 from shared.lms.writer_port import OperationResult
 
 COLUMNS: Final = ("id", "element", "logtype", "action", "info", "runid")
+_HEADINGS: Final = Headings(tuple(map(Heading, COLUMNS)))
+_WRONG_REPORT: Final = "the HR Import log report must have the columns id, element, log type, action, info and run ID"
 
 REFUSED: Final = "file-refused"
 ABORTED: Final = "hierarchy-aborted"
@@ -106,22 +111,22 @@ class ImportRun:
 
 def read_log(content: bytes) -> list[LogLine]:
     """Parse a log report into ordered lines. Raises LmsMisconfiguredError if it is not the expected report."""
+    lines = []
     try:
-        rows = list(csv.reader(io.StringIO(content.decode("utf-8-sig"), newline="")))
-        header = [re.sub(r"[^a-z]", "", name.lower()) for name in rows[0]] if rows else []
-        indexes = [header.index(name) for name in COLUMNS]
-        records = [[row[index] for index in indexes] for row in rows[1:] if row]
-        # Lower-case the values: the report capitalises levels, and the case of other columns depends on its setup.
-        lines = [
-            LogLine(int(cells[0]), cells[1].lower(), cells[2].lower(), cells[3].lower(), cells[4], cells[5])
-            for cells in records
-        ]
-    except (ValueError, IndexError, csv.Error):
-        raise LmsMisconfiguredError(
-            "the HR Import log report must be CSV in UTF-8 with the columns id, element, log type, action, info and "
-            "run ID"
-        ) from None
+        for _, cells in open_table(io.BytesIO(content), _HEADINGS).scan_by_heading():
+            number, element, kind, action, info, run = (cells[name].strip() for name in COLUMNS)
+            # The report capitalises levels, and the case of other columns depends on its setup.
+            lines.append(LogLine(_parse_id(number), element.lower(), kind.lower(), action.lower(), info, run))
+    except UnreadableFileError as error:
+        raise LmsMisconfiguredError(f"{_WRONG_REPORT}: {error.sentence}") from None
     return sorted(lines, key=lambda line: line.id)
+
+
+def _parse_id(cell: str) -> int:
+    try:
+        return int(restore_whole_number(cell))
+    except ValueError:
+        raise LmsMisconfiguredError(f"{_WRONG_REPORT}: an id is not a number") from None
 
 
 def finished_runs(lines: Sequence[LogLine], after: int) -> Iterator[ImportRun]:

@@ -156,7 +156,7 @@ def test_errors_do_not_echo_values() -> None:
         b'{"completions": {}}',
         b'{"completions": null}',
         b'{"completions": [',
-        b'{"completions": ["\xff"]}',
+        b'{"completions": ["\x81"]}',
         b'{"completions": ["\\ud800"]}',
         b'{"completions": [NaN]}',
         b'{"completions": [1e999]}',

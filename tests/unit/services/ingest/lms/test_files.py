@@ -140,9 +140,10 @@ def test_reading_resumes_from_an_offset(tmp_path: Path) -> None:
 
 
 def test_resuming_does_not_reread_earlier_rows(tmp_path: Path) -> None:
-    offset = read(tmp_path, HEADER, ROW, ROW)[0].after
-    path = write_file(tmp_path, HEADER, ROW, ROW.replace("r1", "r2"))
-    path.write_bytes(path.read_bytes().replace(b"r1,999", b'r1,"99'))  # re-reading the first row would fail here
+    earlier = [HEADER, *[ROW] * 200, ROW.replace("r1", "r0")]
+    offset = read(tmp_path, *earlier)[-1].after
+    path = write_file(tmp_path, *earlier, ROW.replace("r1", "r2"))
+    path.write_bytes(path.read_bytes().replace(b"r0,999", b'r0,"99'))  # re-reading that row would fail here
     assert [line.fields["reference"] for line in SOURCE.read_records(path, "done.csv", offset)] == ["r2"]
 
 

@@ -10,7 +10,7 @@ from shared.esr.reports.columns import COMPETENCE_REPORT, STAFF_LIST_WITH_PEOPLE
 from shared.esr.reports.preview import preview_report
 from shared.esr.reports.reading import read_report
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.formats.parsing.workbooks import read_sheet_tops
+from shared.formats.parsing.workbooks import read_sheets
 from tests.support.workbooks import MAIN, write_workbook
 
 FACTS = STAFF_LIST_WITH_PEOPLE.facts_by_name | COMPETENCE_REPORT.facts_by_name
@@ -198,7 +198,7 @@ def test_the_top_of_a_sheet_keeps_its_merges(tmp_path):
     merges = '<mergeCells><mergeCell ref="A1:A2"/></mergeCells>'
     xml = f'<worksheet xmlns="{MAIN}"><sheetData>{rows}</sheetData>{merges}</worksheet>'
     with write_workbook(tmp_path / "long.xlsx", [xml]).open("rb") as file:
-        (sheet,) = read_sheet_tops(file, 10)
+        (sheet,) = read_sheets(file, 10)
     assert sheet.row_count < 20_000
     assert next(sheet.rows(1)).merged == ((0, 1, "1"),)
 

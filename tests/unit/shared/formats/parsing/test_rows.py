@@ -4,23 +4,26 @@ import csv
 import io
 import tracemalloc
 from collections.abc import Iterator
-from dataclasses import replace
 
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from shared.formats.parsing.rows import MAX_ROW_BYTES, MAX_VALUE_CHARACTERS, Row, UnreadableFileError, read_rows
-from shared.lms.files import NATIVE_PROFILE_NAME, load_lms_profile
+from shared.formats.parsing.rows import (
+    MAX_ROW_BYTES,
+    MAX_VALUE_CHARACTERS,
+    Row,
+    TextFormat,
+    UnreadableFileError,
+    read_rows,
+)
 
-PROFILE = load_lms_profile(NATIVE_PROFILE_NAME)
+PROFILE = TextFormat(encoding="utf-8")
 CHUNK = 64 * 1024
 
 
 def rows(content: bytes, offset: int = 0, line: int = 0) -> list[Row]:
-    file = io.BytesIO(content)
-    file.seek(offset)
-    return list(read_rows(file, PROFILE, offset, line))
+    return list(read_rows(io.BytesIO(content), PROFILE, Row(line, line, offset, [])))
 
 
 def positions(content: bytes) -> list[tuple[int, int, int]]:
@@ -100,6 +103,9 @@ class HugeFile(io.RawIOBase):
     def readable(self) -> bool:
         return True
 
+    def seek(self, offset: int) -> None:
+        assert offset >= 0
+
     def read(self, size: int = -1) -> bytes:
         del size
         chunk = next(self._content, b"")
@@ -123,14 +129,14 @@ def test_a_quoted_value_of_100_mb_is_l004_before_it_fills_the_memory(piece: byte
 
 
 def test_without_quoting_a_quotation_mark_is_data() -> None:
-    profile = replace(PROFILE, quote="", delimiter=";")
+    profile = TextFormat(quote="", delimiter=";")
     parsed = list(read_rows(io.BytesIO(b'a;"b\n"c";d\n'), profile))
     assert [row.cells for row in parsed] == [["a", '"b'], ['"c"', "d"]]
 
 
 @pytest.mark.parametrize(("encoding", "byte"), [("iso-8859-1", b"\x85"), ("windows-1252", b"\x85"), ("utf-8", b"\x0b")])
 def test_only_cr_and_lf_end_a_line(encoding: str, byte: bytes) -> None:
-    [row] = read_rows(io.BytesIO(b"a" + byte + b"b\n"), replace(PROFILE, encoding=encoding))
+    [row] = read_rows(io.BytesIO(b"a" + byte + b"b\n"), TextFormat(encoding=encoding))
     assert row.cells == [(b"a" + byte + b"b").decode(encoding)]
 
 
@@ -148,7 +154,7 @@ def our_cells(text: str) -> list[list[str]] | None:
     try:
         return [row.cells for row in rows(text.encode())]
     except UnreadableFileError as error:
-        return None if error.file_code == "L004" else [[error.file_code]]
+        return None if error.file_code in ("L004", "L010") else [[error.file_code]]
 
 
 def csv_module_cells(text: str) -> list[list[str]] | None:

@@ -32,6 +32,7 @@ SAVED = {
     "Notepad": b"\xef\xbb\xbf" + SECRET.encode() + b"\r\n",
     "PowerShell": b"\xff\xfe" + f"{SECRET}\r\n".encode("utf-16-le"),
     "UTF-16, the other way round": b"\xfe\xff" + f"{SECRET}\r\n".encode("utf-16-be"),
+    "UTF-16 without a mark": SECRET.encode("utf-16-le"),
     "pasted with blanks": f"  {SECRET}\t\r\n\r\n".encode(),
 }
 
@@ -70,7 +71,6 @@ def test_a_password_with_a_pound_sign_may_be_in_windows_1252(tmp_path: Path) -> 
         (b"", "is empty"),
         (b"\xef\xbb\xbf \r\n", "is empty"),
         (b"canary\nmore\n", "must contain only the secret, on a single line"),
-        (b"c\0a\0n\0a\0r\0y\0", "is not a text file"),
         (b"\xff\xfecanary!", "is not a text file"),
         (b"canary\x81\x8d", "is not a text file"),
         (b"0\x82\x04\xa4canary\0", "is not a text file"),

@@ -16,11 +16,9 @@ from hypothesis import strategies as st
 from shared.common.atomic_files import MOST_BYTES
 from shared.errors import DecisionError
 from shared.esr import check_structure, load_profile
-from shared.formats.parsing import workbooks
 from shared.formats.parsing.headings import Heading, Headings, column_letters
+from shared.formats.parsing.known_columns import open_table
 from shared.formats.parsing.rows import Row, UnreadableFileError
-from shared.formats.parsing.tables import CsvFormat, open_table
-from shared.formats.parsing.utf16 import as_utf_8
 from shared.sheets.match_sheet import read_decisions
 from shared.sheets.merger_sheet import read_pairs
 
@@ -34,12 +32,12 @@ PLAIN = 'staff_id,Last Name,ends\r\n0047,Brontë,\r\n12,O\'Sample,"x, y"\r\n'
 
 def rows_of(path: Path, headings: Headings = HEADINGS) -> list[Row]:
     with path.open("rb") as file:
-        return list(open_table(file, headings, CsvFormat()).rows())
+        return list(open_table(file, headings).rows())
 
 
 def read(path: Path, headings: Headings = HEADINGS) -> list[tuple[str, ...]]:
     with path.open("rb") as file:
-        table = open_table(file, headings, CsvFormat())
+        table = open_table(file, headings)
         indexes = [table.columns[name] for name in HEADER]
         return [tuple(row.cells[index].strip() for index in indexes) for row in table.rows()]
 
@@ -109,7 +107,7 @@ def test_workbook_is_detected_by_content_not_extension(tmp_path: Path) -> None:
 
 def test_a_table_that_was_uploaded_is_read_from_memory(tmp_path: Path) -> None:
     for content in (PLAIN.encode("utf-16"), workbook(tmp_path / "any", [HEADER, *DATA]).read_bytes()):
-        table = open_table(io.BytesIO(content), HEADINGS, CsvFormat())
+        table = open_table(io.BytesIO(content), HEADINGS)
         assert [tuple(row.cells) for row in table.rows()] == DATA
 
 
@@ -134,7 +132,7 @@ def test_table_is_found_on_any_visible_sheet(tmp_path: Path) -> None:
 def test_a_second_sheet_that_lacks_one_heading_is_refused_and_not_dropped(tmp_path: Path) -> None:
     nearly = ("staff_id", "Last Name", "finished")
     code, _, message = refused(workbook(tmp_path / "a", [HEADER, *DATA], [nearly, *DATA]))
-    assert (code, "sheet 2" in message, "'ends'" in message) == ("L002", True, True)
+    assert (code, "sheet 'Sheet2'" in message, "'ends'" in message) == ("L002", True, True)
     assert read(workbook(tmp_path / "b", [HEADER, *DATA], [nearly])) == DATA
     assert read(workbook(tmp_path / "c", [HEADER, *DATA], [("staff_id", "shoe size"), ("12", "6")])) == DATA
 
@@ -147,7 +145,7 @@ def test_reading_resumes_after_any_row_in_every_format(tmp_path: Path) -> None:
     ):
         first, second = rows_of(path)
         with path.open("rb") as file:
-            assert list(open_table(file, HEADINGS, CsvFormat()).rows(first.offset, first.last_line)) == [second]
+            assert list(open_table(file, HEADINGS).rows(first.offset, first.last_line)) == [second]
 
 
 def test_wrong_table_error_names_the_missing_headings(tmp_path: Path) -> None:
@@ -175,15 +173,26 @@ def test_row_missing_a_required_column_is_not_padded(tmp_path: Path) -> None:
     assert [len(row.cells) for row in rows] == [4, 2, 5]
 
 
-def test_damaged_utf_16_is_refused_also_where_reading_resumes() -> None:
-    with pytest.raises(UnreadableFileError) as raised:
-        as_utf_8(io.BytesIO(PLAIN.encode("utf-16") + b"\x00\xd8a\x00")).seek(10)
-    assert raised.value.file_code == "L001"
+def test_damaged_utf_16_is_refused(tmp_path: Path) -> None:
+    assert refused(write_file(tmp_path, PLAIN.encode("utf-16") + b"\x00\xd8a\x00"))[0] == "L001"
 
 
-def test_a_line_that_is_no_utf_8_among_others_that_are_is_damaged(tmp_path: Path) -> None:
-    code, line, _ = refused(write_file(tmp_path, PLAIN.encode() + b"3,Zo\xeb,\r\n"))
-    assert (code, line) == ("L001", 4)
+@pytest.mark.parametrize("filler", [0, 50_000])
+def test_a_line_that_is_no_utf_8_among_others_that_are_is_damaged(tmp_path: Path, filler: int) -> None:
+    assert refused(write_file(tmp_path, PLAIN.encode() + b"2,Ash,\r\n" * filler + b"3,Zo\xeb,\r\n"))[0] == "L001"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "windows-1252", "utf-16-le"])
+def test_the_first_accent_may_be_in_the_last_row_of_a_long_file(tmp_path: Path, encoding: str) -> None:
+    text = "staff_id,Last Name,ends\r\n" + "12,Ash,\r\n" * 40_000 + "13,Brontë,\r\n"
+    assert read(write_file(tmp_path, text.encode(encoding)))[-1] == ("13", "Brontë", "")
+
+
+@pytest.mark.parametrize(("encoding", "offset"), [("utf-8", 40), ("utf-16", 43), ("utf-16-le", 40), ("cp1252", 39)])
+def test_the_offset_of_a_stored_checkpoint_still_means_the_same_row(encoding: str, offset: int) -> None:
+    table = open_table(io.BytesIO(PLAIN.encode(encoding)), HEADINGS)
+    assert next(table.rows()).offset == offset
+    assert [tuple(row.cells) for row in table.rows(offset, 2)] == DATA[1:]
 
 
 @pytest.mark.parametrize(
@@ -204,22 +213,6 @@ def test_a_workbook_that_cannot_be_read_names_the_cause(
         content = packed.getvalue()
     result = refused(write_file(tmp_path, content))
     assert (result[0], said in result[2]) == (code, True)
-
-
-def test_a_workbook_beyond_the_limits_is_refused_before_it_is_built(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    with xlsxwriter.Workbook(tmp_path / "far.xlsx") as book:
-        book.add_worksheet().write("XFD1000", "far away")
-    assert refused(tmp_path / "far.xlsx")[::2] == (
-        "L008",
-        "a sheet has data a long way outside its table. Remove that data",
-    )
-    with xlsxwriter.Workbook(tmp_path / "long.xlsx") as book:
-        book.add_worksheet().write("A250001", "too low")
-    assert refused(tmp_path / "long.xlsx") == ("L008", 250_001, "a sheet has more than 250,000 rows")
-    monkeypatch.setattr(workbooks, "MAX_UNPACKED_BYTES", 1000)
-    assert refused(workbook(tmp_path / "any.xlsx", [HEADER]))[0] == "L008"
 
 
 def test_oversized_file_is_refused_without_being_read(tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ import openpyxl
 import pytest
 import xlsxwriter
 
+from shared.formats.parsing import workbooks
 from shared.lms.files import non_staff_profile, read_completions, validate_lms_file
 from tests.support.workbooks import MAIN, write_large_list, write_workbook
 
@@ -147,8 +148,8 @@ def test_merged_titles_headings_and_totals_are_not_data(tmp_path):
     "far_cell",
     [
         '<x:row r="1048576"><x:c r="Z1048576"><x:v>1</x:v></x:c></x:row>',
-        "<x:row r='300000'><x:c t='n'\n r='A300000'><x:v>1</x:v></x:c></x:row>",
-        '<x:row r="300000"><x:c><x:v>1</x:v></x:c></x:row>',
+        "<x:row r='1048577'><x:c t='n'\n r='A1048577'><x:v>1</x:v></x:c></x:row>",
+        '<x:row r="1048577"><x:c><x:v>1</x:v></x:c></x:row>',
         '<x:row r="1000"><x:c r="XFD1000"><x:v>1</x:v></x:c></x:row>',
     ],
 )
@@ -175,37 +176,63 @@ def test_rich_text_is_joined_and_phonetic_hints_are_left_out(tmp_path):
         '<worksheet><sheetData><row><c t="s"><v>7</v></c></row></sheetData></worksheet>',
         '<worksheet><sheetData><row><c r="?"><v>7</v></c></row></sheetData></worksheet>',
         '<!DOCTYPE worksheet [<!ENTITY a "b">]><worksheet/>',
-        "<a>" * 1000 + "</a>" * 1000,
     ],
-    ids=["cut short", "unknown string", "no cell name", "entities", "deeply nested"],
+    ids=["cut short", "unknown string", "no cell name", "entities"],
 )
 def test_a_damaged_sheet_is_refused(tmp_path, sheet):
     assert [code for code, _, _ in list_errors(write_workbook(tmp_path / "list.xlsx", [sheet]))] == ["L007"]
 
 
+def wrap_row(content):
+    return f"<worksheet><sheetData><row>{content}</row></sheetData></worksheet>"
+
+
+def describe_refusal(path):
+    [fault] = validate_lms_file(path, non_staff_profile()).faults
+    return f"{fault.code}: {fault.text}"
+
+
+BEYOND_LIMITS = {
+    "524,288 characters in a cell": wrap_row("<c><is>" + f"<t>{'x' * 1000}</t>" * 600 + "</is></c>"),
+    "524,288 characters in a row": wrap_row(f"<c><v>{'x' * 30_000}</v></c>" * 20),
+    "1,048,576 rows or 16,384 columns in a sheet": wrap_row("<c><v>1</v></c>" * 16_385),
+    "12,000,000 cells in a sheet": wrap_row("").replace("<row>", '<row r="1000"><c r="XFD1000"><v>1</v></c>'),
+    "65,536 characters of different XML names": wrap_row("".join(f'<c {"a" * 99}{n}=""/>' for n in range(700))),
+    "64 levels of nested XML": "<a>" * 1000 + "</a>" * 1000,
+    "4 MiB in one XML tag or text": wrap_row(" " * 5_000_000),
+}
+
+
+@pytest.mark.parametrize("limit", BEYOND_LIMITS)
+def test_a_sheet_beyond_a_limit_is_refused_with_that_limit(tmp_path, limit):
+    path = write_workbook(tmp_path / "list.xlsx", [BEYOND_LIMITS[limit]])
+    assert describe_refusal(path).startswith(f"L008: the workbook has more than {limit}")
+
+
 @pytest.mark.parametrize(
-    ("content", "code"),
+    ("name", "limit"),
     [
-        ("<c><is>" + f"<t>{'x' * 1000}</t>" * 600 + "</is></c>", "L008"),
-        (f"<c><v>{'x' * 30_000}</v></c>" * 20, "L008"),
-        ("<c><v>1</v></c>" * 16_385, "L008"),
-        ("".join(f'<c {"a" * 99}{number}=""/>' for number in range(700)), "L007"),
+        ("MAX_FILE_BYTES", "0 MiB"),
+        ("MAX_UNPACKED_BYTES", "0 MiB when it is unpacked"),
+        ("MAX_TEXT_BYTES", "0 MiB of text"),
+        ("MAX_PART_LIST_BYTES", "0 MiB in its list of parts"),
     ],
-    ids=["text of a cell", "text of a row", "cells of a row", "attribute names"],
 )
-def test_no_single_row_can_use_up_the_memory(tmp_path, content, code):
+def test_a_workbook_beyond_a_limit_is_refused_with_that_limit(tmp_path, monkeypatch, name, limit):
+    """The one text counts for each of its cells."""
+    rows = ['<row><c t="s"><v>0</v></c></row>'] * 50
     path = write_workbook(
-        tmp_path / "list.xlsx", [f"<worksheet><sheetData><row>{content}</row></sheetData></worksheet>"]
+        tmp_path / "list.xlsx", ["<worksheet><sheetData>", *rows, "</sheetData></worksheet>"], ["x" * 9]
     )
-    assert [found for found, _, _ in list_errors(path)] == [code]
+    monkeypatch.setattr(workbooks, name, 200)
+    assert describe_refusal(path).startswith(f"L008: the workbook has more than {limit}")
 
 
-def test_one_long_text_in_many_cells_counts_each_time(tmp_path):
-    rows = ['<row><c t="s"><v>0</v></c></row>'] * 5000
-    path = write_workbook(
-        tmp_path / "list.xlsx", ["<worksheet><sheetData>", *rows, "</sheetData></worksheet>"], ["x" * 32_000]
-    )
-    assert [code for code, _, _ in list_errors(path)] == ["L008"]
+def test_a_row_of_thirty_columns_may_be_the_300_000th(tmp_path):
+    last_row = build_row("V-1", "bank", "Fern", "Sampleton", "2026-03-02").replace("<row>", '<row r="300001">')
+    rows = build_row(*HEADINGS, *(f"Other {number}" for number in range(24))) + last_row
+    path = write_workbook(tmp_path / "list.xlsx", [f"<worksheet><sheetData>{rows}</sheetData></worksheet>"])
+    assert [row.line for row in read_completions(path, non_staff_profile())] == [300_001]
 
 
 MEASURE = """
@@ -222,7 +249,7 @@ print(check_lms_file(Path(sys.argv[1]), profile).data_records, (read_peak_kib() 
 
 
 @pytest.mark.parametrize("shared_strings", [False, True])
-def test_a_tenth_of_the_largest_workbook_takes_under_20_mib(tmp_path, shared_strings):
+def test_a_workbook_of_24_000_rows_takes_under_20_mib(tmp_path, shared_strings):
     path = write_large_list(tmp_path / "list.xlsx", 24_000, shared_strings=shared_strings)
     output = subprocess.run([sys.executable, "-c", MEASURE, path], capture_output=True, text=True, check=True).stdout
     rows, growth_mib = map(int, output.split())

@@ -227,11 +227,21 @@ NAMES = [("Siân", "Zoë"), ("Sinéad", "Müller"), ("Émile", "Lefèvre"), ("Se
 
 
 @pytest.mark.parametrize("names", NAMES)
-@pytest.mark.parametrize(("encoding", "line_end"), [("mac_roman", "\r"), ("cp850", "\r\n"), ("cp1252", "\r\n")])
-def test_each_of_excels_csv_formats_is_read(check, names, encoding, line_end):
-    status, errors, rows = check(f"{PEOPLE}{line_end}V-1,bank,{','.join(names)},02/01/2026{line_end}".encode(encoding))
+@pytest.mark.parametrize(("encoding", "line_end"), [("macintosh", "\r"), ("cp850", "\r\n"), ("windows-1252", "\r\n")])
+def test_each_of_excels_csv_formats_is_read_once_it_is_named(check, names, encoding, line_end):
+    text = f"{PEOPLE}{line_end}V-1,bank,{','.join(names)},02/01/2026{line_end}"
+    profile = non_staff_profile().with_encoding(encoding)
+    status, errors, rows = check(text.encode(encoding), profile)
     assert (status, rows[0]["first_name"], rows[0]["last_name"]) == ("valid", *names)
-    assert [error.code for error in errors] == ([] if encoding == "cp1252" else ["L302"])
+    assert [error.code for error in errors] == ([] if encoding == "windows-1252" else ["L302"])
+    assert check(text.encode(), profile) == ("valid", (), rows)
+
+
+@pytest.mark.parametrize("names", NAMES)
+@pytest.mark.parametrize("encoding", ["macintosh", "cp850"])
+def test_another_of_excels_formats_does_not_pass_unnoticed(check, names, encoding):
+    _, errors, _ = check(f"{PEOPLE}\r\nV-1,bank,{','.join(names)},02/01/2026\r\n".encode(encoding))
+    assert {error.code for error in errors} in ({"L001"}, {"L303"})
 
 
 @pytest.mark.parametrize(

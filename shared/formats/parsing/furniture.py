@@ -1,13 +1,14 @@
-"""Recognises the rows of a report that are not data: totals, footers, and what each page repeats."""
+"""Recognises the rows of a table that are not data: totals, footers, remarks, and what each page repeats."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from shared.codes import LmsCode
+from shared.formats.parsing.filter_lines import is_condition
 from shared.formats.parsing.grids import list_filled
 from shared.formats.parsing.rows import Row, UnreadableFileError
-from shared.formats.parsing.titles import MAX_FOOTNOTE_CELLS, is_footnote
+from shared.formats.parsing.titles import MAX_FOOTNOTE_CELLS, is_footer, is_footnote
 
 _TOTAL: Final = re.compile(
     r"(.* )?(sub-?)?totals?[ :=(]*[\d,.]*\)?|(sub-?|grand )?totals?( for |:| - ).*", re.IGNORECASE
@@ -36,22 +37,23 @@ _CUT_OFF: Final = re.compile(
 )
 """The ways in which reporting tools say that an export lacks rows."""
 _MAX_NOTICE_CHARACTERS: Final = 5_000
+_MARKING: Final = re.compile(r"confidential|official.*|sensitive|restricted|internal|draft|end|notes?", re.IGNORECASE)
 
 
 class PageFurniture:
-    """The rows around one report's data. ``head`` is its titles and headings."""
+    """The rows around one table's data. ``head`` is its titles and headings."""
 
     def __init__(self, head: Iterable[Row]) -> None:
         self._head = {tuple(list_filled(row.cells)) for row in head}
 
-    def is_repeated(self, row: Row) -> bool:
-        """Return whether a row repeats a title or the headings, as on a new page."""
-        return tuple(list_filled(row.cells)) in self._head
+    def repeats(self, filled: list[str]) -> bool:
+        """Return whether a row's filled cells repeat a title or the headings, as on a new page."""
+        return tuple(filled) in self._head
 
     def includes(self, row: Row, *, has_number: bool) -> bool:
         """Return whether a row is not data. A total may have a count where other rows have a person's number."""
         filled = list_filled(row.cells)
-        if not filled or tuple(filled) in self._head:
+        if not filled or self.repeats(filled):
             return True
         if len(filled) <= MAX_FOOTNOTE_CELLS and (is_footnote(filled) or find_row_count(row)):
             return True
@@ -89,3 +91,30 @@ def refuse_cut_off_notice(row: Row, place: str = "") -> None:
 def has_only_figures(cells: list[str]) -> bool:
     """Return whether the cells are all figures or empty."""
     return all(map(_FIGURE.fullmatch, cells))
+
+
+def is_remark(row: Row) -> bool:
+    """Return whether a row could be a note below the table: a few words, a label and a value, or a condition."""
+    filled = list_filled(row.cells)
+    if not filled:
+        return False
+    if is_condition(filled) or is_footer(filled[0]):
+        return True
+    if len(filled) == 1:
+        return sum(map(str.isalpha, row.cells[0])) > 3 or filled[0].count(" ") > 4
+    return len(filled) <= MAX_FOOTNOTE_CELLS and filled[0].endswith(":")
+
+
+def is_start_of_data(row: Row, first_column: Sequence[str]) -> bool:
+    """Return whether a row has only a first cell, and that is like the values above it, such as a user name."""
+    text = row.cells[0].strip()
+    if list_filled(row.cells) != [text] or _MARKING.fullmatch(text):
+        return False
+    if any(value.startswith(text) for value in first_column):
+        return True
+    words = [value for value in first_column if _is_one_word(value)]
+    return _is_one_word(text) and 2 * len(words) > len(first_column)
+
+
+def _is_one_word(text: str) -> bool:
+    return text[:1].isalpha() and " " not in text and ":" not in text
