@@ -27,7 +27,7 @@ _OTHER_FORMAT: Final = re.compile(
 )
 """Reporting tools also save web pages under the name .xls."""
 _UTF_8_LETTER: Final = re.compile(rb"\A\xef\xbb\xbf|[\xc3-\xc5][\x80-\xbf]|\xe2\x80[\x80-\xbf]")
-_ENCODINGS: Final = FileCache[str]()
+_FORMATS: Final = FileCache[TextFormat]()
 
 
 @dataclass(frozen=True, eq=False)
@@ -80,15 +80,20 @@ def open_grids(file: BinaryIO, form: TextFormat, *, headings: Set[str] = frozens
         return [SheetGrid(sheet) for sheet in read_sheets(file, top_rows)]
     if _OTHER_FORMAT.match(start.replace(b"\0", b"")):
         raise UnreadableFileError(LmsCode.L007, 1, "the file is a web page, XML or PDF. Save it as .xlsx or as CSV")
-    encoding = _ENCODINGS.load(file, form.encoding, lambda: _find_encoding(file, form.encoding))
-    delimiters = _DELIMITERS if form.delimiter in _DELIMITERS else form.delimiter + _DELIMITERS
-    grids = [TextGrid(file, TextFormat(encoding=encoding, delimiter=sign, quote=form.quote)) for sign in delimiters]
-    return [max(grids, key=lambda grid: _rate_delimiter(grid, headings))]
+    expected = (form.encoding, form.delimiter, form.quote, frozenset(headings))
+    return [TextGrid(file, _FORMATS.load(file, expected, lambda: _find_format(file, form, headings)))]
 
 
 def list_filled(cells: list[str]) -> list[str]:
     """Return the text of the cells that have any of their own."""
     return [text for text in map(str.strip, cells) if text and text != MERGED]
+
+
+def _find_format(file: BinaryIO, expected: TextFormat, headings: Set[str]) -> TextFormat:
+    encoding = _find_encoding(file, expected.encoding)
+    delimiters = _DELIMITERS if expected.delimiter in _DELIMITERS else expected.delimiter + _DELIMITERS
+    forms = [TextFormat(encoding=encoding, delimiter=delimiter, quote=expected.quote) for delimiter in delimiters]
+    return max(forms, key=lambda form: _rate_delimiter(TextGrid(file, form), headings))
 
 
 def _find_encoding(file: BinaryIO, code_page: str) -> str:

@@ -44,7 +44,7 @@ def _is_full_date_pattern(pattern: str) -> bool:
         return False
     try:
         return datetime.strptime(_SAMPLE_DATE.strftime(pattern), pattern).date() == _SAMPLE_DATE.date()  # noqa: DTZ007
-    except ValueError:
+    except (ValueError, re.error):  # a directive that appears twice
         return False
 
 
