@@ -89,6 +89,7 @@ nav:
           - reference/file-formats.md
           - reference/staff-lists.md
           - reference/report-columns.md
+          - reference/spreadsheets.md
       - The LMS:
           - reference/lms-totara.md
           - reference/lms-moodle.md
