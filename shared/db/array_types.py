@@ -3,9 +3,7 @@
 That takes four round trips and 10 to 20 ms, longer than most of the work for which a session is opened.
 """
 
-from collections.abc import Iterable
-from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import asyncpg
 
@@ -34,25 +32,9 @@ ARRAY_TYPES: Final = {
 """By the array's OID, which is the same on every server. asyncpg itself knows ``text[]``."""
 
 
-@dataclass(frozen=True, slots=True)
-class _NoStatement:
-    """Stands in for the introspection statement. It has a name, so asyncpg assumes no unnamed one was replaced."""
-
-    name: str = "known"
-
-
-class KnownTypesConnection(asyncpg.Connection):
-    """An asyncpg connection that asks the server only about types that are not in ``ARRAY_TYPES``."""
-
-    async def _introspect_types(
-        self,
-        typeoids: Iterable[int],
-        timeout: float | None,  # noqa: ASYNC109 - the driver's
-    ) -> Any:  # noqa: ANN401 - the driver's rows and statement
-        oids = set(typeoids)
-        if oids <= ARRAY_TYPES.keys():
-            return [_describe_array(oid) for oid in oids], _NoStatement()
-        return await super()._introspect_types(oids, timeout)  # type: ignore[no-untyped-call]
+def register_array_types(session: asyncpg.Connection) -> None:
+    """Tell a new session about the types in ``ARRAY_TYPES``. Setting a codec afterwards makes it forget them."""
+    session.get_settings().register_data_types([_describe_array(oid) for oid in ARRAY_TYPES])  # type: ignore[no-untyped-call]
 
 
 def _describe_array(oid: int) -> dict[str, object]:

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_en
 
 from shared.common.fencing import check_fences
 from shared.common.transient_errors import get_sqlstate
-from shared.db.array_types import KnownTypesConnection
+from shared.db.array_types import register_array_types
 from shared.db.dialect import DRIVER_NAME
 from shared.db.heartbeats import SessionKeeper
 from shared.db.locks import enforce_fences
@@ -79,7 +79,7 @@ def make_engine(
     server. It has no TLS, and no PgBouncer that would refuse a session's settings in the start-up message.
     """
     address = parse_database_url(url)
-    sessions: set[KnownTypesConnection] = set()
+    sessions: set[asyncpg.Connection] = set()
     startup_settings = {"application_name": name, "timezone": "UTC", **address.options.get("server_settings", {})}
     options = dict(address.options)
     commands: list[str] = []
@@ -108,6 +108,7 @@ def make_engine(
             "async_creator_fn": partial(_connect, sessions, "; ".join(commands)),
         },
     )
+    listen(engine.sync_engine, "connect", lambda opened, _: register_array_types(opened.driver_connection))
     listen(engine.sync_engine, "handle_error", _disconnect_if_unusable)
     listen(engine.sync_engine, "engine_disposed", lambda _: _terminate_all(sessions))
     enforce_fences(engine)
@@ -137,14 +138,14 @@ def count_free_connections(engine: AsyncEngine) -> int:
 
 
 async def _connect(
-    sessions: set[KnownTypesConnection],
+    sessions: set[asyncpg.Connection],
     set_up: str,
     **arguments: Any,  # noqa: ANN401 - passed to asyncpg
-) -> KnownTypesConnection:
+) -> asyncpg.Connection:
     """Open a session, and run the commands in ``set_up``. Raises DatabasePoolingError if its locks would not hold."""
-    connect = partial(asyncpg.connect, **arguments, connection_class=KnownTypesConnection)
+    connect = partial(asyncpg.connect, **arguments)
     try:
-        connection: KnownTypesConnection = await connect()
+        connection: asyncpg.Connection = await connect()
     except TimeoutError:
         # One attempt can hang while the server is well, and a one-shot command has no retry loop around it.
         connection = await connect()
@@ -159,7 +160,7 @@ async def _connect(
     return connection
 
 
-def _terminate_all(sessions: set[KnownTypesConnection]) -> None:
+def _terminate_all(sessions: set[asyncpg.Connection]) -> None:
     """Close the sessions that were in use when the engine was disposed of.
 
     A cancelled task returns its connection in the background, to a pool that nothing would ever close again.

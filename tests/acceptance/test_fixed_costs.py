@@ -21,8 +21,6 @@ UNNEEDED_PACKAGES = {
     "ldap3",
     "rapidfuzz",
     "sandbox",
-    "sqlalchemy.orm",
-    "pygments",
     "uvicorn",
 }
 

@@ -110,7 +110,7 @@ async def _take_parked(login):
     return parked.session
 
 
-class _KeptSession(engine.KnownTypesConnection):
+class _KeptSession(asyncpg.Connection):
     async def prepare(self, query, **options):
         if query not in self.statements:
             self.statements[query] = await super().prepare(query, **options)
