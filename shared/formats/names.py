@@ -1,10 +1,11 @@
 """Compares personal names as ESR, an LMS and people who search for them spell them. No I/O."""
 
 import re
-import unicodedata
 from collections.abc import Callable
 from functools import cache, lru_cache
 from typing import Final
+
+from anyascii import anyascii
 
 _SHORT_FORMS: Final = """
 abigail abbie abby gail|alexander sandy xander|alexandra lexi sandra|amanda mandy|andrew andy drew|angela angie
@@ -22,9 +23,6 @@ abigail abbie abby gail|alexander sandy xander|alexandra lexi sandra|amanda mand
 
 _WORD_SEPARATORS: Final = re.compile(r"[\s,/()\-\u2010-\u2015]+")
 _NOT_NAMES: Final = frozenset({"dr", "mr", "mrs", "ms", "miss", "mx", "prof", "rev", "nee", "old", "duplicate"})
-_PLAIN_LETTERS: Final = str.maketrans(
-    {"ł": "l", "ø": "o", "đ": "d", "æ": "ae", "œ": "oe", "\u0131": "i", "þ": "th", "ð": "d"}
-)
 _MIN_TYPO_LETTERS: Final = 3
 _LONG_NAME_LETTERS: Final = 9
 _MIN_PART_LETTERS: Final = 3
@@ -46,11 +44,12 @@ _FORMS_BY_NAME: Final = _index_short_forms()
 
 
 def normalise_name(name: str) -> str:
-    """Normalise a name for comparison: letters only, without case or accents."""
+    """Normalise a name for comparison: lower-case ASCII letters only."""
     folded = name.casefold()
     if folded.isascii() and folded.isalpha():
         return folded
-    return "".join(filter(str.isalpha, unicodedata.normalize("NFKD", folded.translate(_PLAIN_LETTERS))))
+    letters = "".join(filter(str.isalpha, folded))  # a symbol would be spelt out
+    return "".join(filter(str.isalpha, anyascii(letters).lower()))
 
 
 @lru_cache(maxsize=_CACHED_NAMES)

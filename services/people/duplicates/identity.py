@@ -1,10 +1,11 @@
 """Detects when a trust's non-staff list uses the same reference for two different people. No I/O."""
 
 import re
-import unicodedata
 from collections.abc import Mapping
 from difflib import SequenceMatcher
 from typing import Final
+
+from anyascii import anyascii
 
 from shared.events import Person
 from shared.identity import compare_records, list_contradictions
@@ -82,6 +83,5 @@ def _resemble(left: str, right: str) -> bool:
 
 
 def _split(entry: Entry, field: str) -> list[str]:
-    """Split a name into lower-case words, with accents and apostrophes removed."""
-    letters = unicodedata.normalize("NFKD", entry.get(field, "").casefold().replace("'", ""))
-    return _WORD.findall("".join(letter for letter in letters if not unicodedata.combining(letter)))
+    """Split a name into lower-case ASCII words, without apostrophes."""
+    return _WORD.findall(anyascii(entry.get(field, "")).lower().replace("'", ""))

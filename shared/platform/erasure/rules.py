@@ -5,6 +5,7 @@ The rules read a record's columns as text, because they also apply to records th
 
 import hashlib
 import re
+import unicodedata
 from collections.abc import Container, Mapping
 from dataclasses import dataclass
 from datetime import date
@@ -14,7 +15,6 @@ import msgspec
 
 from shared.esr.translation.vocabulary import OFFERED, UNTRANSLATED
 from shared.events import NON_STAFF_PREFIX
-from shared.formats.names import normalise_name
 from shared.messaging.message import Message
 
 Fields = Mapping[str, str]
@@ -33,6 +33,9 @@ _IDENTITY_PARTS: Final = (("first_name", "last_name"), ("first_name", "date_of_b
 _CHECK_DIGITS: Final = 4
 """Hexadecimal digits for each pair of details: enough to tell two people apart, and too few to recover a value."""
 _MISSING: Final = "-"
+_PLAIN_LETTERS: Final = str.maketrans(
+    {"ł": "l", "ø": "o", "đ": "d", "æ": "ae", "œ": "oe", "\u0131": "i", "þ": "th", "ð": "d"}
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,10 +105,15 @@ def describe_identity(person_id: str, fields: Fields) -> str:
     """Return check digits for a person's names, birth date and NI number; empty if the record has none of them."""
     digits = []
     for names in _IDENTITY_PARTS:
-        values = [normalise_name(fields.get(name, "")) if "name" in name else fields.get(name, "") for name in names]
+        values = [_fold_name(fields.get(name, "")) if "name" in name else fields.get(name, "") for name in names]
         digest = hashlib.sha256("\n".join([person_id, *values]).lower().encode()).hexdigest()
         digits.append(digest[:_CHECK_DIGITS] if all(values) else _MISSING)
     return " ".join(digits) if set(digits) != {_MISSING} else ""
+
+
+def _fold_name(name: str) -> str:
+    """Never change the result, as a library might: an erased person's check digits cannot be calculated again."""
+    return "".join(filter(str.isalpha, unicodedata.normalize("NFKD", name.casefold().translate(_PLAIN_LETTERS))))
 
 
 def is_same_identity(known: str, given: str) -> bool:

@@ -136,7 +136,7 @@ async def test_course_and_method_are_transliterated_for_esr(trust):
         "1": ("Fire - Level 1", ""),
         "2": ("F1", "Face-to-face"),
         "3": ("Diogelwch T\u00e2n a Dwr", ""),
-        "4": ("L\u00f3dz-1 ...?", ""),
+        "4": ("L\u00f3dz-1 ...:fire:", ""),
     }
 
 

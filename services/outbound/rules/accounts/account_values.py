@@ -7,7 +7,10 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
+from fnmatch import fnmatchcase
 from typing import Any, Final
+
+from anyascii import anyascii
 
 from services.outbound.model.accounts import AccountRow, Suspension, list_values, set_values
 from services.outbound.model.changes import AccountChange
@@ -21,12 +24,12 @@ from services.outbound.rules.holds.updates import NO_NAME, keep_held_account_val
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from shared.codes import AccountCode
 from shared.config import TrustConfig
-from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
 
 _NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
+_NOT_ASCII: Final = re.compile(r"[^\x00-\x7f]+")
 _NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 
 
@@ -266,7 +269,7 @@ def _substitute_refused_values(
         return desired, sorted(warnings)
     changes = {}
     for field, code, substitute in (
-        ("username", AccountCode.A102, _clean_username(desired)),
+        ("username", AccountCode.A102, _clean_username(desired, current)),
         ("first_name", AccountCode.A103, _clean_name(desired.first_name, MAX_FIELD_LENGTHS["first_name"])),
         ("middle_names", AccountCode.A103, _clean_name(desired.middle_names, MAX_FIELD_LENGTHS["middle_names"])),
         ("last_name", AccountCode.A103, _clean_name(desired.last_name, MAX_FIELD_LENGTHS["last_name"])),
@@ -280,11 +283,19 @@ def _substitute_refused_values(
     return replace(desired, **changes) if changes else desired, sorted(warnings)  # type: ignore[arg-type]
 
 
-def _clean_username(account: Account) -> str:
-    username = _NOT_IN_USERNAME.sub("", transliterate(account.username, "ascii").lower())
+def _clean_username(account: Account, current: Account | None) -> str:
+    if current is not None and _is_spelling_of(current.username, account.username):
+        return current.username  # a login must not change because a library spells a letter differently
+    username = _NOT_IN_USERNAME.sub("", anyascii(account.username).lower())
     if username and len(username) <= MAX_FIELD_LENGTHS["username"] and username not in PROTECTED_USERNAMES:
         return username
     return account.idnumber.lower()
+
+
+def _is_spelling_of(username: str, source: str) -> bool:
+    """Whether a user name was made from ``source``, whatever became of its characters that are not ASCII."""
+    parts = [_NOT_IN_USERNAME.sub("", part.lower()) for part in _NOT_ASCII.split(source)]
+    return len(parts) > 1 and fnmatchcase(username, "*".join(parts))
 
 
 def _clean_name(name: str, max_length: int) -> str:

@@ -14,7 +14,7 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import NoLimit
 from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.accounts.account_changes import decide_account, decide_with_taken_values
-from services.outbound.rules.accounts.account_values import build_update
+from services.outbound.rules.accounts.account_values import build_desired_account, build_update
 from services.outbound.rules.desired_state import desired_account
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
@@ -90,6 +90,22 @@ def test_the_trust_decides_what_the_user_name_is_taken_from(source: str, usernam
 def test_a_user_name_falls_back_to_the_person_id(source: str) -> None:
     policy = AccountPolicy.model_validate({"username": source})
     assert account_for(person(number="", email=""), policy).username == "999-9000001"
+
+
+@pytest.mark.parametrize(
+    ("address", "current", "expected"),
+    [
+        ("Þóra@trust.example", None, "thora@trust.example"),
+        ("Þóra@trust.example", "ora@trust.example", "ora@trust.example"),
+        ("Þóra.Mockford@trust.example", "ora@trust.example", "thora.mockford@trust.example"),
+        ("thora@trust.example", "ora@trust.example", "thora@trust.example"),
+    ],
+)
+def test_a_user_name_is_spelt_in_ascii_and_an_account_keeps_its_spelling(address, current, expected) -> None:
+    trust = TRUST.model_copy(update={"accounts": AccountPolicy(username="email")})
+    seen = current and replace(ACCOUNT, username=current)
+    desired, _ = build_desired_account(trust, AccountRow(ZOE.person_id, 1, person(email=address), seen), DAY)
+    assert desired.username == expected
 
 
 def test_person_without_email_gets_an_undeliverable_address() -> None:

@@ -75,8 +75,19 @@ def test_case_spaces_punctuation_and_first_names_are_ignored(told: dict[str, str
     assert by_ni(account(**told)).verdict == "link"
 
 
-def test_accents_make_no_difference() -> None:
-    assert normalise_name("Núñez-O'Brien") == normalise_name("NUNEZ OBRIEN")
+@pytest.mark.parametrize(
+    ("name", "plain"),
+    [
+        ("Núñez-O'Brien", "NUNEZ OBRIEN"),
+        ("Nun\u0303ez \u2605", "Nunez"),
+        ("O\u02bcBrien", "O'Brien"),
+        ("Łoś-Ærø", "Los Aero"),
+        ("Ħili", "Hili"),
+        ("Ɔpɔku", "Opoku"),
+    ],
+)
+def test_accents_make_no_difference(name: str, plain: str) -> None:
+    assert normalise_name(name) == normalise_name(plain)
 
 
 @pytest.mark.parametrize(

@@ -50,3 +50,4 @@ def test_two_changed_details_are_another_person(known, new):
 def test_within_one_file_one_different_name_is_enough_and_a_spelling_is_not():
     assert is_another_person(parse("Fern,Sampleton"), parse("Fern,Mockford"), same_file=True)
     assert not is_another_person(parse("Fern,Sampleton"), parse("Fern,Sampelton"), same_file=True)
+    assert not is_another_person(parse("Fern,Łoś"), parse("Fern,Los"), same_file=True)

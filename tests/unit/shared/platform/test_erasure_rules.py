@@ -80,6 +80,8 @@ def test_only_the_same_person_comes_back_under_an_id(kind, known, given, expecte
 
 def test_stored_check_digits_keep_their_meaning():
     assert rules.describe_identity("7", BORN) == "7d07 68eb -"
+    rare_letters = {"first_name": "Ħanna Þóra", "last_name": "Łoś-Ɔpɔku", "date_of_birth": "1980-01-01"}
+    assert rules.describe_identity("7", rare_letters) == "46c4 1f4b -"
 
 
 def test_an_assignment_waits_for_the_persons_details():
