@@ -20,6 +20,7 @@ NPM_PACKAGES = {"htmx": "htmx.org", "nhsuk": "nhsuk-frontend"}
 """The npm package that each folder of vendored assets comes from."""
 
 LICENCES = {
+    "python-dateutil": "Apache-2.0 AND BSD-3-Clause",
     "colorama": "BSD-3-Clause",
     "httpx2-jsfetch": "BSD-3-Clause",
     "jinja2": "BSD-3-Clause",
