@@ -68,10 +68,10 @@ async def test_tasks_with_nothing_to_do_send_no_statement_of_their_own(settled):
     assert (counts[STATEMENTS], counts[LMS_CALLS]) == (4, 0)  # three checks of all conditions, and the marks
 
 
-@pytest.mark.parametrize("command", ["once", "status"])
-def test_commands_do_not_import_what_they_do_not_use(settled, command):
+@pytest.mark.parametrize(("command", "also_unneeded"), [("once", set()), ("status", {"prometheus_client"})])
+def test_commands_do_not_import_what_they_do_not_use(settled, command, also_unneeded):
     trust, _ = settled
     environment = {"ESRBRIDGE_NOW": f"{trust.clock.today()}T06:00", "PYTHONPROFILEIMPORTTIME": "1"}
     lines = run_cli_process(command, trust.folder, env=environment).stderr.splitlines()
     imported = {line.rpartition("|")[2].strip() for line in lines}
-    assert imported & {"asyncpg", *UNNEEDED_PACKAGES} == {"asyncpg"}
+    assert imported & {"asyncpg", *UNNEEDED_PACKAGES, *also_unneeded} == {"asyncpg"}

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 from services.ingest.features.resources import build_archive, list_profile_digests, load_usable_profiles
 from services.ingest.features.to_esr import build_requester
 from services.ingest.rereading import issues, store
-from services.ingest.rereading.task import RereadingTask
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
@@ -44,6 +43,8 @@ async def _read_progress(context: Context) -> list[tuple[str, str, int, int]]:
 
 
 def _build_parts(context: Context) -> Parts:
+    from services.ingest.rereading.task import RereadingTask
+
     profiles = context.share(list_profile_digests)
     task = RereadingTask(context.work, profiles, partial(_reread, context))
     is_due = store.build_due_condition(profiles)

@@ -1,8 +1,31 @@
 """The counters and gauges of one application."""
 
-from prometheus_client import GC_COLLECTOR, PLATFORM_COLLECTOR, PROCESS_COLLECTOR, CollectorRegistry, Counter, Gauge
+from collections.abc import Iterator
 
-from shared.common.metrics.snapshot import SnapshotCollector
+from prometheus_client import GC_COLLECTOR, PLATFORM_COLLECTOR, PROCESS_COLLECTOR, CollectorRegistry, Counter, Gauge
+from prometheus_client.metrics_core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from shared.common.metrics.snapshot import GAUGES, GaugeReading, GaugeValues, SnapshotGauge
+
+
+class SnapshotCollector(Collector):
+    """Exposes the latest reading of each snapshot gauge."""
+
+    def __init__(self) -> None:
+        self._values: dict[SnapshotGauge, GaugeValues] = {gauge: {} for gauge in GAUGES}
+
+    def replace_values(self, reading: GaugeReading) -> None:
+        """Replace all values of the gauges in ``reading``, leaving other gauges unchanged."""
+        self._values.update(reading)
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the gauges for a scrape."""
+        for gauge, values in self._values.items():
+            family = GaugeMetricFamily(gauge.name, gauge.documentation, labels=gauge.labels)
+            for labels, value in values.items():
+                family.add_metric(labels, value)
+            yield family
 
 
 class Metrics:

@@ -4,12 +4,9 @@ All of a gauge's values are replaced at once. A removed trust therefore disappea
 goes missing during a settings reload, which would reset an alert's ``for`` period.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
-
-from prometheus_client.metrics_core import GaugeMetricFamily, Metric
-from prometheus_client.registry import Collector
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,36 +72,16 @@ OUTCOME_VERIFIED: Final = SnapshotGauge(
     ("vpd", "outcome"),
 )
 
-
-class SnapshotCollector(Collector):
-    """Exposes the latest reading of each snapshot gauge."""
-
-    def __init__(self) -> None:
-        self._values: dict[SnapshotGauge, GaugeValues] = {
-            gauge: {}
-            for gauge in (
-                ATTENTION,
-                ATTENTION_SECONDS,
-                CATEGORIES,
-                ACKNOWLEDGED,
-                TASKS,
-                COMPLETE_UP_TO,
-                TRUSTS,
-                FILES,
-                LINES,
-                OUTCOME_PEOPLE,
-                OUTCOME_VERIFIED,
-            )
-        }
-
-    def replace_values(self, reading: GaugeReading) -> None:
-        """Replace all values of the gauges in ``reading``, leaving other gauges unchanged."""
-        self._values.update(reading)
-
-    def collect(self) -> Iterator[Metric]:
-        """Yield the gauges for a scrape."""
-        for gauge, values in self._values.items():
-            family = GaugeMetricFamily(gauge.name, gauge.documentation, labels=gauge.labels)
-            for labels, value in values.items():
-                family.add_metric(labels, value)
-            yield family
+GAUGES: Final = (
+    ATTENTION,
+    ATTENTION_SECONDS,
+    CATEGORIES,
+    ACKNOWLEDGED,
+    TASKS,
+    COMPLETE_UP_TO,
+    TRUSTS,
+    FILES,
+    LINES,
+    OUTCOME_PEOPLE,
+    OUTCOME_VERIFIED,
+)
