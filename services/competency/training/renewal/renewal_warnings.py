@@ -1,6 +1,6 @@
 """Warnings that ESR and the LMS would hold different dates, or that an upload would do harm.
 
-Messages contain dates but no personal data. Rows with a code in ``WITHHOLD_CODES`` should not be sent.
+Messages contain dates but no personal data.
 """
 
 from collections.abc import Collection, Iterator
@@ -135,18 +135,6 @@ class RenewalCode(codes.Code):
         "ESR's Certification Date is before Date From, so the day of the training is in doubt",
         "Correct the record in ESR, or say which date is the real day with 'dates.achieved' in the mappings.",
     )
-
-
-# A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.
-WITHHOLD_CODES: Final = frozenset(
-    {
-        RenewalCode.PAST_EXPIRY,
-        RenewalCode.OLDER_THAN_HELD,
-        RenewalCode.HELD_ALREADY,
-        RenewalCode.STALE_FOR_UNCERTIFIED,
-        RenewalCode.INCONSISTENT,
-    }
-)
 
 
 @dataclass(frozen=True, slots=True)

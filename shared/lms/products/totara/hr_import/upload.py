@@ -12,8 +12,6 @@ from shared.lms.products.totara.hr_import.state import ImportState, LoggedResult
 from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import DeferredResult, Finding, OperationResult
 
-ELEMENTS: Final = ("org", "pos", "user", "jobassignment")
-
 _KINDS: Final[dict[str, Literal["account", "job", "hierarchy"]]] = {
     "user": "account",
     "jobassignment": "job",

@@ -19,12 +19,23 @@ from services.competency.training.renewal.predict import (
     predict_state,
 )
 from services.competency.training.renewal.renewal_warnings import (
-    WITHHOLD_CODES,
     RenewalCode,
     RenewalWarning,
     upload_warnings,
 )
 from services.competency.training.renewal.totara_expiry import RenewalRules
+
+# A row with one of these codes is useless or harmful in the LMS.
+WITHHOLD_CODES = frozenset(
+    {
+        RenewalCode.PAST_EXPIRY,
+        RenewalCode.OLDER_THAN_HELD,
+        RenewalCode.HELD_ALREADY,
+        RenewalCode.STALE_FOR_UNCERTIFIED,
+        RenewalCode.INCONSISTENT,
+    }
+)
+
 
 COMPLETION = RenewalRules.parse("completion", "1 year", "1 month")
 EXPIRY = RenewalRules.parse("expiry", "1 year", "1 month")
