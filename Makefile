@@ -100,7 +100,7 @@ format: .venv/.ready ## format the code
 	@$(RUN)/ruff check --fix .
 
 docs: .venv/.ready ## regenerate the reference in docs/ after changing a command, setting, route, event, metric or queue
-	@$(RUN)/python -m esrbridge.documents
+	@$(RUN)/python -m tools.reference
 
 openapi: docs
 
@@ -222,7 +222,7 @@ bench-matching: .venv/.ready ## match 18,000 invented staff to untidy accounts, 
 	@touch $@
 
 up: .venv/.ready ## start PostgreSQL and RabbitMQ for development, in the foreground (folder .local/)
-	@$(RUN)/python -m esrbridge.local --dir .local
+	@$(RUN)/python -m tools.servers --dir .local
 
 clean: ## remove installed tools, caches and generated folders, including demo/
 	rm -rf .cache .venv .tools .local .drill demo .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache

@@ -28,7 +28,6 @@ from pamqp import commands
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from bench.raw import RawClient, encode_plain_message
-from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from sandbox.esr.system import SandboxEsr
 from services.ingest import main as ingest
 from services.ingest.splitting import splitter
@@ -45,6 +44,7 @@ from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import Topology
 from shared.platform.service.component import Component, Context
+from tools.servers import LocalRabbitMQ, postgres, rabbitmq
 
 VPD = "901"
 PEOPLE = int(os.environ.get("ESRBRIDGE_BENCH_PEOPLE", "10000"))

@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder import STATE
-from esrbridge.local.postgres import postgres
+from esrbridge.local.cluster import running_cluster
 from shared.config import BridgeConfig
 from shared.db.conditions import any_of, has_rows
 from shared.db.engine import autocommit, make_engine
@@ -25,8 +25,8 @@ _HAS_OVERRIDES: Final = text("SELECT " + any_of(*map(has_rows, _OVERRIDES)))
 @asynccontextmanager
 async def open_database(folder: Path) -> AsyncIterator[AsyncEngine]:
     """Start the folder's PostgreSQL, and yield an administrator's engine for its migrated database."""
-    with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
-        engine = make_engine(server.url, name="esrbridge-folder", is_direct=True)
+    with running_cluster(folder / STATE / "postgres") as url:
+        engine = make_engine(url, name="esrbridge-folder", is_direct=True)
         try:
             if await migrate_if_behind(engine):
                 from esrbridge.migrations.own_folders import mark_folders_of_init  # noqa: PLC0415 - rarely needed

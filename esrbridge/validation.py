@@ -12,7 +12,7 @@ import typer
 from rich.markup import escape
 from rich.progress import Progress
 
-from esrbridge.documents.codes import advice
+from esrbridge.codes import advice
 from esrbridge.reports.differences import format_differences, summarise_differences
 from shared.common.counts import format_count
 from shared.errors import ConfigurationError

@@ -16,12 +16,12 @@ from bench.search import letters, lines, pages, report, seeding
 from bench.search.timing import Query, QueryTiming, time_query
 from esrbridge.embedded import open_bridge
 from esrbridge.folder import STATE
-from esrbridge.local import postgres
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import SERVICES
+from tools.servers import postgres
 
 TABLES = (
     "console.dead_letters, console.letter_staff, console.operations, console.operation_letters, settings.audit, "

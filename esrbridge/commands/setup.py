@@ -203,7 +203,7 @@ def doctor(
 
 def schema() -> None:
     """Print the JSON Schema of bridge.yaml, with which an editor can complete and check it."""
-    from esrbridge.documents.schema import render_schema
+    from esrbridge.settings.schema import render_schema
 
     typer.echo(render_schema(), nl=False)
 

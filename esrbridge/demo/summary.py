@@ -5,8 +5,8 @@ from typing import Any
 from rich.console import Console
 from rich.table import Table
 
+from esrbridge.codes import advice
 from esrbridge.demo.scenario import VPD, Correction
-from esrbridge.documents.codes import advice
 from shared.accounting import GROUPS, WORDS
 from shared.contracts.attention.issues import IssueKind
 

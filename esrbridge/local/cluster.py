@@ -62,7 +62,7 @@ SETTINGS = {
 
 @contextmanager
 def running_cluster(folder: Path) -> Iterator[str]:
-    """Yield the superuser URL of the PostgreSQL whose data is in ``folder``; see ``esrbridge.local.postgres``.
+    """Yield the superuser URL of the PostgreSQL whose data is in ``folder``.
 
     Every user holds a shared lock, which is released if it is killed. A process that gets the lock exclusively knows
     that any running server is orphaned. The last user stops the server, even if a signal ends that user.

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
+from esrbridge.settings.schema import render_schema
 from esrbridge.setup import compose_files, host_files, plain_processes
 from esrbridge.setup.compose_files import DEFAULT_DATA, ENV, TRUSTS_FOLDER
 from esrbridge.setup.host_answers import HostAnswers

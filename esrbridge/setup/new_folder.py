@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
+from esrbridge.settings.schema import render_schema
 from esrbridge.setup.answers import Answers, get_guide
 from esrbridge.setup.templates import render_template
 from esrbridge.setup.trust_copy import TrustDraft, check_copy, copy_trust

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from esrbridge.folder import STATE, log_file, select_trusts
 from esrbridge.folder_lock import lock_folder
 from esrbridge.lms import embedded_site
-from esrbridge.local.postgres import postgres
+from esrbridge.local.cluster import running_cluster
 from esrbridge.settings.passwords import administrators_url
 from esrbridge.upgrade.copying import open_migrated_copy
 from esrbridge.upgrade.deriving import derive_everything
@@ -59,8 +59,8 @@ def _open_original(folder: Path) -> Iterator[str]:
     if not cluster.is_dir():
         yield _find_services_database(folder)
         return
-    with lock_folder(folder), postgres(cluster, prefer_wheel=True) as server:
-        yield server.url
+    with lock_folder(folder), running_cluster(cluster) as url:
+        yield url
 
 
 def _find_services_database(folder: Path) -> str:

@@ -5,7 +5,6 @@ from functools import partial
 
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from tests.dialects import misreading, story
 from tests.dialects.example import (
     FINAL_COUNTS,
@@ -23,6 +22,7 @@ from tests.dialects.trust import Trust
 from tests.e2e.stack import running_stack
 from tests.e2e.trusts import open_lms
 from tests.service.harness import OPERATOR, OPERATOR_TOKEN
+from tools.servers import LocalRabbitMQ
 
 MISREAD_VPD = "902"
 OWN_SETTINGS = {

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import yaml
 
-from esrbridge.local import LocalRabbitMQ, postgres
 from esrbridge.local.processes import free_ports
 from sandbox import database
 from sandbox.esr.format import LAYOUTS
@@ -21,6 +20,7 @@ from shared.db.releases import SERVICES
 from tests.e2e import feed, story
 from tests.e2e.stack import ROOT, TOKEN, Stack, find_python
 from tests.support.databases import tune_for_tests
+from tools.servers import LocalRabbitMQ, postgres
 
 STAFF = range(1001, 1201)
 LEAVERS = 30

@@ -18,7 +18,6 @@ import httpx2
 
 from esrbridge.embedded import as_role
 from esrbridge.folder import STATE
-from esrbridge.local import LocalRabbitMQ, postgres
 from esrbridge.local.cluster import Cluster
 from esrbridge.local.processes import free_ports
 from shared.db.migrate import migrate_at
@@ -28,6 +27,7 @@ from tests.e2e.launcher import ForkedProcess, Launcher
 from tests.service.harness import write_operator_token
 from tests.support.trust_settings import format_settings
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
+from tools.servers import LocalRabbitMQ, postgres
 
 ROOT = Path(__file__).parents[2]
 TOKEN = "a-token-of-this-test-only"

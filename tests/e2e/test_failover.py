@@ -6,11 +6,11 @@ import subprocess
 import asyncpg
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from esrbridge.local.cluster import Cluster
 from shared.common.atomic_files import write_atomically
 from tests.e2e import story
 from tests.e2e.stack import running_stack
+from tools.servers import LocalRabbitMQ
 
 VPD, BLOCKED = "901", "902"
 

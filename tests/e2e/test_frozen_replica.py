@@ -6,12 +6,12 @@ from functools import partial
 import asyncpg
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from esrbridge.local.processes import free_ports
 from sandbox import database
 from tests.e2e import story
 from tests.e2e.stack import running_stack
 from tests.support.e2e.replicas import FIELDS, RECORDING_TRIGGERS, STAFF, VPD, build_file, lms_matches_file
+from tools.servers import LocalRabbitMQ
 
 pytestmark = pytest.mark.release
 

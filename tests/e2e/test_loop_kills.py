@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
 from tests.e2e.story_runner import STEPS, StoryRunner, assert_no_personal_data_in_logs, observe
+from tools.servers import LocalRabbitMQ
 
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
 """The VPD for each process to kill, which also seeds the moments of its kills."""

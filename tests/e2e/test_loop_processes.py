@@ -6,7 +6,6 @@ import json
 import httpx2
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from tests.e2e import story
 from tests.e2e.stack import TOKEN, running_stack
 from tests.e2e.story_runner import StoryRunner, assert_no_personal_data_in_logs, observe
@@ -14,6 +13,7 @@ from tests.service.harness import OPERATOR_TOKEN, bearer
 from tests.support.cli import run_cli_process
 from tests.support.personal_data import search_tables
 from tests.support.waiting import eventually
+from tools.servers import LocalRabbitMQ
 
 VPD = "901"
 

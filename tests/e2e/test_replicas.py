@@ -15,7 +15,6 @@ from typing import Any
 
 import pytest
 
-from esrbridge.local import LocalRabbitMQ
 from sandbox import database
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
@@ -27,6 +26,7 @@ from tests.support.e2e.replicas import (
     build_file,
     lms_matches_file,
 )
+from tools.servers import LocalRabbitMQ
 
 FILES = int(os.environ.get("ESRBRIDGE_TEST_REPLICA_FILES", "3"))
 """The number of filler records between names and assignments: more than a service consumes in one batch."""

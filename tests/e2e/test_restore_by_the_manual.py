@@ -10,12 +10,12 @@ import asyncpg
 import pytest
 from yarl import URL
 
-from esrbridge.local import postgres
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
 from tests.support.brokers import start_broker
 from tests.support.manual import create_owned_database, read_commands, run_shell
+from tools.servers import postgres
 
 VPD = "901"
 

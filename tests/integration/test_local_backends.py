@@ -19,16 +19,16 @@ import asyncpg
 import pytest
 from testcontainers.core.config import ConnectionMode
 
-from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
-from esrbridge.local.apt import install_rabbitmq
 from esrbridge.local.cluster import Cluster, stop_orphan
-from esrbridge.local.docker import ContainerError, choose_interface, container, is_docker_available
 from esrbridge.local.processes import command_line, free_ports, last_lines, read_pid, terminate_process, wait_until
-from esrbridge.local.rabbitmq import find_server
-from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError
 from tests.support.brokers import require_installed_rabbitmq
 from tests.support.waiting import TIMEOUT_SECONDS, is_listening
+from tools.servers import LocalRabbitMQ, postgres, rabbitmq
+from tools.servers.apt import install_rabbitmq
+from tools.servers.docker import ContainerError, choose_interface, container, is_docker_available
+from tools.servers.rabbitmq import find_server
+from tools.servers.rabbitmq_node import running_node
 
 pytestmark = pytest.mark.sweep(3)
 
@@ -38,7 +38,7 @@ SET_HANG_UP = "import signal; signal.signal(signal.SIGHUP, signal.{})"
 POSTGRES_OWNER = """
 import asyncio, asyncpg, sys, time
 from pathlib import Path
-from esrbridge.local import postgres
+from tools.servers import postgres
 async def insert(url):
     connection = await asyncpg.connect(url)
     await connection.execute("create table kept (line integer); insert into kept values (7)")
@@ -51,7 +51,7 @@ with postgres(Path(sys.argv[1]), prefer_wheel=True) as database:
 RABBITMQ_OWNER = """
 import sys, time
 from pathlib import Path
-from esrbridge.local import rabbitmq
+from tools.servers import rabbitmq
 with rabbitmq(Path(sys.argv[1])):
     print("ready", flush=True)
     time.sleep(600)
@@ -401,7 +401,7 @@ def test_given_urls_are_passed_through_and_nothing_is_started(tmp_path: Path) ->
 @pytest.mark.usefixtures("without_docker")
 def test_foreground_command_prints_exports_and_stops_on_sigterm(tmp_path: Path) -> None:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
-    command = [sys.executable, "-m", "esrbridge.local", "--dir", str(tmp_path)]
+    command = [sys.executable, "-m", "tools.servers", "--dir", str(tmp_path)]
     with subprocess.Popen(
         command, env=environment | {"ESRBRIDGE_BROKER_URL": "amqp://broker.example/"}, stdout=subprocess.PIPE, text=True
     ) as process:

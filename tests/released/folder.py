@@ -10,7 +10,6 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from esrbridge.folder import CONFIG, STATE
-from esrbridge.local import postgres
 from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.sites import open_simulated_site
@@ -18,6 +17,7 @@ from tests.released.recordings import dump_simulator, load_simulator, read_recor
 from tests.support.cli import run_cli
 from tests.support.databases import execute_sql, tune_for_tests
 from tests.support.embedded import keep_database_running
+from tools.servers import postgres
 
 LMS_URL, LMS_SECRET_FILE = "https://lms.trust.example", "secrets/totara-client"
 """What the stored ``bridge.yaml`` has instead of the simulator's port and the path of its secret."""

@@ -2,7 +2,7 @@
 
 An interface maps the path of each entry, such as ``commands > plan > --json``, to its properties. Everything but the
 commands is read from the generated reference in ``docs/``, which is much quicker than building six services. A test in
-``tests/unit/esrbridge/documents`` fails when that reference differs from the code.
+``tests/unit/tools/reference`` fails when that reference differs from the code.
 """
 
 import json

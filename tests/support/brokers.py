@@ -12,13 +12,13 @@ import pytest
 from aio_pika.exceptions import AMQPError, ChannelNotFoundEntity
 from yarl import URL
 
-from esrbridge.local import rabbitmq
-from esrbridge.local.docker import is_docker_available
-from esrbridge.local.rabbitmq import find_server
 from shared.db.releases import SERVICES
 from shared.messaging.topology import INSTALLATION, QUEUES
 from tests.support.prerequisites import report_missing
 from tests.support.waiting import TIMEOUT_SECONDS, run_in_thread
+from tools.servers import rabbitmq
+from tools.servers.docker import is_docker_available
+from tools.servers.rabbitmq import find_server
 
 _ADD_VHOST = (
     'ok = rabbit_vhost:add(<<"{name}">>, <<"tests">>), '

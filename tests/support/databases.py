@@ -12,12 +12,12 @@ import asyncpg
 import pytest
 from sqlalchemy.engine import make_url
 
-from esrbridge.local import postgres
 from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.support import kept_sessions
 from tests.support.reused_servers import DELETE_ALL_ROWS, POOL
 from tests.support.waiting import run_in_thread
+from tools.servers import postgres
 
 URL_VARIABLE = "ESRBRIDGE_TEST_DATABASE_URL"
 

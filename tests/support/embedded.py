@@ -15,7 +15,6 @@ import pytest
 from esrbridge import folder_database
 from esrbridge.folder import STATE
 from esrbridge.folder_database import migrate_if_behind
-from esrbridge.local import postgres
 from esrbridge.local.cluster import Cluster
 from esrbridge.local.processes import locked
 from shared.db.engine import make_engine
@@ -23,6 +22,7 @@ from tests.support import kept_sessions
 from tests.support.databases import tune_for_tests
 from tests.support.reused_servers import FILLED_BY_MIGRATIONS, POOL
 from tests.support.waiting import run_in_thread
+from tools.servers import postgres
 
 _LIST_SEQUENCES = "SELECT format('%I.%I', schemaname, sequencename), last_value FROM pg_sequences WHERE last_value > 0"
 _LIST_USED_TABLES = f"""

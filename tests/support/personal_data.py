@@ -7,7 +7,7 @@ from pathlib import Path
 
 import asyncpg
 
-from esrbridge.local.postgres import postgres
+from tools.servers.postgres import postgres
 
 _TABLES = "SELECT schemaname, tablename FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema')"
 

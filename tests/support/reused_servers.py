@@ -11,11 +11,11 @@ import asyncpg
 import pytest
 
 from esrbridge.folder import STATE
-from esrbridge.local import postgres
 from shared.db.engine import make_engine
 from shared.db.rights.roles import DEFAULT_ROLES
 from tests.support import kept_sessions
 from tests.support.waiting import run_in_thread
+from tools.servers import postgres
 
 MAX_GROWTH_BYTES = 24 * 2**20
 AUTOVACUUM_ROWS = 10_000

@@ -18,7 +18,7 @@ from shared.config.mappings import MappingSet
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
-FOLDERS = ("bench", "deploy", "docs", "esrbridge", "lms-plugins", "sandbox", "services", "shared", "tests")
+FOLDERS = ("bench", "deploy", "docs", "esrbridge", "lms-plugins", "sandbox", "services", "shared", "tests", "tools")
 NOT_SOURCE = {"__pycache__", "node_modules", "results", "secrets"}
 FENCED_BLOCK = re.compile(r"^ *```.*?^ *```", re.DOTALL | re.MULTILINE)
 
@@ -97,7 +97,7 @@ def test_every_relative_link_leads_to_a_file_and_heading() -> None:
         f"{page.relative_to(ROOT)}: {link}"
         for page in list_pages()
         # The generator's templates link to the pages beside their output, which is checked.
-        if not page.is_relative_to(ROOT / "esrbridge" / "documents")
+        if not page.is_relative_to(ROOT / "tools" / "reference")
         for link in re.findall(r"\]\((?![a-z]+:)([^)\s]+)\)", re.sub(r"`[^`]*`", "", read_prose(page)))
         if not target_exists(page, link, page.parent)
     ]

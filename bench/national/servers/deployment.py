@@ -23,11 +23,11 @@ from bench.national import files
 from bench.national.servers.database import DatabaseClient, execute
 from bench.national.servers.queues import Queues
 from esrbridge.embedded import as_role
-from esrbridge.local import LocalPostgres, LocalRabbitMQ, postgres, rabbitmq
 from esrbridge.local.cluster import Cluster
 from esrbridge.local.processes import free_ports
 from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
+from tools.servers import LocalPostgres, LocalRabbitMQ, postgres, rabbitmq
 
 TOKEN: Final = "a-token-of-this-benchmark-only"
 OPERATOR_TOKEN: Final = "the-token-of-this-benchmarks-operator"

@@ -6,13 +6,13 @@ from datetime import datetime
 from itertools import product
 from pathlib import Path
 
-from esrbridge.documents.cli_page import list_commands
 from tests.e2e.privacy.calls import FOLDER, SHARED_TOKEN, Answer, Call, read_content
 from tests.e2e.privacy.marked_trust import LAST_MORNING, VPD
 from tests.e2e.privacy.route_calls import list_choices
 from tests.e2e.privacy.values import PERSON_PARAMETERS
 from tests.service.console.guarded_bridge import SHARED, get_token
 from tests.support.cli import run_cli
+from tools.reference.cli_page import list_commands
 
 COMMANDS = {
     name: command for name, command in list_commands().items() if "target" in {option.name for option in command.params}

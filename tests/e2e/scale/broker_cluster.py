@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from threading import Thread
 
-from esrbridge.local import LocalRabbitMQ
-from esrbridge.local.rabbitmq_node import PrivateNode, running_node
 from tests.support.brokers import require_installed_rabbitmq
+from tools.servers import LocalRabbitMQ
+from tools.servers.rabbitmq_node import PrivateNode, running_node
 
 
 @dataclass

@@ -8,12 +8,12 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.engine import make_url
 
-from esrbridge.local import postgres
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from tests.support.cli import run_cli
 from tests.support.databases import execute_sql, tune_for_tests
 from tests.support.manual import create_owned_database, read_commands, run_shell
+from tools.servers import postgres
 
 pytestmark = pytest.mark.sweep(3)
 

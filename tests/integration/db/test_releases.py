@@ -11,7 +11,6 @@ import pytest
 from rich.console import Console
 
 from esrbridge.folder import STATE
-from esrbridge.local import postgres
 from esrbridge.once import run_once
 from esrbridge.simulation import trust_section, write_config
 from shared.db.engine import make_engine
@@ -22,6 +21,7 @@ from tests.e2e import feed
 from tests.released.recordings import list_releases, read_recording
 from tests.support.sweeps import choose_part
 from tests.support.tables import every_catalogue
+from tools.servers import postgres
 
 RELEASES = list_releases("database.sql")
 LAST = RELEASES[-1]

@@ -18,7 +18,6 @@ from aio_pika.exceptions import AMQPError, ChannelPreconditionFailed
 from aiormq.channel import Channel
 from aiormq.connection import Connection
 
-from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError
 from shared.messaging import rabbit_link
 from shared.messaging.deliveries import Delivery
@@ -39,6 +38,7 @@ from tests.integration.messaging.queues import (
     wait_for_depth,
 )
 from tests.support.waiting import retry_while
+from tools.servers import LocalRabbitMQ
 
 pytestmark = pytest.mark.sweep(3)
 

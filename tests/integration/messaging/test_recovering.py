@@ -10,7 +10,6 @@ import aio_pika
 import pytest
 from aio_pika.exceptions import ChannelNotFoundEntity
 
-from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, MessageTooLargeError
 from shared.messaging import rabbit_link
 from shared.messaging.message import Message
@@ -19,6 +18,7 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
 from tests.integration.messaging.queues import WAIT_SECONDS, drain, ids, topology
 from tests.support.waiting import retry_while
+from tools.servers import LocalRabbitMQ
 
 pytestmark = pytest.mark.sweep(3)
 

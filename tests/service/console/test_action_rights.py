@@ -9,7 +9,6 @@ from typing import Literal, get_args, get_origin
 
 import pytest
 
-from esrbridge.documents.cli_page import list_commands
 from services.console.web.access.rights import ROLES
 from services.console.web.context import SEARCH_PARAMETER
 from shared.catalogue import list_commands as list_declared_commands
@@ -32,6 +31,7 @@ from tests.service.console.web.rig import ConsoleRig
 from tests.service.harness import listening
 from tests.support.cli import run_cli
 from tests.support.responses import OPERATIONS
+from tools.reference.cli_page import list_commands
 
 pytestmark = pytest.mark.usefixtures("reused_database")
 

@@ -6,7 +6,7 @@ import jsonschema
 import pytest
 import yaml
 
-from esrbridge.documents.schema import render_schema
+from esrbridge.settings.schema import render_schema
 from tests.support.cli import run_cli
 
 SETTINGS = """\

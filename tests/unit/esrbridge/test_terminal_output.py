@@ -16,13 +16,13 @@ from pydantic import BaseModel
 
 from esrbridge.cli import GROUPS, MENU
 from esrbridge.commands import files, options, people
-from esrbridge.documents.cli_page import list_commands
 from esrbridge.reports.render import Renderer
 from shared import catalogue
 from shared.contracts.command import Details, Each, Table
 from shared.errors import ConfigurationError
 from shared.network.service_client import ServiceClient
 from tests.support.cli import run_cli
+from tools.reference.cli_page import list_commands
 
 USER_TEXT = "[red]:smile:{x}[/]\x1b[2J\nnext"
 SHOWN_TEXT = "[red]:smile:{x}[/] [2J next"

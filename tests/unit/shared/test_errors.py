@@ -6,11 +6,11 @@ from collections import Counter
 
 import pytest
 
-import esrbridge.local.docker
 import services.console.domain
+import tools.servers.docker
 from shared.errors import BridgeError, FileRefusedError, RecordError, TransientError
 
-LOADED = (esrbridge.local.docker, services.console.domain)
+LOADED = (tools.servers.docker, services.console.domain)
 """Modules that define their own errors, imported so that the hierarchy is complete."""
 
 

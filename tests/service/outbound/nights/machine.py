@@ -7,7 +7,6 @@ from collections import Counter
 from contextlib import contextmanager
 from datetime import datetime, time, timedelta
 
-from sandbox.esr.unreliable_transport import NO_FAULTS, FaultRates
 from shared.common.clock import LONDON, FixedClock
 from shared.common.person_numbers import refer_to
 from shared.contracts.lms import accounts, plan
@@ -28,6 +27,7 @@ from tests.service.outbound.nights.screens import (
 from tests.service.outbound.nights.sent_files import list_file_errors
 from tests.service.outbound.nights.services import open_services
 from tests.service.outbound.nights.truth import Merge, Truth
+from tests.service.outbound.nights.unreliable_transport import NO_FAULTS, FaultRates
 from tests.service.outbound.nights.world import DAY, EVIDENCE, FIRST_DAY, OWN, to_id, to_person
 from tests.support.serving import UNTHROTTLED
 

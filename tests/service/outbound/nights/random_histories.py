@@ -3,8 +3,8 @@
 from dataclasses import fields
 from random import Random
 
-from sandbox.esr.unreliable_transport import FaultRates
 from tests.service.outbound.nights.policy import Policy
+from tests.service.outbound.nights.unreliable_transport import FaultRates
 from tests.service.outbound.nights.world import EVIDENCE
 
 # A list is a choice. Several people at a time exceed a limit.

@@ -13,9 +13,9 @@ from typing import NamedTuple
 
 from sandbox import database
 from sandbox.esr.format import END_OF_TIME, format_day, parse_day
-from sandbox.esr.unreliable_transport import UnreliableTransport
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.site_interface import to_day
+from tests.service.outbound.nights.unreliable_transport import UnreliableTransport
 
 FIRST_DAY = date(2026, 3, 3)
 DAY = "2026-01-05"

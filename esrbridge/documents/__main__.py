@@ -1,8 +1,0 @@
-"""``make docs``: regenerates the reference. Run it in the root of the repository."""
-
-from pathlib import Path
-
-from esrbridge.documents.pages import write_all
-
-if __name__ == "__main__":
-    write_all(Path("docs"))

@@ -1,0 +1,1 @@
+"""Programs that only ``make``, the tests and the benchmarks use. They are not installed."""
