@@ -16,7 +16,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-night demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs site screenshots openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants year surges nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-night demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs alerts site screenshots sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants year surges nights dialects moodle-matrix cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -34,22 +34,22 @@ demo: .venv/.ready ## run three nights of a fictional trust of 1,000 people, in 
 demo-night: .venv/.ready ## run one more day and night of the demo
 	@$(RUN)/esrbridge demo demo --next-night
 
-demo-console: .venv/.ready ## serve the demo's console on http://127.0.0.1:8106
+demo-console: docs ## serve the demo's console on http://127.0.0.1:8106
 	@$(RUN)/python -m esrbridge.console demo
 
-drill: .venv/.ready ## create five practice incidents and a task sheet for an operator (folder .drill/); see docs/runbook.md
+drill: docs ## create five practice incidents and a task sheet for an operator (folder .drill/); see docs/runbook.md
 	@$(RUN)/python -m esrbridge.drill .drill
 
 # A program that cannot be installed does not stop the run: pytest lists the skipped tests, or fails them in CI.
-test: .venv/.ready ## run the unit tests, and a few journeys on RabbitMQ, PostgreSQL and Chromium
+test: docs ## run the unit tests, and a few journeys on RabbitMQ, PostgreSQL and Chromium
 	@deploy/local/need-browser || true
 	@$(PYTEST) -m main $(ARGS) $(ON_FAILURE)
 
-test-system: .venv/.ready ## run the system tests: services, plugins, stories, kills, restores, upgrades, SFTP, LDAP, every page
+test-system: docs ## run the system tests: services, plugins, stories, kills, restores, upgrades, SFTP, LDAP, every page
 	@deploy/local/need-system-tools
 	@ESRBRIDGE_TEST_SWEEP=$(SWEEP) $(PYTEST) -m system $(ARGS) $(ON_FAILURE)
 
-test-release: .venv/.ready ## run what CI leaves out: the system tests with whole sweeps, a broker cluster, large files
+test-release: docs ## run what CI leaves out: the system tests with whole sweeps, a broker cluster, large files
 	@deploy/local/need-system-tools
 	@$(PYTEST) -m "system or release" $(ARGS) $(ON_FAILURE)
 
@@ -69,11 +69,11 @@ coverage: .venv/.ready ## measure line and branch coverage of `make test` and `m
 	@$(RUN)/coverage json -o - | $(RUN)/python -c 'import json, sys; \
 		print("lines {percent_statements_covered:.1f} %, branches {percent_branches_covered:.1f} %".format(**json.load(sys.stdin)["totals"]))'
 
-browser: .venv/.ready ## test the console in Chromium, including axe and keyboard checks
+browser: docs ## test the console in Chromium, including axe and keyboard checks
 	@deploy/local/need-browser
 	@$(PYTEST) tests/browser $(ARGS)
 
-test-fast: .venv/.ready ## run the unit tests only
+test-fast: docs ## run the unit tests only
 	@$(RUN)/python -m pytest -n $(WORKERS) tests/unit -q $(ARGS)
 
 rabbitmq-4: .venv/.ready ## run the broker tests on RabbitMQ 4 when version 3 is installed (needs micromamba or root)
@@ -81,7 +81,7 @@ rabbitmq-4: .venv/.ready ## run the broker tests on RabbitMQ 4 when version 3 is
 	@server=$$(deploy/local/need-rabbitmq-4 .tools/rabbitmq-4) && ESRBRIDGE_RABBITMQ_SERVER=$$server \
 		$(PYTEST) tests/integration/messaging tests/e2e/test_loop_processes.py tests/e2e/test_loop_kills.py
 
-e2e: .venv/.ready ## run the end-to-end tests only, single-process and multi-process
+e2e: docs ## run the end-to-end tests only, single-process and multi-process
 	@$(PYTEST) tests/e2e $(ARGS)
 
 lint: .venv/.ready ## check style and the import contracts
@@ -99,15 +99,16 @@ format: .venv/.ready ## format the code
 	@$(RUN)/ruff format .
 	@$(RUN)/ruff check --fix .
 
-docs: .venv/.ready ## regenerate the reference in docs/ after changing a command, setting, route, event, metric or queue
+docs: .venv/.ready ## build the reference and the API documents in docs/, if the code has changed
 	@$(RUN)/python -m tools.reference
 
-openapi: docs
+alerts: .venv/.ready ## regenerate the alert rules and docs/runbook.md after changing a kind of issue; commit both
+	@$(RUN)/python -m tools.reference.alerts
 
-site: .venv/.ready ## build the manual as a searchable site, and check its links (folder dist/site/)
+site: docs ## build the manual as a searchable site, and check its links (folder dist/site/)
 	@$(RUN)/python deploy/build_site.py
 
-screenshots: .venv/.ready ## take the manual's screenshots again, from invented trusts
+screenshots: docs ## take the manual's screenshots again, from invented trusts
 	@deploy/local/need-browser
 	@$(RUN)/python -m tests.screenshots
 

@@ -64,6 +64,8 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
     [wheel] = folder.glob("*.whl")
     install_wheel(wheel, environment)
     assert run("python -c 'import services; print(services.__file__)'").startswith(str(environment))
+    [manual] = environment.glob("lib/python*/site-packages/esrbridge/_packages/docs")
+    assert (manual / "openapi/console.json").is_file()  # Git ignores it
     assert run("esrbridge --version") == f"esrbridge {RELEASE}\n"
     assert readiness in run(samples)
     assert all(path.read_text("utf-8-sig").startswith("INVENTED") for path in (folder / "samples").iterdir())

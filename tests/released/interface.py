@@ -1,12 +1,14 @@
 """Describes the promised interface as data, and finds the changes that would break a program written against it.
 
 An interface maps the path of each entry, such as ``commands > plan > --json``, to its properties. Everything but the
-commands is read from the generated reference in ``docs/``, which is much quicker than building six services. A test in
-``tests/unit/tools/reference`` fails when that reference differs from the code.
+commands is read from the generated reference in ``docs/``, which is much quicker than building six services. It is
+built first if the code has changed.
 """
 
 import json
 import re
+import subprocess
+import sys
 from datetime import datetime
 from enum import Enum
 from pathlib import Path
@@ -36,6 +38,7 @@ FIXED = ("default", "format", "pattern", "value")
 
 def describe_interface() -> dict[str, dict]:
     """Return the interface of the code in this checkout."""
+    subprocess.run([sys.executable, "-m", "tools.reference"], cwd=ROOT, check=True)
     drill_app = typer.Typer(add_completion=False)
     drill_app.command()(drill)
     entries = [

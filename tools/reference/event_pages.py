@@ -2,7 +2,6 @@
 
 import inspect
 import types
-from pathlib import Path
 from typing import Any, Final, Literal, Union, get_args, get_origin
 
 import msgspec
@@ -18,24 +17,9 @@ _ENVELOPE: Final = {"vpd": "the trust (VPD)", "cause": "the newest file it deriv
 
 
 def render_pages() -> dict[str, str]:
-    """Return the event pages and their index, keyed by file name.
-
-    A test checks that ``docs/reference/events`` matches the result.
-    """
+    """Return the event pages and their index, keyed by file name."""
     event_pages = {f"{name}.md": _page(name, kind) for name, kind in sorted(events.TYPES.items())}
     return {INDEX: _index(), **event_pages}
-
-
-def write(folder: Path) -> int:
-    """Write the pages into a folder and return their number. Pages of removed events are deleted."""
-    folder.mkdir(parents=True, exist_ok=True)
-    rendered = render_pages()
-    for path in folder.glob("*.md"):
-        if path.name not in rendered:
-            path.unlink()
-    for name, text in rendered.items():
-        (folder / name).write_text(text, encoding="utf-8")
-    return len(rendered)
 
 
 def _index() -> str:

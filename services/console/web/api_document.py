@@ -1,7 +1,7 @@
 """Serves the OpenAPI document of the console's address.
 
-It describes the handlers of all six services, which the console cannot import. ``make docs`` therefore generates it,
-and it is installed with the manual.
+It describes the handlers of all six services, which the console cannot import. It is therefore built with the
+reference, and installed with the manual.
 """
 
 import json

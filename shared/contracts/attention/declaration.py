@@ -1,6 +1,6 @@
 """What is declared about a kind of issue. No I/O here.
 
-Status lines, notifications and the console read these declarations. ``make docs`` writes the alert rules and the
+Status lines, notifications and the console read these declarations. ``make alerts`` writes the alert rules and the
 runbook from them.
 """
 

@@ -1,17 +1,8 @@
-"""The AsyncAPI document in docs/ matches the code."""
-
-import json
-from pathlib import Path
+"""The AsyncAPI document has every event, exchange and queue."""
 
 from shared import events
 from shared.messaging.topology import EXCHANGES, QUEUES
 from tools.reference.asyncapi import asyncapi
-
-DOCUMENT = Path(__file__).parents[4] / "docs" / "asyncapi.json"
-
-
-def test_document_is_up_to_date() -> None:
-    assert json.loads(DOCUMENT.read_text()) == asyncapi(), "run: make docs"
 
 
 def test_every_event_type_exchange_and_queue_is_in_the_document() -> None:

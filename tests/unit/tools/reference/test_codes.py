@@ -1,21 +1,14 @@
-"""Every code has a meaning and advice, and is listed in docs/reference/codes.md."""
+"""Every code has a meaning and advice."""
 
 from collections import Counter
-from pathlib import Path
 
 from esrbridge.codes import advice
 from services.console.web import formatting
 from shared.codes import CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 from shared.esr.faults import FileCode, RecordCode
-from tools.reference.codes import as_markdown
 
-DOCUMENT = Path(__file__).parents[4] / "docs/reference/codes.md"
 ALL_CODES = [*FileCode, *RecordCode, *LmsCode, *MessageCode, *ConfirmationCode, *CompletionCode]
-
-
-def test_document_is_up_to_date() -> None:
-    assert DOCUMENT.read_text() == as_markdown(), "run: make docs"
 
 
 def test_codes_are_unique() -> None:

@@ -1,16 +1,7 @@
-"""Every event has a documentation page that matches the code."""
-
-from pathlib import Path
+"""Every event has a documentation page."""
 
 from shared import events
-from tools.reference.event_pages import INDEX, render_pages, write
-
-DOCS = Path(__file__).parents[4] / "docs/reference/events"
-
-
-def test_pages_are_up_to_date() -> None:
-    stored = {path.name: path.read_text("utf-8") for path in DOCS.glob("*.md")}
-    assert stored == render_pages(), "run: make docs"
+from tools.reference.event_pages import INDEX, render_pages
 
 
 def test_every_event_has_a_page_listing_its_fields() -> None:
@@ -39,9 +30,3 @@ def test_page_lists_the_consumers_of_the_event() -> None:
 
 def test_field_docstrings_appear_on_the_page() -> None:
     assert "Set only if the trust needs NI numbers" in render_pages()["people.ApplicantOffered.md"]
-
-
-def test_pages_of_deleted_events_are_removed(tmp_path: Path) -> None:
-    (tmp_path / "people.Gone.md").write_text("old")
-    assert write(tmp_path) == len(render_pages())
-    assert not (tmp_path / "people.Gone.md").exists()

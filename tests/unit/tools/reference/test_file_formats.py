@@ -9,12 +9,7 @@ from shared.esr.specification.control import ConfirmDetail, Gap, OnBreak, Traile
 from shared.esr.specification.syntax import ColumnCount
 from tools.reference.file_formats import PROFILES, as_document
 
-DOCUMENT = Path(__file__).parents[4] / "docs/reference/file-formats.md"
 BUILT_IN = {path.stem for path in (Path(__file__).parents[4] / "shared/esr/profiles").glob("*.yaml")}
-
-
-def test_document_is_up_to_date() -> None:
-    assert DOCUMENT.read_text(encoding="utf-8") == as_document(), "run: make docs"
 
 
 def test_every_built_in_profile_is_described() -> None:

@@ -1,4 +1,4 @@
-"""The generated reference is up to date, and everything in it has a description."""
+"""Everything in the reference has a description. ``make docs`` writes the pages read here."""
 
 import re
 from pathlib import Path
@@ -12,9 +12,9 @@ from shared.config import BridgeConfig
 from shared.messaging.topology import Topology
 from shared.settings.environment import Settings
 from tests.support.trust_settings import build_bridge_config
+from tools.reference.alerts import render_files
 from tools.reference.cli_page import list_commands
 from tools.reference.markdown import to_anchor
-from tools.reference.pages import GENERATED_FOLDERS, render_all
 
 ROOT = Path(__file__).parents[4]
 DOCS = ROOT / "docs"
@@ -24,13 +24,10 @@ def read_page(name):
     return (DOCS / name).read_text("utf-8")
 
 
-def test_the_committed_pages_equal_the_generated_ones():
-    pages = render_all()
-    stored = {f"{folder}/{path.name}" for folder in GENERATED_FOLDERS for path in (DOCS / folder).iterdir()}
+def test_the_committed_alert_rules_and_runbook_are_current():
+    outdated = [path.name for path, text in render_files().items() if path.read_text("utf-8") != text]
 
-    outdated = [name for name, text in pages.items() if not (DOCS / name).exists() or read_page(name) != text]
-    assert outdated + sorted(stored - pages.keys()) == [], "run: make docs"
-    assert [name for name, text in pages.items() if name.endswith(".md") and "make docs" not in text[:150]] == []
+    assert outdated == [], "run: make alerts"
 
 
 @pytest.mark.parametrize("model", [BridgeConfig, Settings, DeadLetterLimits])
