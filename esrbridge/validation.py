@@ -12,8 +12,8 @@ import typer
 from rich.markup import escape
 from rich.progress import Progress
 
-from esrbridge.codes import advice
 from esrbridge.reports.differences import format_differences, summarise_differences
+from services.console.codes import code_advice
 from shared.common.counts import format_count
 from shared.errors import ConfigurationError
 from shared.esr.differences.scan import find_differences
@@ -164,7 +164,7 @@ class TextReporter:
         """Print the error's location, description and advice."""
         self._printed_errors += 1
         location = f"line {fault.line}" + (f", {fault.column}" if fault.column else "")
-        typer.echo(f"  {location}: {fault.code}: {fault.text.removesuffix('.')}. {advice(fault.code)}")
+        typer.echo(f"  {location}: {fault.code}: {fault.text.removesuffix('.')}. {code_advice(fault.code)}")
 
     def end(self, result: dict[str, Any]) -> None:
         """Print the result."""
@@ -232,6 +232,6 @@ def _error_to_json(fault: Fault) -> dict[str, Any]:
         "column": fault.column,
         "code": fault.code,
         "text": fault.text,
-        "advice": advice(fault.code),
+        "advice": code_advice(fault.code),
         "warning": fault.warning,
     }

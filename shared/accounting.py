@@ -202,13 +202,6 @@ def to_ranges(fates: Iterable[LineFate]) -> list[Range]:
     return ranges
 
 
-def from_ranges(ranges: Iterable[Range]) -> Iterator[LineFate]:
-    """Expand the result of ``to_ranges``. Raises ValueError if an outcome is unknown to this release."""
-    for first, last, fate, revision in ranges:
-        for line in range(first, last + 1):
-            yield LineFate(line, Fate(fate), revision)
-
-
 def summary(counts: Counter[Fate]) -> dict[str, int]:
     """Sum outcomes by group. Every group of the accounting identity is present, with zero if it did not occur."""
     sums = dict.fromkeys(GROUPS[1:], 0)

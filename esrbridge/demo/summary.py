@@ -5,8 +5,8 @@ from typing import Any
 from rich.console import Console
 from rich.table import Table
 
-from esrbridge.codes import advice
 from esrbridge.demo.scenario import VPD, Correction
+from services.console.codes import code_advice
 from shared.accounting import GROUPS, WORDS
 from shared.contracts.attention.issues import IssueKind
 
@@ -61,7 +61,7 @@ def print_summary(trust: dict[str, Any], nights: int, screen: Console) -> None:
     screen.print(table)
     for issue in trust["needs_somebody"]:
         if issue["what"] == IssueKind.COMPLETIONS:
-            screen.print(f"rejected by ESR: {issue['number']} with {issue['code']}: {advice(issue['code'])}")
+            screen.print(f"rejected by ESR: {issue['number']} with {issue['code']}: {code_advice(issue['code'])}")
     for dead_letter in trust["dead_letter_list"]:
         screen.print(
             f"failed record: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: "

@@ -115,10 +115,6 @@ class OutcomeLedger:
         row = result.first()
         return Block(row.block, bytearray(row.cells)) if row else None
 
-    async def count_outcomes(self, connection: AsyncConnection, file: FileKey) -> Counter[Fate]:
-        """Count a file's lines by outcome."""
-        return Counter(outcome.fate for block in await self.list_blocks(connection, file) for outcome in block.lines())
-
     async def _lock_blocks(
         self, connection: AsyncConnection, keys: Sequence[tuple[str, str, int]]
     ) -> dict[tuple[str, str, int], Block]:

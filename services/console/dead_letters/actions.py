@@ -11,9 +11,10 @@ from typing import Any, Final
 import msgspec
 
 from services.console import store
+from services.console.codes import code_advice
 from services.console.dead_letters.history import DeadLetterAction, record_actions
 from services.console.dead_letters.search import Selection, build_query
-from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, list_new_findings
+from services.console.dead_letters.validation import RecordFinding, RecordValidator, list_new_findings
 from services.console.domain import (
     DeadLetter,
     DeadLetterError,
@@ -268,4 +269,4 @@ def _to_json(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
 def _format_findings(findings: tuple[RecordFinding, ...]) -> str:
     """Describe the validation errors, with advice for the first."""
     details = "; ".join(f"{finding.code}: {finding.text}" for finding in findings[:5])
-    return ". ".join(filter(None, (details, get_advice(findings[0].code))))
+    return ". ".join(filter(None, (details, code_advice(findings[0].code))))

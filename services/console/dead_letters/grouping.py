@@ -6,7 +6,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.validation import get_advice, get_meaning
+from services.console.codes import code_advice, code_meaning
 from shared.contracts.administration.dead_letters import LetterGroup
 from shared.contracts.choices import DeadLetterState
 
@@ -26,8 +26,8 @@ async def list_groups_by_cause(
     groups = []
     for row in rows:
         derived = {
-            "meaning": get_meaning(row.code),
-            "advice": get_advice(row.code),
+            "meaning": code_meaning(row.code),
+            "advice": code_advice(row.code),
             "letters": min(row.letters, MAX_COUNTED),
             "more": row.letters > MAX_COUNTED,
         }

@@ -13,7 +13,7 @@ from datetime import datetime
 import msgspec
 
 from shared import events, records
-from shared.codes import Code, LmsCode, MessageCode
+from shared.codes import LmsCode, MessageCode
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import load_trust_profile
 from shared.contracts.feeds import outcomes
@@ -32,7 +32,6 @@ from shared.platform.bundles import bundle
 from shared.platform.erasure.rules import read_fields
 
 _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
-_CODES: Mapping[str, Code] = {str(code): code for kind in (RecordCode, LmsCode, MessageCode) for code in kind}
 _ISO_START = re.compile(r"\d{4}-\d\d-\d\d")
 _EVENTS = frozenset(events.NAMES.values())
 _INTERNAL_DECODERS: Mapping[str, Callable[[bytes], object]] = {
@@ -49,16 +48,6 @@ class RecordFinding:
     code: str
     column: str
     text: str
-
-
-def get_meaning(code: str) -> str:
-    """Return a code's meaning; empty if the code is unknown."""
-    return _CODES[code].meaning if code in _CODES else ""
-
-
-def get_advice(code: str) -> str:
-    """Return a code's advice for operators; empty if the code is unknown."""
-    return _CODES[code].advice if code in _CODES else ""
 
 
 class RecordValidator:

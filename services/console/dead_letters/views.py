@@ -6,7 +6,8 @@ from typing import Final
 import msgspec
 
 from services.console import store
-from services.console.dead_letters.validation import RecordValidator, get_advice, get_meaning
+from services.console.codes import code_advice, code_meaning
+from services.console.dead_letters.validation import RecordValidator
 from shared.contracts.administration import dead_letters as contract
 from shared.messaging.message import Message
 
@@ -16,8 +17,8 @@ MASK: Final = "***"
 def to_summary(row: store.AnyRow) -> contract.LetterSummary:
     """Return a dead letter for a list, without personal data."""
     derived = {
-        "meaning": get_meaning(row.code),
-        "advice": get_advice(row.code),
+        "meaning": code_meaning(row.code),
+        "advice": code_advice(row.code),
         "replays": row.replay,
         "edited": row.edited is not None,
     }
@@ -33,7 +34,7 @@ def to_detail(row: store.AnyRow, *, reveal: bool, schemas: RecordValidator | Non
     fields = decode_fields(message)
     findings = (schemas or RecordValidator()).check(message)
     faults = [
-        contract.RecordFault(code=item.code, column=item.column, text=item.text, advice=get_advice(item.code))
+        contract.RecordFault(code=item.code, column=item.column, text=item.text, advice=code_advice(item.code))
         for item in findings
     ]
     return contract.LetterDetail(

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from services.console.dead_letters.validation import get_advice
+from services.console.codes import code_advice
 from shared.codes import LmsCode
 from shared.esr.faults import RecordCode
 from shared.lms.files.non_staff import ACTIONS, KINDS
@@ -79,7 +79,7 @@ def advise_on_column(message_type: str, column: str, code: str) -> str:
     """Return the advice for an error in one column of a record."""
     entity = message_type.partition(".")[0]
     if not column or entity not in _ENTITIES:
-        return get_advice(code)
+        return code_advice(code)
     name = describe_column(message_type, column)
     source = _ENTITIES[entity][1]
     at_source = f"Have it corrected in {source} too."
@@ -96,4 +96,4 @@ def advise_on_column(message_type: str, column: str, code: str) -> str:
         return f"Enter one of {', '.join(sorted(_NON_STAFF_CHOICES[column]))}, and replay the record. {at_source}"
     if code == RecordCode.R107 and source == _LIST:
         return f"Use up to 40 letters, digits, full stops, hyphens and underscores, and replay the record. {at_source}"
-    return get_advice(code)
+    return code_advice(code)

@@ -2,14 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
-from typing import Final, Literal
+from typing import Final
 
 import msgspec
 
 from services.people.derivation.slices import END_OF_TIME, Organisation, PositionSlice, parse_facts
 from shared.facts import Fact, Version, newest
-
-OrgUnitKind = Literal["organisation", "position"]
 
 
 class OrgUnitDetails(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):

@@ -16,7 +16,6 @@ from shared.accounting import (
     LineFate,
     block_of,
     by_block,
-    from_ranges,
     summary,
     to_ranges,
 )
@@ -121,7 +120,6 @@ def test_a_revision_never_overflows_its_byte() -> None:
 def test_adjacent_equal_outcomes_form_one_range() -> None:
     outcomes = [LineFate(line, Fate.APPLIED, 1) for line in (3, 1, 2, 5)]
     assert to_ranges(outcomes) == [(1, 3, Fate.APPLIED, 1), (5, 5, Fate.APPLIED, 1)]
-    assert set(from_ranges(to_ranges(outcomes))) == set(outcomes)
 
 
 def test_adjacent_outcomes_of_different_revisions_form_two_ranges() -> None:

@@ -2,6 +2,7 @@
 
 import itertools
 import secrets
+from collections import Counter
 from collections.abc import AsyncIterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
@@ -71,7 +72,8 @@ async def live_facts(engine: AsyncEngine, vpd: str, owner: str = "7") -> list[Fa
 
 async def outcome_counts(engine: AsyncEngine, vpd: str) -> dict[Fate, int]:
     async with engine.connect() as connection:
-        return dict(await LEDGER.count_outcomes(connection, (vpd, FILE)))
+        blocks = await LEDGER.list_blocks(connection, (vpd, FILE))
+    return dict(Counter(outcome.fate for block in blocks for outcome in block.lines()))
 
 
 @pytest.fixture

@@ -2,7 +2,7 @@
 
 from collections import Counter
 
-from esrbridge.codes import advice
+from services.console.codes import code_advice
 from services.console.web import formatting
 from shared.codes import CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
@@ -20,9 +20,9 @@ def test_every_code_has_a_meaning_and_advice() -> None:
 
 
 def test_advice_is_found_by_code_and_empty_if_unknown() -> None:
-    assert advice("F006") == FileCode.F006.advice
-    assert advice("L103") == LmsCode.L103.advice
-    assert advice("no such code") == ""
+    assert code_advice("F006") == FileCode.F006.advice
+    assert code_advice("L103") == LmsCode.L103.advice
+    assert code_advice("no such code") == ""
 
 
 def test_console_explains_every_code() -> None:

@@ -7,11 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.console.codes import code_advice, code_meaning
 from services.console.dead_letters.validation import (
     RecordFinding,
     RecordValidator,
-    get_advice,
-    get_meaning,
     list_new_findings,
 )
 from services.console.domain import (
@@ -238,9 +237,9 @@ def test_only_findings_introduced_by_an_edit_count_as_new() -> None:
 
 
 def test_known_codes_have_explanations_and_unknown_ones_do_not() -> None:
-    assert get_meaning("R103")
-    assert get_advice("BROKER_DELIVERY_LIMIT")
-    assert (get_meaning("X"), get_advice("X")) == ("", "")
+    assert code_meaning("R103")
+    assert code_advice("BROKER_DELIVERY_LIMIT")
+    assert (code_meaning("X"), code_advice("X")) == ("", "")
 
 
 @pytest.mark.parametrize(
