@@ -224,8 +224,12 @@ def _load_declared() -> dict[str, "Command"]:
 
 
 def _build_command(function: Callable[..., None]) -> object:
+    from esrbridge.commands.options import exit_on_error  # noqa: PLC0415 - `esrbridge --help` needs none of it
+
+    # Typer reports these itself, and ends quietly when the reader of a pipe has gone.
+    reporting_errors = exit_on_error(typer.Exit, typer.BadParameter, BrokenPipeError)
     single_command_app = typer.Typer(add_completion=False)
-    single_command_app.command()(function)
+    single_command_app.command()(reporting_errors(function))
     return get_command(single_command_app)
 
 

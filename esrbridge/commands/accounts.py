@@ -11,7 +11,6 @@ from esrbridge.commands.options import (
     TargetArgument,
     Trust,
     create_target,
-    exit_on_error,
     print_result,
     returns,
     run_async,
@@ -69,8 +68,7 @@ def matches(
         from shared.formats.spreadsheets import write_xlsx
         from shared.sheets.match_sheet import build_sheet
 
-        with exit_on_error():
-            save_file(workbook, write_xlsx([build_sheet(contract.LIST_MATCHES.parse(questions))]))
+        save_file(workbook, write_xlsx([build_sheet(contract.LIST_MATCHES.parse(questions))]))
         typer.echo(f"Open matches written to {workbook}: {len(questions)}", err=json_)
     if workbook is None or json_:
         print_result(questions, _MATCHES_TEXT, as_json=json_, target=source)

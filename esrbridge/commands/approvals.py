@@ -112,6 +112,14 @@ def reject(
     _decide("reject", target, hold_id, checksum, why, only, as_json=json_, wait=0, trust=trust, now=now)
 
 
+def split_only(only: list[str] | None) -> list[str]:
+    """Return the people or keys that ``--only`` names."""
+    chosen = [part for value in only or () for part in split_at_commas(value)]
+    if not all(chosen):  # a script's unset variable must not decide everything
+        raise typer.BadParameter("give a person or a key, not an empty value", param_hint="--only")
+    return chosen
+
+
 def _decide(
     decision: Verdict,
     target: str,
@@ -129,9 +137,7 @@ def _decide(
     from esrbridge.reports.approvals import describe_decision
     from shared.contracts.lms.plan import STAGE_LABELS
 
-    chosen = [part for value in only or () for part in split_at_commas(value)]
-    if not all(chosen):  # a script's unset variable must not decide everything
-        raise typer.BadParameter("give a person or a key, not an empty value", param_hint="--only")
+    chosen = split_only(only)
     destination = create_target(target, trust, now)
     operation = find_routes(hold_id).decide(decision)
 

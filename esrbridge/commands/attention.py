@@ -11,7 +11,6 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
-    exit_on_error,
     print_result,
     returns,
     run_async,
@@ -48,8 +47,7 @@ def acknowledge(
 
     The exit code is 2 if no such incident needs attention. For a task, use `tasks set-aside`.
     """
-    with exit_on_error():
-        what = read_kind(kind)
+    what = read_kind(kind)
     destination, operation = (
         create_target(target, trust, now),
         contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,

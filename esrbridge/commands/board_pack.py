@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import typer
 
-from esrbridge.commands.options import exit_on_error, print_json, run_async, save_file
+from esrbridge.commands.options import print_json, run_async, save_file
 from shared.contracts.reporting.board import GET_PACK, BoardPack
 from shared.errors import ConfigurationError
 from shared.formats.spreadsheets import write_xlsx
@@ -21,27 +21,24 @@ _FORMATS: Final = {".xlsx": "xlsx", ".html": "html", ".htm": "html", ".json": "j
 
 def write_pack(target: "Target", filters: Mapping[str, Any], form: str, output: Path | None) -> None:
     """Write the pack in the format of the file's name, or without a file print it as JSON."""
-    with exit_on_error():
-        chosen = _FORMATS.get(output.suffix.lower()) if output else "json" if form == "json" else None
-        if chosen is None or form not in ("text", chosen):
-            raise ConfigurationError(
-                "--pack needs --output with a name that ends in .xlsx or .html, or else --json. "
-                "For a PDF, print the HTML file from a browser"
-            )
+    chosen = _FORMATS.get(output.suffix.lower()) if output else "json" if form == "json" else None
+    if chosen is None or form not in ("text", chosen):
+        raise ConfigurationError(
+            "--pack needs --output with a name that ends in .xlsx or .html, or else --json. "
+            "For a PDF, print the HTML file from a browser"
+        )
     pack = run_async(target.run_reads(lambda session: session.call(GET_PACK, **filters)))
-    with exit_on_error():
-        if pack.covers and not pack.headcount.total:
-            if pack.gap_note:
-                raise ConfigurationError(f"nobody matches --organisation and --staff-group. {pack.gap_note}")
-            raise ConfigurationError(
-                "nobody matches --organisation and --staff-group. To list their values, use --by organisation "
-                "--format csv or --by staff-group"
-            )
+    if pack.covers and not pack.headcount.total:
+        if pack.gap_note:
+            raise ConfigurationError(f"nobody matches --organisation and --staff-group. {pack.gap_note}")
+        raise ConfigurationError(
+            "nobody matches --organisation and --staff-group. To list their values, use --by organisation "
+            "--format csv or --by staff-group"
+        )
     if output is None:
         print_json(pack.to_json())
         return
-    with exit_on_error():
-        save_file(output, _render(pack, chosen))
+    save_file(output, _render(pack, chosen))
     typer.echo(f"{output}: {pack_sheets.name_owner(pack)}, {pack_sheets.name_period(pack)}")
     for warning in filter(None, (pack.requirements.warning, pack.gap_note)):
         typer.echo(warning, err=True)

@@ -11,7 +11,6 @@ from esrbridge.commands.options import (
     JsonOption,
     Now,
     Trust,
-    exit_on_error,
     print_json,
     print_lines,
     returns,
@@ -80,15 +79,14 @@ def check(
     if trust and not upgrade:
         raise typer.BadParameter("it applies only with --upgrade", param_hint="--trust")
     file = _locate(path)
-    with exit_on_error():
-        trusts, errors = validate_settings(file, secrets=secrets)
-        reading = read_settings(file)
-        warnings = [*find_warnings(reading), *find_rule_warnings(reading), *reading.all_warnings]
-        warnings += [*find_target_warnings(reading), *find_local_warnings(reading), *find_grant_warnings(reading)]
-        profiles = list(check_profiles(reading, with_built_in=samples is not None))
-        reaches = list_reaches(reading)
-        changes = list_changes(read_settings(_locate(against)), reading) if against else []
-        sample_count = write_samples(profiles, samples) if samples else 0
+    trusts, errors = validate_settings(file, secrets=secrets)
+    reading = read_settings(file)
+    warnings = [*find_warnings(reading), *find_rule_warnings(reading), *reading.all_warnings]
+    warnings += [*find_target_warnings(reading), *find_local_warnings(reading), *find_grant_warnings(reading)]
+    profiles = list(check_profiles(reading, with_built_in=samples is not None))
+    reaches = list_reaches(reading)
+    changes = list_changes(read_settings(_locate(against)), reading) if against else []
+    sample_count = write_samples(profiles, samples) if samples else 0
     for profile in profiles:
         errors += profile.errors
         warnings += profile.warnings
@@ -134,8 +132,7 @@ def show_settings(
     """
     from esrbridge.settings.origins import format_table, list_origins
 
-    with exit_on_error():
-        settings = list_origins(_locate(path), trust, with_built_in=built_in)
+    settings = list_origins(_locate(path), trust, with_built_in=built_in)
     if json_:
         print_json([setting.to_json() for setting in settings])
     else:

@@ -17,7 +17,6 @@ from esrbridge.commands.options import (
     Trust,
     create_target,
     date_option,
-    exit_on_error,
     print_json,
     returns,
     run_async,
@@ -90,26 +89,25 @@ def compliance(
     An empty --organisation, --staff-group or --subject selects people without one. --format xlsx needs --output. For
     --list, valid means compliant or due, and lacking means expired or never.
     """
-    with exit_on_error():
-        conflicts = {
-            f"--json cannot be combined with --format {form}": json_ and form not in ("text", "json"),
-            "--format xlsx requires --output": form == "xlsx" and output is None,
-            "--matrix cannot be combined with --list or --by": matrix and (list_ or by != "trust"),
-            "--levels requires --matrix. For statistics, use --by level": levels and not matrix,
-            "--direct requires --organisation": direct and not organisation,
-            "--pack cannot be combined with --by, --list, --matrix, --subject or --reveal": pack
-            and (by != "trust" or list_ or matrix or subject is not None or reveal),
-        }
-        for message in (message for message, applies in conflicts.items() if applies):
-            raise ConfigurationError(message)
-        destination = create_target(target, trust, now)
-        filters: dict[str, Any] = {
-            "day": destination.resolve_day(day),
-            "organisation": organisation,
-            "direct": direct,
-            "staff_group": staff_group,
-            "subject": subject,
-        }
+    conflicts = {
+        f"--json cannot be combined with --format {form}": json_ and form not in ("text", "json"),
+        "--format xlsx requires --output": form == "xlsx" and output is None,
+        "--matrix cannot be combined with --list or --by": matrix and (list_ or by != "trust"),
+        "--levels requires --matrix. For statistics, use --by level": levels and not matrix,
+        "--direct requires --organisation": direct and not organisation,
+        "--pack cannot be combined with --by, --list, --matrix, --subject or --reveal": pack
+        and (by != "trust" or list_ or matrix or subject is not None or reveal),
+    }
+    for message in (message for message, applies in conflicts.items() if applies):
+        raise ConfigurationError(message)
+    destination = create_target(target, trust, now)
+    filters: dict[str, Any] = {
+        "day": destination.resolve_day(day),
+        "organisation": organisation,
+        "direct": direct,
+        "staff_group": staff_group,
+        "subject": subject,
+    }
     if pack:
         del filters["subject"]
         write_pack(destination, filters | {"day": day.date() if day else None}, "json" if json_ else form, output)
@@ -125,8 +123,7 @@ def compliance(
         return await session.call(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters)
 
     report = run_async(destination.run_reads(read))
-    with exit_on_error():
-        _write_report(report, "json" if json_ else form, output)
+    _write_report(report, "json" if json_ else form, output)
     if form == "csv":  # the file stays a plain table
         typer.echo("\n".join(report.notes), err=True)
     elif output:

@@ -18,7 +18,6 @@ from esrbridge.commands.options import (
     Trust,
     create_target,
     date_option,
-    exit_on_error,
     print_result,
     returns,
     run_async,
@@ -44,14 +43,13 @@ def build_function(command: Command) -> Callable[..., None]:
 
     @returns(command.operation)
     def run(*, target: str, trust: str, now: datetime | None, json_: bool, **entered: object) -> None:
-        with exit_on_error():
-            destination = create_target(target, trust, now)
-            values = {option.field: _convert(option, entered[option.field], fields) for option in options}
-            values |= {**command.fixed, **({"who": destination.who} if _needs_actor(command) else {})}
-            values = {name: value for name, value in values.items() if value is not None}
-            request = {name: value for name, value in values.items() if name in fields}
-            request = {name: value for name, value in request.items() if value != fields[name].default}
-            _validate(command, options, request)
+        destination = create_target(target, trust, now)
+        values = {option.field: _convert(option, entered[option.field], fields) for option in options}
+        values |= {**command.fixed, **({"who": destination.who} if _needs_actor(command) else {})}
+        values = {name: value for name, value in values.items() if value is not None}
+        request = {name: value for name, value in values.items() if name in fields}
+        request = {name: value for name, value in request.items() if value != fields[name].default}
+        _validate(command, options, request)
         path = sorted(values.keys() - fields.keys(), key=lambda name: command.operation.path.index("{" + name))
         call = destination.act if "why" in fields or _needs_actor(command) else destination.read
         result = run_async(call(command.operation.at(*(values[name] for name in path)), **request))

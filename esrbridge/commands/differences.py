@@ -11,7 +11,6 @@ from esrbridge.commands.options import (
     TargetArgument,
     Trust,
     create_target,
-    exit_on_error,
     print_result,
     returns,
     run_async,
@@ -64,8 +63,7 @@ def differences(
     if output and output.suffix.lower() not in (".xlsx", ".csv"):
         raise typer.BadParameter("--output needs a name that ends in .xlsx or .csv")
     limit = MAX_COMPLIANCE_ROWS if cause or reveal or output or json_ else 0
-    with exit_on_error():
-        destination = create_target(target, trust, now)
+    destination = create_target(target, trust, now)
     result = run_async(
         destination.read(
             contract.COMPARE_WITH_LMS,
@@ -77,8 +75,7 @@ def differences(
         )
     )
     if output:
-        with exit_on_error():
-            _save_report(contract.COMPARE_WITH_LMS.parse(result), output)
+        _save_report(contract.COMPARE_WITH_LMS.parse(result), output)
         result["rows"] = []
     print_result(result, _TEXT, as_json=json_, pipes_text=True, target=destination)
 

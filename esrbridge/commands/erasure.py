@@ -12,7 +12,6 @@ from esrbridge.commands.options import (
     TargetArgument,
     Trust,
     create_target,
-    exit_on_error,
     print_json,
     print_lines,
     returns,
@@ -66,9 +65,8 @@ def erase(
     """
     from shared.network.service_client import ServiceError
 
-    with exit_on_error():
-        if yes and not why.strip():
-            raise ConfigurationError("--yes needs a reason. Add --why, without the person's name")
+    if yes and not why.strip():
+        raise ConfigurationError("--yes needs a reason. Add --why, without the person's name")
     destination = create_target(target, trust, now)
 
     identity: list[str] = []

@@ -15,7 +15,6 @@ from esrbridge.commands.options import (
     TargetArgument,
     create_target,
     date_option,
-    exit_on_error,
     print_json,
     returns,
     run_async,
@@ -79,8 +78,7 @@ def status(
     from esrbridge.tables import with_tables
 
     folder = Path(target)
-    with exit_on_error():
-        clock = clock_at(now, Path(target))
+    clock = clock_at(now, Path(target))
     _print_report(run_async(with_tables(folder, clock, partial(collect_report, vpd=trust))), folder, json_=json_)
 
 
@@ -150,7 +148,7 @@ def validate(
     screen, is_terminal = Console(stderr=True), sys.stdout.isatty()
     hidden = json_ or not screen.is_terminal
     # Errors are printed while the progress bar is shown. On a shared terminal, the bar is redrawn below each line.
-    with exit_on_error(), Progress(console=screen, transient=True, disable=hidden, redirect_stdout=is_terminal) as bars:
+    with Progress(console=screen, transient=True, disable=hidden, redirect_stdout=is_terminal) as bars:
         if summary:
             if is_lms_profile(profile):
                 raise ConfigurationError("--summary is for ESR files. Leave it out to check a file from the LMS")
@@ -180,9 +178,8 @@ def simulate(
     """
     from esrbridge.simulation import write_simulation
 
-    with exit_on_error():
-        day = date(start.year, start.month, start.day)
-        vpds = write_simulation(folder, trusts=trusts, people=people, days=days, seed=seed, start=day)
+    day = date(start.year, start.month, start.day)
+    vpds = write_simulation(folder, trusts=trusts, people=people, days=days, seed=seed, start=day)
     typer.echo(
         f"{folder}: {format_count(len(vpds), 'trust')} ({', '.join(vpds)}), {people} people each; "
         f"next: esrbridge once {folder}"

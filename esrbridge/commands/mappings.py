@@ -14,7 +14,6 @@ from esrbridge.commands.options import (
     Why,
     create_target,
     date_option,
-    exit_on_error,
     print_json,
     print_result,
     returns,
@@ -61,8 +60,7 @@ def export_(
             return await _read_editable(session)
         return mappings_from_json(await session.call(contract.GET_VERSION.at(version))), None
 
-    with exit_on_error():
-        mappings, base = ReportFolder(Path(target)).export_mappings() if version is None else None, None
+    mappings, base = ReportFolder(Path(target)).export_mappings() if version is None else None, None
     if mappings is None:
         mappings, base = run_async(create_target(target, trust).run_reads(read))
     if json_:
@@ -88,9 +86,8 @@ def import_(
     from shared.config.documents import find_base
     from shared.config.mappings import mappings_from_yaml, mappings_to_json
 
-    with exit_on_error():
-        text = read_document(file)
-        content = mappings_to_json(mappings_from_yaml(text))
+    text = read_document(file)
+    content = mappings_to_json(mappings_from_yaml(text))
     destination = create_target(target, trust)
     saving = destination.act(
         contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum, based_on=find_base(text)

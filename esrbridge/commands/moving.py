@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
+from esrbridge.commands.options import JsonOption, Why, print_json, returns, run_async
 
 if TYPE_CHECKING:
     from esrbridge.moving.home import Disks, Request
@@ -104,8 +104,7 @@ def build_request(vpd: str, why: str, folder: Path | None) -> "Request":
 
     if not (vpd.isascii() and vpd.isdecimal() and why.strip()):
         raise typer.BadParameter("give the trust's VPD, such as 999, and a reason")
-    with exit_on_error():
-        return Request(folder or administrators_url(os.environ), vpd, why, clock_at(None))
+    return Request(folder or administrators_url(os.environ), vpd, why, clock_at(None))
 
 
 def choose_disks(folder: Path | None, files: Path | None, archive: Path | None) -> "Disks":

@@ -107,8 +107,7 @@ def print_result(
     from esrbridge.reports.render import Renderer
 
     context = {"target": target.as_arguments() if target else "TARGET", "request": request or {}}
-    with exit_on_error():
-        lines = list(Renderer(shutil.get_terminal_size().columns, context).render(text, result))
+    lines = list(Renderer(shutil.get_terminal_size().columns, context).render(text, result))
     print_lines(lines or ["There is nothing to show."])
 
 
@@ -124,15 +123,14 @@ def save_file(path: Path, content: bytes) -> None:
 def check_csv_output(output: Path | None, *, as_json: bool) -> None:
     """End the command if its ``--output`` cannot be written as CSV."""
     if output is not None and (as_json or output.suffix.lower() != ".csv"):
-        _fail(str(ConfigurationError("--output needs a file name that ends in .csv, and no --json")))
+        raise ConfigurationError("--output needs a file name that ends in .csv, and no --json")
 
 
 def save_csv(path: Path, sheet: "Sheet") -> None:
     """Write a sheet to a file that the user named, and say how many rows it has."""
     from shared.formats.spreadsheets import write_csv
 
-    with exit_on_error():
-        save_file(path, write_csv([sheet.headings, *sheet.rows]))
+    save_file(path, write_csv([sheet.headings, *sheet.rows]))
     typer.echo(f"{path}: {format_count(len(sheet.rows), 'row')}")
 
 
@@ -153,18 +151,21 @@ def run_async(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON
     """Run a coroutine and return its result. An error ends the command."""
     import asyncio
 
-    with exit_on_error():
+    with exit_on_error():  # here a broken pipe may be a server's connection, and must be reported
         return asyncio.run(work)
 
 
 @contextmanager
-def exit_on_error() -> Iterator[None]:
+def exit_on_error(*passed: type[Exception]) -> Iterator[None]:
     """Turn any error into a one-line message and exit code 2, or 1 if it is not known which person is meant.
 
     This includes bugs, because exit code 1 means that something needs attention, and a traceback may quote values.
+    Every command runs inside it. The ``passed`` errors are left to the caller.
     """
     try:
         yield
+    except passed:
+        raise
     except (NoSuchPersonError, UnclearPersonError) as error:
         typer.echo(str(error), err=True)
         if _WANTS_JSON.get():  # exit code 1 says that the command ran, so a script expects JSON

@@ -13,7 +13,6 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
-    exit_on_error,
     is_terminal,
     print_result,
     returns,
@@ -76,10 +75,9 @@ def file(
     service, part, row, name and value.
     """
     asked: ExportFormat | None = "json" if json_ else form
-    with exit_on_error():
-        if not why.strip():
-            raise ConfigurationError("--why must not be empty")
-        chosen = _choose_format(output, asked) if output else asked or "json"
+    if not why.strip():
+        raise ConfigurationError("--why must not be empty")
+    chosen = _choose_format(output, asked) if output else asked or "json"
     destination = create_target(target, trust)
 
     async def download(session: "Session") -> bytes:
@@ -89,7 +87,7 @@ def file(
 
     content = run_async(destination.run_reads(download))
     if output is not None:
-        with exit_on_error(), create_private_file(output) as export:
+        with create_private_file(output) as export:
             export.write(content)
         typer.echo(f"Wrote {output}.", err=True)
     elif asked is None and is_terminal():

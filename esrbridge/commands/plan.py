@@ -2,7 +2,7 @@
 
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -21,10 +21,6 @@ from esrbridge.commands.options import (
 from shared.contracts.choices import PlanStage
 from shared.contracts.lms.plan import GET_PLAN_STATUS, GO_LIVE, LIST_PLAN_ITEMS, WENT_LIVE
 from shared.contracts.staff.erasure import MAX_DAYS, NOTICE_DAYS
-
-if TYPE_CHECKING:
-    from esrbridge.targets.session import Session
-    from shared.contracts.lms.plan import PlanStatus
 
 StageOption = Annotated[PlanStage, typer.Option("--stage", help="The stage.")]
 Organisation = Annotated[
@@ -134,13 +130,10 @@ def start(
             leavers_days = _ask_for_period()
             keep_leavers = leavers_days is None
 
-    async def go_live(session: "Session") -> "PlanStatus":
-        who = destination.who
-        status = await session.call(GO_LIVE, who=who, why=why, leavers_days=leavers_days, keep_leavers=keep_leavers)
-        await session.wait_until_idle()
-        return status
-
-    print_result(run_async(destination.run_actions(go_live)).to_json(), WENT_LIVE, as_json=json_, target=destination)
+    starting = destination.act(
+        GO_LIVE, who=destination.who, why=why, leavers_days=leavers_days, keep_leavers=keep_leavers
+    )
+    print_result(run_async(starting), WENT_LIVE, as_json=json_, target=destination)
 
 
 def _can_ask() -> bool:

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from esrbridge.commands.options import JsonOption, exit_on_error, print_json, print_lines, returns, run_async
+from esrbridge.commands.options import JsonOption, print_json, print_lines, returns, run_async
 
 
 def _file_option(text: str) -> Any:  # noqa: ANN401 - as in typer.Option
@@ -61,18 +61,17 @@ def readiness(
             "give either --lms-users and --lms-completions, or --lms, --lms-url and --lms-secret-file"
         )
     answers = Answers(name=name, lms=lms, lms_url=lms_url, client_id=client_id, lms_secret_file=lms_secret_file)
-    with exit_on_error():
-        spreadsheets = [
-            describe("staff", staff, STAFF_LIST_WITH_PEOPLE, staff_column),
-            describe("competences", competences, COMPETENCE_REPORT, competences_column),
-        ]
-        if lms_users and lms_completions:
-            spreadsheets.append(describe("lms-users", lms_users, USERS, lms_users_column))
-            spreadsheets.append(describe("lms-completions", lms_completions, COMPLETIONS, lms_completions_column))
-        else:
-            Interviewer(can_ask=False).check_connection(answers)
-        run = ReportRun(ReportFolder(folder), ReportInputs(answers, *spreadsheets), clock_at(None))
-        run.choose_columns()
+    spreadsheets = [
+        describe("staff", staff, STAFF_LIST_WITH_PEOPLE, staff_column),
+        describe("competences", competences, COMPETENCE_REPORT, competences_column),
+    ]
+    if lms_users and lms_completions:
+        spreadsheets.append(describe("lms-users", lms_users, USERS, lms_users_column))
+        spreadsheets.append(describe("lms-completions", lms_completions, COMPLETIONS, lms_completions_column))
+    else:
+        Interviewer(can_ask=False).check_connection(answers)
+    run = ReportRun(ReportFolder(folder), ReportInputs(answers, *spreadsheets), clock_at(None))
+    run.choose_columns()
     if preview:
         if json_:
             print_json({"columns": {spreadsheet.option: spreadsheet.choice for spreadsheet in spreadsheets}})
@@ -89,7 +88,6 @@ def samples(folder: Annotated[Path, typer.Argument(help="The folder to write the
     from esrbridge.folder import clock_at
     from esrbridge.readiness.samples import write_samples
 
-    with exit_on_error():
-        paths = write_samples(folder, clock_at(None).today())
+    paths = write_samples(folder, clock_at(None).today())
     options = " ".join(f"--{option} {shlex.quote(str(path))}" for option, path in paths.items())
     print_lines([f"Wrote invented spreadsheets to {folder}. Next:", f"  esrbridge go-live readiness report {options}"])

@@ -1,9 +1,10 @@
 """``esrbridge completions recall``: a recall's progress and lists of people, and its undo."""
 
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 import typer
 
+from esrbridge.commands.approvals import split_only
 from esrbridge.commands.options import (
     CsvOutput,
     JsonOption,
@@ -14,21 +15,16 @@ from esrbridge.commands.options import (
     Why,
     check_csv_output,
     create_target,
-    exit_on_error,
     print_result,
     returns,
     run_async,
     save_csv,
 )
-from shared.common.person_numbers import split_at_commas
 from shared.contracts.command import Table, Text
 from shared.contracts.lms.effects import Effects
 from shared.contracts.personal import WITHHELD_NOTE, is_withheld
 from shared.contracts.training.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
 from shared.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from esrbridge.targets.session import Session
 
 Number = Annotated[int, typer.Argument(help="The recall's number.")]
 
@@ -81,9 +77,8 @@ def show(
     if output is None:
         print_result(recall.to_json(), _TEXT, as_json=json_, target=destination)
         return
-    with exit_on_error():
-        if is_withheld(recall, "rows"):
-            raise ConfigurationError(f"{WITHHELD_NOTE} Leave out --output")
+    if is_withheld(recall, "rows"):
+        raise ConfigurationError(f"{WITHHELD_NOTE} Leave out --output")
     save_csv(output, build_sheet(recall.rows))
 
 
@@ -101,18 +96,11 @@ def undo(
     now: Now = None,
 ) -> None:
     """Let recalled training count again, and write its copies back."""
-    chosen = [part for value in only or () for part in split_at_commas(value)]
-    if not all(chosen):
-        raise typer.BadParameter("give a person or a key, not an empty value", param_hint="--only")
+    chosen = split_only(only)
     destination = create_target(target, trust, now)
-
-    async def work(session: "Session") -> None:
-        recall = await session.call(UNDO_RECALL.at(number), who=destination.who, why=why, only=chosen)
-        await session.wait_until_idle()
-        text = (
-            "Recall {number} is undone for {undone:record}[, and still covers {approved:,}].",
-            "[Another recall still covers {still_recalled:,} of them, which do not count until that is undone too.]",
-        )
-        print_result(recall.to_json(), text, as_json=json_)
-
-    run_async(destination.run_actions(work))
+    undoing = destination.act(UNDO_RECALL.at(number), who=destination.who, why=why, only=chosen)
+    text = (
+        "Recall {number} is undone for {undone:record}[, and still covers {approved:,}].",
+        "[Another recall still covers {still_recalled:,} of them, which do not count until that is undone too.]",
+    )
+    print_result(run_async(undoing), text, as_json=json_)

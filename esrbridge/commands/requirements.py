@@ -13,7 +13,6 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
-    exit_on_error,
     print_json,
     print_result,
     returns,
@@ -75,9 +74,8 @@ def import_(
     from shared.config.documents import find_base
     from shared.config.requirements import requirements_from_yaml
 
-    with exit_on_error():
-        text = read_document(file)
-        content = requirements_from_yaml(text).to_json()
+    text = read_document(file)
+    content = requirements_from_yaml(text).to_json()
     destination = create_target(target, trust, now)
     saving = destination.act(
         contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum, based_on=find_base(text)

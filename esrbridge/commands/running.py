@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.moving import Files, build_request, choose_disks, describe_left_out, format_resume_command
-from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
+from esrbridge.commands.options import JsonOption, Why, print_json, returns, run_async
 
 
 class ServiceName(StrEnum):
@@ -41,9 +41,8 @@ def migrate(
     from esrbridge.settings.passwords import read_roles, service_passwords
     from shared.db.migrate import migrate_at
 
-    with exit_on_error():
-        url, passwords = service_passwords(os.environ)
-        roles = read_roles(os.environ)
+    url, passwords = service_passwords(os.environ)
+    roles = read_roles(os.environ)
     run_async(migrate_at(url, passwords, roles, take_over=take_over, report=lambda line: typer.echo(line, err=True)))
     typer.echo("the database is up to date")
 
@@ -61,7 +60,7 @@ def copy_secrets(
     from esrbridge.settings import secret_copies
     from shared.network.transport.local import translate_storage_errors
 
-    with exit_on_error(), translate_storage_errors():
+    with translate_storage_errors():
         if watch:
             secret_copies.keep_copying(settings / CONFIG, output)
         copied = secret_copies.copy_once(settings / CONFIG, output)
@@ -106,8 +105,7 @@ def export(
         raise typer.BadParameter("the new home needs the raw files, so use --hand-over without --no-raw")
     if not (vpd.isalnum() and why.strip()):
         raise typer.BadParameter("give the trust's VPD, such as 999, and a reason")
-    with exit_on_error():
-        now, url = clock_at(None).now(), "" if folder else administrators_url(os.environ)
+    now, url = clock_at(None).now(), "" if folder else administrators_url(os.environ)
     if hand_over:
         work = pausing.hand_over(build_request(vpd, why, folder), choose_disks(folder, files, archive), file)
     elif folder:
@@ -141,8 +139,7 @@ def forget(
     from esrbridge.settings.passwords import administrators_url
     from shared.db.purge_trust import count_or_purge
 
-    with exit_on_error():
-        url = administrators_url(os.environ)
+    url = administrators_url(os.environ)
     rows = run_async(count_or_purge(url, vpd, remove=yes))
     if json_:
         print_json(rows)
@@ -164,5 +161,4 @@ def serve(service: Annotated[ServiceName, typer.Argument(help="The service to ru
     from shared.platform.service.runtime import serve as run
 
     module = import_module(f"services.{service.value}.main")
-    with exit_on_error():
-        run(service.value, module.build)
+    run(service.value, module.build)

@@ -12,7 +12,6 @@ from esrbridge.commands.options import (
     Now,
     TargetArgument,
     create_target,
-    exit_on_error,
     print_json,
     returns,
     run_async,
@@ -128,19 +127,18 @@ def init(
     if host:
         _init_host(folder, answers, pilot, data, for_systemd=systemd, can_ask=ask and _is_terminal())
         return
-    with exit_on_error():
-        new_folder.require_new(folder)
-        if sample:
-            from esrbridge.setup.sample import fill_sample_answers, list_sample_steps, write_sample
+    new_folder.require_new(folder)
+    if sample:
+        from esrbridge.setup.sample import fill_sample_answers, list_sample_steps, write_sample
 
-            fill_sample_answers(answers, sample_port)
-            Interviewer(can_ask=False).complete(answers)
-            write_sample(folder, answers, clock_at(None).today())
-            steps = list_sample_steps(folder, sample_port)
-        else:
-            Interviewer(can_ask=ask and _is_terminal()).complete(answers)
-            new_folder.write_folder(folder, answers)
-            steps = new_folder.list_next_steps(folder, answers)
+        fill_sample_answers(answers, sample_port)
+        Interviewer(can_ask=False).complete(answers)
+        write_sample(folder, answers, clock_at(None).today())
+        steps = list_sample_steps(folder, sample_port)
+    else:
+        Interviewer(can_ask=ask and _is_terminal()).complete(answers)
+        new_folder.write_folder(folder, answers)
+        steps = new_folder.list_next_steps(folder, answers)
     typer.echo(f"Wrote {folder / CONFIG}. Next:")
     typer.echo("\n".join(f"  {step}" for step in steps))
 
@@ -155,18 +153,17 @@ def _init_host(
     from esrbridge.setup.new_folder import draft_trust
     from esrbridge.setup.pilot import read_pilot
 
-    with exit_on_error():
-        folder = host_folder.open_host_folder(path, data, for_systemd=for_systemd)
-        interviewer = Interviewer(can_ask=can_ask, require_new_trust=folder.require_new_trust)
-        pilot = read_pilot(source, answers.vpd) if source else None
-        if pilot is None:
-            interviewer.complete(answers)
-            interviewer.complete_profile(answers)
-        drafts = pilot.trusts if pilot else [draft_trust(answers, f"files/{answers.vpd}")]
-        trusts = host_folder.prepare_trusts(folder, drafts, pilot)
-        host = ask_about_host(interviewer) if folder.is_new else None
-        added = host_folder.add_trusts(folder, trusts, host, pilot)
-        typer.echo("\n".join(describe_result(added, pilot)))
+    folder = host_folder.open_host_folder(path, data, for_systemd=for_systemd)
+    interviewer = Interviewer(can_ask=can_ask, require_new_trust=folder.require_new_trust)
+    pilot = read_pilot(source, answers.vpd) if source else None
+    if pilot is None:
+        interviewer.complete(answers)
+        interviewer.complete_profile(answers)
+    drafts = pilot.trusts if pilot else [draft_trust(answers, f"files/{answers.vpd}")]
+    trusts = host_folder.prepare_trusts(folder, drafts, pilot)
+    host = ask_about_host(interviewer) if folder.is_new else None
+    added = host_folder.add_trusts(folder, trusts, host, pilot)
+    typer.echo("\n".join(describe_result(added, pilot)))
 
 
 @returns(CHECK_ALL_CONNECTIONS)
@@ -220,5 +217,4 @@ def console(
     """
     from esrbridge.folder_console.server import serve_with_links
 
-    with exit_on_error():
-        serve_with_links(folder, now, port)
+    serve_with_links(folder, now, port)

@@ -12,7 +12,6 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
-    exit_on_error,
     print_json,
     print_lines,
     returns,
@@ -93,9 +92,8 @@ def columns(
 
     changes = parse_column_options(column)
     destination = create_target(target, trust, now)
-    with exit_on_error():
-        if save != bool(why.strip()):
-            raise ConfigurationError("to save the columns, give both --save and --why REASON")
+    if save != bool(why.strip()):
+        raise ConfigurationError("to save the columns, give both --save and --why REASON")
 
     async def work(session: "Session") -> _ColumnsResult:
         takes_lists = (await session.call(contract.GET_STATUS)).source == "staff-list"

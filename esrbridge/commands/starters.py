@@ -13,7 +13,6 @@ from esrbridge.commands.options import (
     Trust,
     create_target,
     date_option,
-    exit_on_error,
     print_json,
     returns,
     run_async,
@@ -46,14 +45,13 @@ def starters(
     """List who starts in a period, what training they bring and still need, and the training that was saved."""
     from esrbridge.reports.starters import print_starters
 
-    with exit_on_error():
-        if output is not None and (json_ or output.suffix.lower() not in (".xlsx", ".csv")):
-            raise ConfigurationError("--output needs a file name that ends in .xlsx or .csv, and no --json")
-        if any(day and not contract.EARLIEST_DAY <= day.date() <= contract.LATEST_DAY for day in (first, last)):
-            raise ConfigurationError("check the year in --from and --to. It must be between 1948 and 2199")
-        if first and last and last < first:
-            raise ConfigurationError("--to must be the same as or after --from")
-        destination = create_target(target, trust, now)
+    if output is not None and (json_ or output.suffix.lower() not in (".xlsx", ".csv")):
+        raise ConfigurationError("--output needs a file name that ends in .xlsx or .csv, and no --json")
+    if any(day and not contract.EARLIEST_DAY <= day.date() <= contract.LATEST_DAY for day in (first, last)):
+        raise ConfigurationError("check the year in --from and --to. It must be between 1948 and 2199")
+    if first and last and last < first:
+        raise ConfigurationError("--to must be the same as or after --from")
+    destination = create_target(target, trust, now)
     operation = contract.GET_NAMED_STARTERS if reveal else contract.GET_STARTERS
     # The audit entry names the period, so the defaults are filled in here.
     period = contract.resolve_period(
@@ -66,13 +64,12 @@ def starters(
             )
         )
     )
-    with exit_on_error():
-        if output is not None:
-            _write_file(report, output)
-        elif json_:
-            print_json(report.to_json())
-        else:
-            print_starters(report, Screen())
+    if output is not None:
+        _write_file(report, output)
+    elif json_:
+        print_json(report.to_json())
+    else:
+        print_starters(report, Screen())
 
 
 def _write_file(report: "StartersReport", output: Path) -> None:

@@ -14,7 +14,6 @@ from esrbridge.commands.options import (
     Trust,
     check_csv_output,
     create_target,
-    exit_on_error,
     print_result,
     returns,
     run_async,
@@ -51,8 +50,7 @@ def list_tasks(
     from shared.sheets.task_sheet import build_sheet
 
     check_csv_output(output, as_json=json_)
-    with exit_on_error():
-        chosen = read_kind(kind) if kind else None
+    chosen = read_kind(kind) if kind else None
     destination = create_target(target, trust, now)
     reading = destination.run_reads(
         lambda session: session.call(LIST_TASKS, owner=owner, kind=chosen, set_aside=set_aside, reveal=reveal)

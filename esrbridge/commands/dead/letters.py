@@ -15,7 +15,6 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
-    exit_on_error,
     print_json,
     print_lines,
     print_result,
@@ -114,8 +113,7 @@ def edit(
     Every edit is kept too. An edit that adds an error is refused. With --replay, nothing is changed or sent if the
     record still has an error.
     """
-    with exit_on_error():
-        changes = dict(_parse_assignment(assignment) for assignment in set_)
+    changes = dict(_parse_assignment(assignment) for assignment in set_)
     operation = contract.EDIT_AND_REPLAY_LETTER if replay else contract.EDIT_LETTER
     result = run_async(
         workflows.change_letter(create_target(target, trust, now), operation, letter, why, columns=changes)
@@ -139,9 +137,8 @@ def replay(
     A record keeps its version, so a replay never overwrites newer data. The exit code is 0 even if a record fails
     again. For more than 500 records, use `dead plan`.
     """
-    with exit_on_error():
-        if not letters and not everything:
-            raise ConfigurationError("specify the dead letters to replay, or use --all")
+    if not letters and not everything:
+        raise ConfigurationError("specify the dead letters to replay, or use --all")
     filters = {"code": code} if everything else None
     results = run_async(workflows.replay_letters(create_target(target, trust, now), letters or [], filters, why))
     if json_:
@@ -171,9 +168,8 @@ def undo(
     json_: JsonOption = False,
 ) -> None:
     """Reopen a discarded record, or all that a plan discarded."""
-    with exit_on_error():
-        if bool(letter) == bool(plan):
-            raise ConfigurationError("specify either a dead letter or --plan")
+    if bool(letter) == bool(plan):
+        raise ConfigurationError("specify either a dead letter or --plan")
     destination = create_target(target, trust)
     if plan:
         print_result(run_async(workflows.control_run(destination, UNDO_RUN, plan, why)), runs.RUN_TEXT, as_json=json_)

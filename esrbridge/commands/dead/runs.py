@@ -15,7 +15,6 @@ from esrbridge.commands.options import (
     Why,
     create_target,
     date_option,
-    exit_on_error,
     print_result,
     returns,
     run_async,
@@ -216,9 +215,8 @@ def _create_filters(
 
     The user must specify either IDs or ``--all``, but not both.
     """
-    with exit_on_error():
-        if bool(letters) == everything:
-            raise ConfigurationError("specify either dead letter IDs or --all")
+    if bool(letters) == everything:
+        raise ConfigurationError("specify either dead letter IDs or --all")
     return {"code": code, "type": type_, "cause": cause, "file": file, "staff": staff} if everything else None
 
 

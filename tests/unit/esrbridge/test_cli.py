@@ -9,6 +9,7 @@ from typer import Typer
 from typer.main import get_command
 
 from esrbridge.cli import app
+from tests.support.cli import run_cli
 
 LOADED_SERVICES_SCRIPT = """
 import importlib, sys
@@ -23,6 +24,7 @@ HELP_SCRIPT = """
 import sys
 from typer.main import get_command
 from esrbridge.cli import app
+from tests.support.cli import run_cli
 command = get_command(app)
 for words in {words}:
     try:
@@ -75,3 +77,22 @@ def test_every_help_is_printed_and_imports_no_service_web_or_database_module() -
             command = command.commands[name]
         first_sentence = (command.help or "").split(".")[0].split("\n")[0]
         assert first_sentence[:60] in page, path
+
+
+def test_a_bug_in_any_part_of_a_command_is_reported_without_its_text(monkeypatch):
+    def fail(*_):
+        raise ValueError("QQ123456C")
+
+    monkeypatch.setattr("esrbridge.commands.files.create_target", fail)
+    result = run_cli("files", "list", "folder", code=2)
+    assert "UNEXPECTED: internal error (ValueError)" in result.stderr
+    assert "QQ123456C" not in result.output
+
+
+def test_a_command_ends_quietly_when_the_reader_of_its_pipe_has_gone():
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "wb") as pipe:
+        command = [sys.executable, "-m", "esrbridge.cli", "admin", "schema"]
+        result = subprocess.run(command, stdout=pipe, stderr=subprocess.PIPE, check=False)
+    assert result.stderr == b""
