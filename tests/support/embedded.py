@@ -7,15 +7,15 @@ created as it is for a user.
 import json
 import shutil
 import subprocess
+import sys
 from contextlib import contextmanager, suppress
 
 import asyncpg
 import pytest
 
-from esrbridge import folder_database
 from esrbridge.folder import STATE
 from esrbridge.folder_database import migrate_if_behind
-from esrbridge.local.cluster import Cluster
+from esrbridge.local.cluster import Cluster, running_cluster
 from esrbridge.local.processes import locked
 from shared.db.engine import make_engine
 from tests.support import kept_sessions
@@ -30,7 +30,6 @@ SELECT schemaname, relname FROM pg_stat_user_tables
 WHERE relname NOT IN {FILLED_BY_MIGRATIONS} AND pg_relation_size(relid) > 0
 """
 
-start_postgres = postgres
 _create_cluster = Cluster._init_data_folder
 
 
@@ -98,14 +97,14 @@ def reused_database(_module_server, tmp_path, monkeypatch):
     """
     links = []
 
-    def link_and_start(folder, **options):
+    def link_and_start(folder):
         if not links and folder.is_relative_to(tmp_path) and not folder.exists():
             _link_emptied_server(folder, _module_server)
             links.append(folder)
-        return start_postgres(folder, **options)
+        return running_cluster(folder)
 
-    monkeypatch.setattr(folder_database, "postgres", link_and_start)
-    monkeypatch.setitem(globals(), "postgres", link_and_start)
+    for module in ("esrbridge.folder_database", "tools.servers.postgres"):
+        monkeypatch.setattr(sys.modules[module], "running_cluster", link_and_start)
 
 
 @pytest.fixture(scope="module")
