@@ -9,6 +9,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command
 
+from esrbridge.reports.printable import clean_output
 from esrbridge.startup import speed_up_imports
 from shared.common.release import RELEASE
 
@@ -226,7 +227,9 @@ def _load_declared() -> dict[str, "Command"]:
 def _build_command(function: Callable[..., None]) -> object:
     single_command_app = typer.Typer(add_completion=False)
     single_command_app.command()(function)
-    return get_command(single_command_app)
+    command = get_command(single_command_app)
+    command.callback = command.callback and clean_output()(command.callback)
+    return command
 
 
 def _tidy_help(command: Any) -> None:  # noqa: ANN401 - a command from Typer's vendored Click

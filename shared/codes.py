@@ -231,10 +231,7 @@ class AccountCode(Code):
     )
     A103 = (
         "A103",
-        (
-            "a name had angle brackets, control characters or more than 100 characters, so it was cleaned up for the "
-            "account"
-        ),
+        ("a name had angle brackets or more than 100 characters, so it was cleaned up for the account"),
         "If the name is wrong, correct it in the source system. The account will update automatically.",
     )
     A104 = (

@@ -18,6 +18,7 @@ from esrbridge.commands.options import (
     returns,
     run_async,
 )
+from esrbridge.reports.printable import quote_word
 from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS, FileStatus
@@ -69,7 +70,7 @@ def list_(
         screen.print("No files match.")
     if len(files) == limit:
         cursor = "~".join(files[-1][key] for key in ("received_at", "name", "sha256"))
-        screen.print(f"To list any older files, use --after '{cursor}'")
+        screen.print(f"To list any older files, use --after {quote_word(cursor)}")
 
 
 @returns(contract.DISCARD_FILE, contract.GET_FILE)

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Annotated, Any, Final, NoReturn
 
 import typer
-from rich.console import Console
 
 from esrbridge.commands.options import (
     JsonOption,
@@ -51,7 +50,7 @@ def once(
 
     del until_idle
     on_disk_error = None if json_ else partial(_print_text_report, folder=folder)
-    report = run_async(run_once(folder, now, Console(soft_wrap=True), bars=not json_, on_disk_error=on_disk_error))
+    report = run_async(run_once(folder, now, Screen(), bars=not json_, on_disk_error=on_disk_error))
     _print_report(report, folder, json_=json_)
 
 
@@ -147,7 +146,7 @@ def validate(
     from shared.errors import ConfigurationError
     from shared.lms.files import is_lms_profile
 
-    screen, is_terminal = Console(stderr=True), sys.stdout.isatty()
+    screen, is_terminal = Screen(stderr=True), sys.stdout.isatty()
     hidden = json_ or not screen.is_terminal
     # Errors are printed while the progress bar is shown. On a shared terminal, the bar is redrawn below each line.
     with exit_on_error(), Progress(console=screen, transient=True, disable=hidden, redirect_stdout=is_terminal) as bars:
@@ -203,4 +202,4 @@ def demo(
     """
     from esrbridge.demo.run import run_demo
 
-    raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True), next_night=next_night)))
+    raise typer.Exit(run_async(run_demo(folder, people, seed, Screen(), next_night=next_night)))

@@ -42,15 +42,13 @@ def reread(
     The differences wait as a held file, and no record changes until you release that. The bridge does the same by
     itself after each change of the profile. If the archive does not reach back to a full file, it asks ESR for one.
     """
-    from rich.console import Console
-
     from esrbridge.progress import progress_bars
 
     destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> contract.Rereading:
         await session.call(contract.REREAD_FILES, who=destination.who, why=why)
-        with progress_bars(Console(stderr=True), shown=not json_) as on_progress:
+        with progress_bars(Screen(stderr=True), shown=not json_) as on_progress:
             return await _wait_for_result(session, on_progress, wait if destination.is_remote else None)
 
     result = run_async(destination.run_actions(work))

@@ -72,7 +72,9 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console, *, nex
 
 
 def _print_next_steps(folder: Path, today: date, screen: Console) -> None:
-    screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
+    screen.print()
+    screen.print(f"Files from ESR:  {folder / VPD / 'from-esr'}")
+    screen.print(f"Files to ESR:    {folder / VPD / 'to-esr'}")
     screen.print(f"State and log:   {folder / 'state'}")
     screen.print(f"Next: esrbridge reports outcomes {folder} --now {today}")
     screen.print(f"      esrbridge tasks list {folder} --now {today}")

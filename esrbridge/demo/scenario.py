@@ -112,7 +112,7 @@ class Scenario:
         return Correction(record["person_id"], competence.title, days == [achievement_date(record)])
 
     def _announce(self, heading: str) -> None:
-        self._screen.print(f"[bold]{format_day(self.clock.today())}, {self.clock.now():%H:%M}: {heading}[/bold]")
+        self._screen.print(f"{format_day(self.clock.today())}, {self.clock.now():%H:%M}: {heading}", style="bold")
 
 
 async def _catch_up(bridge: Bridge, bars: OnProgress | None) -> None:

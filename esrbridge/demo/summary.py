@@ -13,7 +13,8 @@ from shared.contracts.attention.issues import IssueKind
 
 def print_summary(trust: dict[str, Any], nights: int, screen: Console) -> None:
     """Print the four outcomes, and then the counts behind them."""
-    screen.print(f"\nTrust {VPD}, {trust['name']}, after {nights} nights", style="bold")
+    screen.print()
+    screen.print(f"Trust {VPD}, {trust['name']}, after {nights} nights", style="bold")
     for outcome in trust["outcomes"]:
         screen.print(f"  {outcome['text']}", style="yellow" if outcome.get("missed") else "green")
     screen.print()

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Final
 
 import typer
-from rich.console import Console
 
 from esrbridge.folder import log_file
 from esrbridge.progress import progress_bars
@@ -25,6 +24,7 @@ from esrbridge.readiness.spreadsheet import Spreadsheet
 from esrbridge.readiness.summary import FIGURES, Summary
 from esrbridge.report_columns import describe_preview
 from esrbridge.reports.printable import make_printable
+from esrbridge.reports.screen import Screen
 from esrbridge.setup.answers import Answers
 from esrbridge.targets.local import FolderSession
 from services.competency.training.translation.catalogue import Catalogue
@@ -118,7 +118,7 @@ class ReportRun:
 
     async def _compare(self, scratch: Path, lms: LmsCopy, catalogue: Catalogue) -> float:
         """Make the plan and fill the sheets from it. Return the hours saved."""
-        screen = Console(stderr=True)
+        screen = Screen(stderr=True)
         _show_step(3, "loading ESR's records and matching people to accounts")
         async with planning.open_planning_bridge(scratch, self._clock, catalogue, lms) as bridge:
             with progress_bars(screen, shown=True) as on_progress:

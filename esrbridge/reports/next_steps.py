@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from esrbridge.reports.printable import quote_word
 from shared.common.person_numbers import refer_to
 from shared.contracts.attention.declaration import NextCommand
 from shared.contracts.attention.issues import IssueKind
@@ -34,7 +35,7 @@ def find_task_step(task: Mapping[str, Any], target: str, vpd: str) -> str:
     """Return the command that shows more of an ``OperatorTask``, given as JSON, than the list of tasks does."""
     command = IssueKind(task["what"]).declaration.command
     if task["hold"]:
-        command = NextCommand("approvals show", shlex.quote(task["hold"]))
+        command = NextCommand("approvals show", quote_word(task["hold"]))
     elif task["page"].startswith("dead-letters/"):
         command = NextCommand("dead show", task["page"].rpartition("/")[2])
     elif command and command.words == "tasks list":
@@ -70,7 +71,7 @@ def format_file_steps(
         words = ["esrbridge", "files", action, target, file["name"], "--trust", vpd]
         if sum(other["name"] == file["name"] for other in files) > 1:
             words += ["--sha256", file["sha256"][:12]]
-        yield f"    {'or' if index else 'next'}: {shlex.join(words)} --why REASON  # {when}"
+        yield f"    {'or' if index else 'next'}: {' '.join(map(quote_word, words))} --why REASON  # {when}"
 
 
 def _format_gap_steps(file: Mapping[str, Any], target: str, vpd: str) -> Iterator[str]:
@@ -85,7 +86,7 @@ def _format_gap_steps(file: Mapping[str, Any], target: str, vpd: str) -> Iterato
 
 
 def _format_approval(file: Mapping[str, Any], target: str, vpd: str) -> str:
-    return shlex.join(["esrbridge", "approvals", "show", target, f"file-{file['name']}", "--trust", vpd])
+    return " ".join(map(quote_word, ["esrbridge", "approvals", "show", target, f"file-{file['name']}", "--trust", vpd]))
 
 
 def _is_replaced(file: Mapping[str, Any], files: Sequence[Mapping[str, Any]]) -> bool:

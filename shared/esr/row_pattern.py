@@ -6,11 +6,12 @@ match may still be valid (a name may begin with a space); it is checked column b
 
 import re
 
+from shared.common.control_characters import CONTROLS
 from shared.esr.specification.layout import Column, RecordLayout
 from shared.esr.values import fixed_number_pattern, number_pattern
 
-#: Characters that must never be stored: NUL, CR, LF, C1 control characters and the Unicode replacement character.
-FORBIDDEN = "\0\r\n\x80-\x9f\ufffd"
+#: Characters that must never be stored: control characters and the Unicode replacement character.
+FORBIDDEN = f"{CONTROLS}\ufffd"
 
 
 def row_pattern(layout: RecordLayout, delimiter: str) -> re.Pattern[str]:

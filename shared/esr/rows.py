@@ -17,7 +17,7 @@ from shared.esr.row_pattern import FORBIDDEN, form_pattern, row_pattern
 from shared.esr.specification.layout import Column, RecordLayout
 from shared.esr.specification.syntax import Syntax
 
-#: Substituted for forbidden characters (NUL, line endings and undecodable bytes).
+#: Substituted for forbidden characters (control characters and undecodable bytes).
 REPLACEMENT = "\ufffd"
 _FORBIDDEN = re.compile(f"[{FORBIDDEN}]")
 _FIELD_NAME = re.compile(r"[a-z][a-z0-9_]{0,59}")

@@ -5,6 +5,7 @@ from datetime import date, timedelta
 from typing import Final
 
 from services.outbound.model.keys import make_idnumber, make_stand_in_address
+from shared.common.control_characters import clean_value
 from shared.config.accounts import AccountPolicy
 from shared.events import HierarchyChanged, Job, Person
 from shared.formats.positions import position_title
@@ -44,11 +45,11 @@ def desired_account(
     fields = [_profile_field(person, manager, mapping) for mapping in mappings]
     return Account(
         idnumber=key,
-        username=_username(key, person, policy, directory_name),
-        first_name=person.first_name,
-        middle_names=person.middle_names,
-        last_name=person.last_name,
-        email=person.email or make_stand_in_address(key),
+        username=clean_value(_username(key, person, policy, directory_name)),
+        first_name=clean_value(person.first_name),
+        middle_names=clean_value(person.middle_names),
+        last_name=clean_value(person.last_name),
+        email=clean_value(person.email) or make_stand_in_address(key),
         has_work_email=bool(person.email) and not person.has_home_email,
         auth=(policy.applicant_auth or policy.auth) if temporary else policy.auth,
         account_type="TEMP" if temporary else "PERM",
@@ -81,7 +82,7 @@ def ended_jobs(current: Mapping[str, JobAssignment], person: Person) -> dict[str
         ended[key] = JobAssignment(
             job.idnumber,
             job.account,
-            job.full_name,
+            clean_value(job.full_name),
             job.start,
             end if not job.start or end >= job.start else job.end,
             job.organisation,
@@ -104,7 +105,7 @@ def desired_hierarchy_item(vpd: str, event: HierarchyChanged) -> HierarchyItem |
         return None
     name = position_title(event.name) if event.kind == "position" else event.name
     parent = make_idnumber(vpd, event.parent) if event.parent and event.kind == "organisation" else ""
-    return HierarchyItem(event.kind, make_idnumber(vpd, event.key), name, parent)
+    return HierarchyItem(event.kind, make_idnumber(vpd, event.key), clean_value(name), parent)
 
 
 def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -> JobAssignment:
@@ -112,7 +113,7 @@ def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -
     return JobAssignment(
         idnumber=make_idnumber(vpd, job.assignment_id),
         account=make_idnumber(vpd, person.person_id),
-        full_name=position_title(job.position_name) or job.assignment_number or job.assignment_id,
+        full_name=clean_value(position_title(job.position_name) or job.assignment_number or job.assignment_id),
         is_untitled=not position_title(job.position_name),
         start=job.start,
         end=job.end,
@@ -129,7 +130,7 @@ def _profile_field(person: Person, manager: str, mapping: FieldMapping) -> Profi
     value = mapping.values.get(value, value)
     if mapping.kind == "menu" and value and value not in mapping.options:
         return None
-    return ProfileField(mapping.to, value, mapping.kind)
+    return ProfileField(mapping.to, clean_value(value), mapping.kind)
 
 
 def _field_value(person: Person, mapping: FieldMapping) -> str:

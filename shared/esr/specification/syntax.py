@@ -76,6 +76,8 @@ class Syntax:
             return line
         # Latin-1 passes every byte through. A stray carriage return would stop the parser, and is as invalid as NUL.
         text = line.decode("latin-1").replace("\r", "\0")
+        if self.delimiter != _UNIT_SEPARATOR:
+            text = text.replace(_UNIT_SEPARATOR, "\0")  # or it would split its value
         values = next(csv.reader([text], delimiter=self.delimiter), [])
         return _UNIT_SEPARATOR.join(values).encode("latin-1")
 

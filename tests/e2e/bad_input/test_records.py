@@ -56,6 +56,11 @@ OTHER_RECORDS = {
 
 
 BAD_RECORDS = {
+    "an escape character in a surname": (
+        lambda line: line.replace(b"Specimen", b"Speci\x1b[2Jmen"),
+        Fate.DEAD_LETTERED,
+        ["last_name contains a character that is not allowed"],
+    ),
     "an unknown record type": (_of_an_unknown_type, Fate.IGNORED_UNKNOWN_TYPE, []),
     "a mandatory column that is missing": (_without_its_person, Fate.DEAD_LETTERED, ["person_id is mandatory"]),
     "a NUL in a column": (

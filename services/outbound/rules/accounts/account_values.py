@@ -20,6 +20,7 @@ from services.outbound.rules.holds.surges import is_starter
 from services.outbound.rules.holds.updates import NO_NAME, keep_held_account_values
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from shared.codes import AccountCode
+from shared.common.control_characters import clean_value
 from shared.config import TrustConfig
 from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
@@ -27,7 +28,7 @@ from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
 
 _NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
-_NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
+_NOT_IN_NAME: Final = re.compile(r"[<>]")
 
 
 def list_owned_by_lms(trust: TrustConfig, row: AccountRow) -> frozenset[Part]:
@@ -260,7 +261,7 @@ def _substitute_refused_values(
     """
     warnings = set()
     if not desired.first_name.strip():
-        desired = replace(desired, first_name=preferred_name.strip() or NO_NAME)
+        desired = replace(desired, first_name=clean_value(preferred_name).strip() or NO_NAME)
         warnings.add(AccountCode.A101)
     if Capability.VALIDATES_ACCOUNTS not in capabilities:
         return desired, sorted(warnings)

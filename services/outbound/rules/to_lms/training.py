@@ -22,6 +22,7 @@ from services.outbound.model.copies import (
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.holds.dependencies import depend_on_certification, depend_on_withdrawal
+from shared.common.control_characters import clean_value
 from shared.events import TrainingCopy
 from shared.lms.writer_port import Certification, Evidence, OperationResult, WithdrawalReason
 
@@ -88,7 +89,8 @@ def decide_write(
     is_certified = copy.certification and copy in (delivery.written - delivery.retired) | known.own[owner]
     if is_certified or any(old.is_copy_of(content) for old in known.inherited[owner]):
         return None
-    evidence = Evidence(account, row.key, content["competence_name"], day, expires_on, list_days(delivery.retired, ""))
+    name = clean_value(content["competence_name"])
+    evidence = Evidence(account, row.key, name, day, expires_on, list_days(delivery.retired, ""))
     return Change(owner, "add_evidence", evidence, limit, delivery.written, row.key, source=_get_source(row))
 
 
@@ -107,7 +109,7 @@ def build_withdrawal(
     if copy.certification:
         completion = Certification(account, copy.certification, copy.completed_on, "", reason=reason)
         return Change(person_id, "withdraw_completion", completion, limit, copy, key)
-    evidence = Evidence(account, key, name, copy.completed_on, "", reason=reason)
+    evidence = Evidence(account, key, clean_value(name), copy.completed_on, "", reason=reason)
     return Change(person_id, "withdraw_evidence", evidence, limit, copy, key)
 
 

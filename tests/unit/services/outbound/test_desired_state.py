@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec import structs
 
 from services.outbound.rules.desired_state import (
     IMMEDIATELY,
@@ -163,3 +164,15 @@ def test_inactive_hierarchy_item_is_left_unchanged_in_the_lms() -> None:
         vpd="999", cause=Cause("feed", "f", 1), kind="organisation", key="O1", revision=3, active=False
     )
     assert desired_hierarchy_item("999", inactive) is None
+
+
+@pytest.mark.parametrize("control", "\t\x1b\x7f\x9b\u202e\u2066")
+def test_a_stored_control_character_is_not_sent_to_the_lms(control: str) -> None:
+    stored, clean = f"A{control}B{control}", "A B"
+    job = Job(assignment_id="1", position_name=stored)
+    someone = structs.replace(
+        person(), first_name=stored, middle_names=stored, last_name=stored, title=stored, jobs=(job,)
+    )
+    account = desired_account("991", someone, policy(fields=[{"from": "title", "to": "title"}]), DAY)
+    assert {account.first_name, account.middle_names, account.last_name, account.fields[0].value} == {clean}
+    assert [job.full_name for job in jobs_for("991", someone, JOBS).values()] == [clean]

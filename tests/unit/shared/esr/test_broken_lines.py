@@ -314,3 +314,18 @@ def test_structure_and_reader_count_the_same_records_whatever_the_lines(
         assert [record.position for record in records] == list(range(1, len(records) + 1))
         for index, record in enumerate(records):
             assert list(read_records(content, profile, name=NAME, start=record.after)) == records[index + 1 :]
+
+
+@pytest.mark.parametrize("quoting", ["none", "when_needed"])
+def test_every_control_character_fails_only_its_record(tmp_path: Path, quoting: str) -> None:
+    path = tmp_path / "trust.yaml"
+    path.write_text(f"extends: esr-cstf\nphysical: {{encoding: utf-8, quoting: {quoting}, windows_signs: refuse}}")
+    codes = [*range(10), *range(11, 32), *range(0x7F, 0xA0), *range(0x202A, 0x202F), *range(0x2066, 0x206A)]
+    lines = [PERSON.replace("Sampleton", f"Sample{chr(code)}ton") for code in codes]
+    content = "\r\n".join([HEADER, *lines, PERSON, f"TRL~{len(lines) + 1}", ""]).encode()
+
+    _, (*refused, valid) = parse_content(content, NAME, load_profile(path))
+
+    assert {tuple(fault.code for fault in record.faults) for record in refused} == {("R106",)}
+    assert {record.fields["last_name"] for record in refused} == {"Sample\ufffdton"}
+    assert (len(refused), valid.faults) == (len(codes), ())

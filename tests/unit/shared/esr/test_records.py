@@ -178,10 +178,8 @@ def test_forbidden_character_in_a_dropped_column_is_not_an_error(tmp_path: Path)
     assert read_one(tmp_path, "PRA", {**PERSON, "ethnic_origin": "\0"}).faults == ()
 
 
-def test_quotes_backslashes_and_every_other_byte_are_data(tmp_path: Path) -> None:
-    all_bytes = "".join(
-        chr(number) for number in range(256) if chr(number) not in "\0\r\n~" and not 0x80 <= number < 0xA0
-    )
+def test_quotes_backslashes_and_every_other_printable_byte_are_data(tmp_path: Path) -> None:
+    all_bytes = "".join(map(chr, (*range(0x20, 0x7E), *range(0xA0, 0x100))))
     parts = {"last_name": all_bytes[:120], "first_name": all_bytes[120:], "preferred_name": '"\\"'}
     record = read_one(tmp_path, "PRA", {**PERSON, **parts})
     assert record.faults == ()

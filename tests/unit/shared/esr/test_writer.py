@@ -179,7 +179,9 @@ def test_a_name_is_written_in_the_encoding_of_the_profile() -> None:
     assert b"~Zo\xeb~" in write([("TCA", {**COMPLETION, "last_name": "Zoë"})])
 
 
-@pytest.mark.parametrize("name", ["O~Neil", "O\nNeil", "O\rNeil", "O\0Neil", "Łukasz", "😀", "O\ufffdNeil"])
+@pytest.mark.parametrize(
+    "name", ["O~Neil", "O\nNeil", "O\rNeil", "O\0Neil", "O\x1bNeil", "Łukasz", "😀", "O\ufffdNeil"]
+)
 def test_characters_no_file_can_carry_are_refused(name: str) -> None:
     error = refusal(last_name=name)
     assert error.record_code == "R106"

@@ -26,9 +26,7 @@ PLAUSIBLE = {
 
 @cache
 def letters_of(encoding: str) -> st.SearchStrategy[str]:
-    # Windows-1252 characters in the C1 control range are converted on reading, so they do not round-trip.
-    c1_range = "".join(map(chr, range(0x80, 0xA0)))
-    return st.characters(codec=encoding, exclude_characters="~\0\r\n" + c1_range)
+    return st.characters(codec=encoding, exclude_characters="~", exclude_categories=["Cc"])
 
 
 def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
