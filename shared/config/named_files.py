@@ -41,9 +41,9 @@ def list_named_files(section: object) -> Iterator[NamedFile]:
             yield NamedFile(key, FileKind.SECRET, value)
 
 
-def _list_values(key: KeyPath, value: object, parents: tuple[int, ...] = ()) -> Iterator[tuple[KeyPath, str]]:
+def _list_values(key: KeyPath, value: object) -> Iterator[tuple[KeyPath, str]]:
     if isinstance(value, str) and value and key:
         yield key, value
-    elif isinstance(value, dict | list) and id(value) not in parents:  # an alias can make a section contain itself
+    elif isinstance(value, dict | list):
         for name, child in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _list_values((*key, name), child, (*parents, id(value)))
+            yield from _list_values((*key, name), child)

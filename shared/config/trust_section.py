@@ -1,7 +1,9 @@
 """Turns one trust's section and the settings for all trusts into its settings, or into errors at the right line."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Final
 
 from pydantic import ValidationError
 
@@ -15,6 +17,9 @@ from shared.config.unsupported import find_unsupported_settings
 from shared.config.validation_errors import SettingsError, list_problems
 from shared.errors import ConfigurationError
 from shared.formats.parsing.yaml_reader import KeyPath, LineMap
+
+MAX_DAYS: Final = 100_000
+MAX_NUMBER: Final = 999_999_999
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +51,10 @@ class TrustSection:
         error = self.describe_problem(tuple(key.split(".")) if key else (), text, remedy)
         return replace(self, faults=(*self.faults, error))
 
+    def with_unexpected_error(self, error: Exception) -> "TrustSection":
+        """Return the section with an error that no check foresaw. Its message is left out, as it may quote a secret."""
+        return self.with_error(f"the settings cannot be used ({type(error).__name__})", "Undo the last change.")
+
     def describe_problem(self, key: KeyPath, text: str, remedy: str) -> SettingsError:
         """Return an error or warning with the file and line at which a key of this trust is written."""
         taken = [inherited for inherited, origin in self.inherited.origins.items() if origin is Origin.ALL_TRUSTS]
@@ -65,6 +74,13 @@ def parse_section(file: Path, place: KeyPath, data: object, lines: LineMap, shar
     if shared.faults:
         return replace(section, faults=shared.faults)
     try:
+        return _parse(section, data)
+    except Exception as error:  # noqa: BLE001 - no fault in one trust's settings may stop the others
+        return section.with_unexpected_error(error)
+
+
+def _parse(section: TrustSection, data: object) -> TrustSection:
+    try:
         converted = convert_trust(data, lambda written: _validate(_inherit(section, written)))
     except ConfigurationError as error:
         return _inherit(section, data).with_error(error.sentence, key=FRAMEWORK)
@@ -78,10 +94,23 @@ def parse_section(file: Path, place: KeyPath, data: object, lines: LineMap, shar
         return replace(section, faults=tuple(section.describe_problem(*problem) for problem in problems))
     for key, text, remedy in find_unsupported_settings(trust):
         section = section.with_error(text, remedy, key)
+    for place, highest in _find_huge_numbers((), trust.model_dump(by_alias=True, exclude_unset=True)):
+        section = section.with_error(f"must be no more than {highest:,}", key=".".join(place))
     warnings = [
         section.describe_problem(tuple(key.split(".")), text, remedy) for key, text, remedy in converted.ignored
     ]
     return replace(section, trust=trust, warnings=tuple(warnings))
+
+
+def _find_huge_numbers(place: tuple[str, ...], value: object) -> Iterator[tuple[tuple[str, ...], int]]:
+    """Yield the numbers that would overflow a date or a column. The schema accepts them, so that stored ones open."""
+    if isinstance(value, dict):
+        for key, child in value.items():
+            yield from _find_huge_numbers((*place, str(key)), child)
+    elif isinstance(value, int | float):
+        highest = MAX_DAYS if place[-1].endswith("_days") else MAX_NUMBER
+        if value > highest:
+            yield place, highest
 
 
 def _inherit(section: TrustSection, written: object) -> TrustSection:

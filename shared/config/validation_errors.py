@@ -30,6 +30,9 @@ class SettingsError:
         return f"{where}: {self.place}: {self.text}{f'. {self.remedy}' if self.remedy else ''}"
 
 
+MAX_ERRORS: Final = 1000
+_TOO_MANY_ERRORS: Final = f"has more than {MAX_ERRORS:,} errors"
+
 _MESSAGES: Final = {
     "missing": "is missing",
     "string_pattern_mismatch": "is not in the expected format",
@@ -60,6 +63,8 @@ class Problem(NamedTuple):
 
 def list_problems(error: ValidationError, model: type[BaseModel]) -> list[Problem]:
     """Put pydantic's errors into words."""
+    if error.error_count() > MAX_ERRORS:
+        return [Problem((), _TOO_MANY_ERRORS, "Check that it is the right file.")]
     details = error.errors(include_input=False, include_url=False, include_context=False)
     # pydantic does not count a list's invalid items, and so also calls the list too short.
     parents = {detail["loc"][:depth] for detail in details for depth in range(len(detail["loc"]))}
@@ -84,6 +89,8 @@ def describe_error(detail: ErrorDetails) -> str:
 
 def explain(error: ValidationError) -> str:
     """Describe the location and cause of every validation error, without the values, which may be secret."""
+    if error.error_count() > MAX_ERRORS:
+        return f"the file: {_TOO_MANY_ERRORS}"
     return "; ".join(
         f"{'.'.join(str(part) for part in detail['loc']) or 'the file'}: {describe_error(detail)}"
         for detail in error.errors(include_input=False, include_url=False)

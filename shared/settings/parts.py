@@ -85,9 +85,15 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
     name = section.vpd if section.trust or section.vpd.isdecimal() else f"{section.file.name} {location}".strip()
     if section.trust is None:
         return Part(name, None, section.faults, known=section.vpd.isdecimal(), likely_vpd=_guess_vpd(section.file))
+    try:
+        return _build_valid_part(section, section.trust, folder, files)
+    except Exception as error:  # noqa: BLE001 - no fault in one trust's settings may stop the others
+        return Part(name, None, section.with_unexpected_error(error).faults)
+
+
+def _build_valid_part(section: TrustSection, trust: TrustConfig, folder: Path, files: set[Path]) -> Part:
     profile_texts: dict[str, str] = {}
-    resolved = section.trust.beside(folder)
-    for key, value, path, check in _list_profiles(section.trust, resolved):
+    for key, value, path, check in _list_profiles(trust, trust.beside(folder)):
         if not path.endswith((".yaml", ".yml")):
             text = ""
         else:
@@ -104,14 +110,14 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
         except ConfigurationError as error:
             section = section.with_error(error.sentence, key=key)
     if section.faults:
-        return Part(name, None, section.faults)
-    assert section.trust is not None  # noqa: S101 - a section without errors has a trust
-    said: Json = {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True)}
+        return Part(section.vpd, None, section.faults)
+    said: Json = {"trust": trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": profile_texts}
     if origins := section.inherited.origins:
         said["origins"] = [[list(key), origin.value] for key, origin in sorted(origins.items())]
-    if len(patterns := list(section.trust.lms.file_profiles)) > 1:  # the first match counts, and JSONB sorts keys
+    if len(patterns := list(trust.lms.file_profiles)) > 1:  # the first match counts, and JSONB sorts keys
         said["file_patterns"] = patterns
-    return Part(name, said | {"files": profile_texts})
+    _restore_trust(said, folder)  # once it is stored, every service must be able to read it
+    return Part(section.vpd, said)
 
 
 def _guess_vpd(file: Path) -> str:

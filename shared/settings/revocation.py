@@ -33,7 +33,7 @@ class ListedRights:
         self._entries: dict[Path, set[BaseModel]] = {}
         """Only for the files that are YAML."""
         for path in files:
-            with suppress(OSError, NotTextError, InvalidYamlError, RecursionError):  # an alias may contain itself
+            with suppress(OSError, NotTextError, InvalidYamlError):
                 text = read_text(path)
                 self._texts[path] = _COMMENT.sub("", text)
                 self._entries[path] = set(_find_rights(read_yaml(text).data))

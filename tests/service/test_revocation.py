@@ -89,7 +89,7 @@ async def test_a_failed_reload_revokes_and_is_known_to_the_other_services(run, t
             write_tokens(tmp_path, "ben", trusts=[*TRUSTS, {"vpd": "993"}])
             await wait_for_accepted(console, "ben")
         assert "the cause" in str(logs)
-        await wait_for_faults(other, "991", "992", "993")
+        await wait_for_faults(other, "993")
         write_tokens(tmp_path, "ben")
         await wait_for_faults(other)
 

@@ -10,6 +10,7 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from services.ingest.checking import admission
 from shared import events
 from shared.db.engine import make_engine
 from shared.messaging.message import Message
@@ -274,3 +275,27 @@ async def test_events_of_a_removed_trust_use_its_last_settings(
 
 async def is_unknown_to_outbound(service: RunningService, vpd: str) -> bool:
     return (await service.client.get(f"/v1/trusts/{vpd}/site")).status_code == 404
+
+
+async def test_a_trust_that_a_service_cannot_be_built_with_stops_no_other_even_after_a_restart(
+    start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail_for_992(calendar: Any, profile: Any) -> Any:
+        if calendar.silent_after_days == 77:
+            raise ZeroDivisionError
+        return build_policy(calendar, profile)
+
+    build_policy = admission.build_policy
+    monkeypatch.setattr(admission, "build_policy", fail_for_992)
+    write_settings(tmp_path, {"vpd": "991"})
+    first = await start("ingest")
+
+    write_settings(tmp_path, {"vpd": "991"}, {"vpd": "992", "calendar": {"silent_after_days": 77}}, {"vpd": "993"})
+    await eventually(lambda: serves_trust(first, "993"))
+    restarted = await start("ingest")
+
+    async def is_reported() -> bool:
+        return [name for name in await waiting_for(restarted) if name.startswith("settings")] == ["settings 992"]
+
+    assert [await serves_trust(restarted, vpd) for vpd in ("991", "992", "993")] == [True, False, True]
+    await eventually(is_reported)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from itertools import chain
 from typing import Any, Final
 
 import yaml
@@ -10,6 +11,15 @@ import yaml
 KeyPath = tuple[int | str, ...]
 """The path to a setting: keys and list indexes."""
 
+MAX_DEPTH: Final = 40
+MAX_VALUES: Final = 200_000
+"""Keys count too. Like ``MAX_CHARACTERS``, it includes what each alias stands for."""
+MAX_CHARACTERS: Final = 4_000_000
+
+_TOO_DEEP: Final = f"is nested more than {MAX_DEPTH} levels deep"
+_TOO_MANY: Final = f"is past the limit of {MAX_VALUES:,} keys and values"
+_TOO_LONG: Final = f"is past the limit of {MAX_CHARACTERS:,} characters"
+_UNSTORABLE: Final = re.compile(r"[\x00\ud800-\udfff]")
 _MISPLACED_NBSP: Final = re.compile(r" *(?:-|(?:- +)?[\w-]+:)?\xa0")
 """A non-breaking space where YAML needs a space: in the indentation, or after a dash or a key."""
 
@@ -69,6 +79,8 @@ class YamlDocument:
 
     def __init__(self, loader: yaml.SafeLoader | yaml.BaseLoader) -> None:
         self._node = loader.get_single_node()
+        if self._node:
+            _check_expanded(self._node)
         # Find duplicates first, because constructing the document copies merged keys into each section.
         self.duplicates: Final = tuple(_find_duplicates((), self._node, set())) if self._node else ()
         self.data: Any = loader.construct_document(self._node) if self._node else None
@@ -78,13 +90,37 @@ class YamlDocument:
         return LineMap(_walk_lines((), self._node, set()) if self._node else ())
 
 
-class _StringLoader(yaml.SafeLoader):
+class _BoundedComposer(yaml.composer.Composer):
+    """Stops at a limit while reading, before the stack or the memory runs out."""
+
+    _depth = 0
+    _values = 0
+
+    def compose_node(self, parent: yaml.Node | None, index: yaml.Node | int | None) -> yaml.Node:
+        self._depth += 1
+        self._values += 1
+        if parent and (self._depth > MAX_DEPTH or self._values > MAX_VALUES):
+            raise _create_error(parent, _TOO_DEEP if self._depth > MAX_DEPTH else _TOO_MANY)
+        node = super().compose_node(parent, index)
+        self._depth -= 1
+        return node
+
+
+class _BlankLoader(_BoundedComposer, yaml.BaseLoader):
+    """A loader that resolves only strings."""
+
+
+class _StringLoader(_BoundedComposer, yaml.SafeLoader):
     """A loader that resolves only strings and nulls.
 
     YAML 1.1 would read the VPD 012 as 10, the cut-off 18:00 as 1080 and the certification NO as false. The schema
-    converts numbers and booleans instead.
+    converts numbers and booleans instead, even those with a tag such as ``!!int``.
     """
 
+    yaml_constructors = {  # noqa: RUF012 - PyYAML's own class attribute
+        tag: construct if str(tag).endswith((":null", ":seq", ":map", "None")) else yaml.SafeLoader.construct_yaml_str
+        for tag, construct in yaml.SafeLoader.yaml_constructors.items()
+    }
     yaml_implicit_resolvers = {  # noqa: RUF012 - PyYAML's own class attribute
         first: [(tag, pattern) for tag, pattern in resolvers if tag.rpartition(":")[2] in ("null", "merge")]
         for first, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
@@ -104,13 +140,43 @@ def read_built_in_yaml(text: str) -> Any:  # noqa: ANN401 - any YAML value
 
 def read_yaml(text: str, *, blanks: bool = False) -> YamlDocument:
     """Parse YAML. With ``blanks``, an empty value is an empty string instead of None. Raises InvalidYamlError."""
+    if len(text) > MAX_CHARACTERS:
+        raise InvalidYamlError(f"it {_TOO_LONG}", 0)
     try:
-        return YamlDocument((yaml.BaseLoader if blanks else _StringLoader)(text))
+        return YamlDocument((_BlankLoader if blanks else _StringLoader)(text))
     except yaml.reader.ReaderError as error:
         line = text.count("\n", 0, error.position) + 1
         raise InvalidYamlError(f"line {line} contains a control character", line) from None
     except yaml.MarkedYAMLError as error:
         raise _describe_error(error, text.splitlines()) from None
+    except InvalidYamlError:
+        raise
+    except (ValueError, OverflowError):  # PyYAML does not check the range of a number after \U or %YAML
+        raise InvalidYamlError("an escape or a directive has a number that is too large", 0) from None
+
+
+def _check_expanded(root: yaml.Node) -> None:
+    """Apply the limits as if each alias were written out. One that contains itself is then too deep."""
+    pending = [(root, 1)]
+    values, characters = 1, 0
+    while pending:
+        node, depth = pending.pop()
+        if isinstance(node, yaml.ScalarNode):
+            characters += len(node.value)
+            if _UNSTORABLE.search(node.value):
+                raise _create_error(node, "contains a character that cannot be stored")
+        else:
+            children = list(chain.from_iterable(node.value)) if isinstance(node, yaml.MappingNode) else node.value
+            values += len(children)
+            pending += [(child, depth + 1) for child in children]
+        if depth > MAX_DEPTH or values > MAX_VALUES or characters > MAX_CHARACTERS:
+            limit = _TOO_DEEP if depth > MAX_DEPTH else _TOO_MANY if values > MAX_VALUES else _TOO_LONG
+            raise _create_error(node, f"{limit}, counting what each alias stands for")
+
+
+def _create_error(node: yaml.Node, problem: str) -> InvalidYamlError:
+    line = node.start_mark.line + 1
+    return InvalidYamlError(f"line {line} {problem}", line)
 
 
 def _describe_error(error: yaml.MarkedYAMLError, lines: list[str]) -> InvalidYamlError:
@@ -131,7 +197,7 @@ def _describe_error(error: yaml.MarkedYAMLError, lines: list[str]) -> InvalidYam
 
 
 def _walk_lines(path: KeyPath, node: yaml.Node, seen: set[int]) -> Iterator[tuple[KeyPath, int]]:
-    """Yield the line of each setting. An aliased node is visited only once, because it may be recursive."""
+    """Yield the line of each setting. An aliased node is visited only once."""
     if id(node) in seen:
         return
     seen.add(id(node))

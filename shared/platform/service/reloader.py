@@ -9,10 +9,9 @@ from typing import Final
 
 import structlog
 
-from shared.common.transient_errors import get_error_code, is_transient
-from shared.config import BridgeConfig
+from shared.common.transient_errors import get_error_code, is_transient, safe_log_message
+from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import EVERY_TRUST
-from shared.errors import ConfigurationError
 from shared.messaging.message import Message
 from shared.platform.service import marks
 from shared.platform.service.authentication import find_sender_faults
@@ -48,12 +47,12 @@ class ServiceReloader:
         self._interval_seconds = interval_seconds
         self._install_routes = install_routes
         self._loops: ServiceLoops | None = None
-        self._built_with = follower.config
+        self._built_with = BridgeConfig()
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         """Run until the context exits. Raises ConfigurationError if the component cannot be built."""
-        self._rebuild(self._follower.config)
+        self._reload()
         task = asyncio.create_task(self._watch_settings(), name="settings")
         try:
             yield
@@ -78,17 +77,29 @@ class ServiceReloader:
             raise
 
     def _reload(self) -> None:
-        """Apply the new settings, or else the new rights with the trusts' previous settings.
+        """Apply the new settings. A trust whose own cannot be applied keeps its previous ones, or is left out.
 
         If that fails too, the process ends: the running component may grant rights that have been revoked.
         """
         config = self._follower.config
         try:
             self._rebuild(config)
-        except ConfigurationError as error:
-            log.error("configuration reload failed", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the cause
-            trusts = tuple(trust for trust in self._built_with.trusts if config.trust(trust.vpd))
-            self._rebuild(config.model_copy(update={"trusts": trusts}))
+        except Exception as error:
+            usable = {trust.vpd: trust for trust in config.trusts if self._can_build(config, trust)}
+            if len(usable) == len(config.trusts):  # no single trust is the cause
+                usable = {}
+            if not usable and self._loops is None:
+                raise
+            log.error("configuration reload failed", code=get_error_code(error), error=safe_log_message(error))  # noqa: TRY400 - keeps the cause
+            previous = {trust.vpd: trust for trust in self._built_with.trusts if config.trust(trust.vpd)}
+            self._rebuild(config.model_copy(update={"trusts": tuple((previous | usable).values())}))
+
+    def _can_build(self, config: BridgeConfig, trust: TrustConfig) -> bool:
+        try:
+            self._build(replace(self._context, config=config.model_copy(update={"trusts": (trust,)})))
+        except Exception:  # noqa: BLE001 - no fault in one trust's settings may stop the others
+            return False
+        return True
 
     def _rebuild(self, config: BridgeConfig) -> None:
         """Rebuild the component. The previous one keeps running until the caller stops it."""
@@ -118,7 +129,8 @@ class ServiceReloader:
             log.error("secret unusable", vpd=fault.trust, error=fault.text)
         if is_fallback:  # without the cause, which may be about another trust
             text = f"{component.name} could not apply the new settings. Its log has the cause"
-            faults.append(ServiceFault(EVERY_TRUST, text))
+            stale = [trust.vpd for trust in config.trusts if self._built_with.trust(trust.vpd) != trust]
+            faults += [ServiceFault(vpd, text) for vpd in stale or [EVERY_TRUST]]
         served = [trust.vpd for trust in config.trusts]
         self._follower.report_faults(group_for_storing(component.name, faults, served))
 
