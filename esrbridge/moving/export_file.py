@@ -12,6 +12,7 @@ from zipfile import BadZipFile, ZipFile
 
 import msgspec
 
+from shared.common.counts import format_size
 from shared.errors import ConfigurationError
 
 MANIFEST: Final = "manifest.json"
@@ -20,6 +21,8 @@ CONTENTS: Final = "contents.json"
 ARCHIVE_PREFIX: Final = "raw"
 FOLDER_PREFIX: Final = "files"
 CHUNK_BYTES: Final = 256 * 1024
+MAX_INDEX_BYTES: Final = 256 * 1024 * 1024
+"""For the two members that are held in memory. It allows for more than a million files."""
 
 _FILE_MEMBER: Final = re.compile(r"(raw(/arrivals|/answers)?|files/(from-[a-z]+|sent-to-esr))/[^./][^/]*")
 """An import writes these to disk, so none may lead out of the trust's folders."""
@@ -68,8 +71,7 @@ class ExportFile:
         """Read the whole file. Raises BadZipFile and the errors of decompressing and decoding."""
         self.bundle = bundle
         self._names = set(bundle.namelist())
-        self._require(MANIFEST)
-        self.manifest = msgspec.json.decode(bundle.read(MANIFEST), type=Description)
+        self.manifest = msgspec.json.decode(self._read_index(MANIFEST), type=Description)
         self.contents = self._read_contents()
         self.files = sorted(filter(_FILE_MEMBER.fullmatch, self.contents))
         """The members that belong in the archive or in the trust's folder."""
@@ -82,8 +84,7 @@ class ExportFile:
 
     def _read_contents(self) -> dict[str, Member]:
         if self.manifest.revisions or CONTENTS in self._names:
-            self._require(CONTENTS)
-            return msgspec.json.decode(self.bundle.read(CONTENTS), type=dict[str, Member])
+            return msgspec.json.decode(self._read_index(CONTENTS), type=dict[str, Member])
         raw = {name: Member(Path(name).stem) for name in filter(_FILE_MEMBER.fullmatch, self._names)}
         if len(raw) != (self.manifest.raw_files or 0):
             raise BadZipFile("it has a different number of raw files than its manifest")
@@ -100,6 +101,12 @@ class ExportFile:
             is_changed = name in self.contents and digest.hexdigest() != self.contents[name].sha256
             if is_changed or lines != rows.get(name, lines):
                 raise BadZipFile(f"{name!r} has been changed")
+
+    def _read_index(self, name: str) -> bytes:
+        self._require(name)
+        if self.bundle.getinfo(name).file_size > MAX_INDEX_BYTES:
+            raise BadZipFile(f"{name!r} is larger than {format_size(MAX_INDEX_BYTES)}")
+        return b"".join(self._read_chunks(name))
 
     def _require(self, name: str) -> None:
         if name not in self._names:

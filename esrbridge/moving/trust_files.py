@@ -18,7 +18,7 @@ from esrbridge.moving.export_file import ARCHIVE_PREFIX, FOLDER_PREFIX, ExportFi
 from esrbridge.moving.home import Disks
 from services.ingest.arrival import records
 from services.ingest.schema import FILES, UNANSWERED, WITH_PARKED_COMPLETIONS
-from shared.common.atomic_files import stream_atomically
+from shared.common.atomic_files import read_small_file, stream_atomically
 from shared.common.inboxes import INBOX_FOLDERS, display_name
 from shared.db.conditions import one_of
 from shared.errors import ConfigurationError
@@ -134,7 +134,7 @@ class StagedFiles:
             prefix, _, relative = name.partition("/")
             staged, target = self._stages[prefix] / relative, self._targets[prefix] / relative
             if target.parent.name == MARKER_FOLDER:
-                record_sent_file(folder, target.stem, msgspec.json.decode(staged.read_bytes(), type=SentFileMarker))
+                record_sent_file(folder, target.stem, msgspec.json.decode(read_small_file(staged), type=SentFileMarker))
             elif not target.exists():
                 target.parent.mkdir(parents=True, exist_ok=True)
                 shutil.move(staged, target)

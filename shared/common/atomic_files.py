@@ -1,5 +1,6 @@
 """Writes files atomically, readable only by their owner and group."""
 
+import errno
 import os
 import shutil
 import stat
@@ -8,11 +9,23 @@ from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from shared.common.counts import format_size
 from shared.common.fencing import check_fences, is_fenced
 from shared.errors import StorageUnavailableError
 
 MOST_BYTES: Final = 4 * 1024**3
 """Maximum size of an input file: several times the largest that a trust has."""
+
+MAX_SMALL_FILE_BYTES: Final = 16 * 1024 * 1024
+
+
+def read_small_file(path: Path) -> bytes:
+    """Return a file of settings, a secret or a certificate. Raises OSError, also if it is too large."""
+    with path.open("rb") as file:
+        content = file.read(MAX_SMALL_FILE_BYTES + 1)
+    if len(content) > MAX_SMALL_FILE_BYTES:
+        raise OSError(errno.EFBIG, f"it is larger than {format_size(MAX_SMALL_FILE_BYTES)}", str(path))
+    return content
 
 
 def create_private_file(path: Path) -> BinaryIO:

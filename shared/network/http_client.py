@@ -15,6 +15,7 @@ import httpx2
 
 from shared.common.fencing import check_fences
 from shared.errors import ConfigurationError
+from shared.network.limited_client import LimitedClient
 from shared.network.tls import get_shared_ssl_context
 
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
@@ -35,7 +36,7 @@ def create_external_client(
     application.
     """
     transport = transport or create_external_transport()
-    return httpx2.AsyncClient(base_url=base_url, headers=headers, timeout=timeout, transport=transport, trust_env=False)
+    return LimitedClient(base_url=base_url, headers=headers, timeout=timeout, transport=transport, trust_env=False)
 
 
 def create_internal_client(

@@ -5,6 +5,7 @@ Custom CAs are configured with ``ESRBRIDGE_CA_FILE``. OpenSSL normally uses ``SS
 """
 
 import atexit
+import errno
 import os
 import re
 import shutil
@@ -18,6 +19,7 @@ from typing import Final
 
 import certifi
 
+from shared.common.atomic_files import read_small_file
 from shared.errors import ConfigurationError
 from shared.formats.parsing.text import BYTE_ORDER_MARKS, NotTextError, read_text
 
@@ -160,12 +162,14 @@ def _read_own_authorities(sources: tuple[_Version, ...]) -> str:
 def _read_ca_file(path: Path, setting: str = "") -> str:
     """Return a file's certificates as plain PEM, without any byte order mark, comments or keys."""
     try:
-        content = path.read_bytes()
+        content = read_small_file(path)
         text = read_text(path) if content.startswith(tuple(BYTE_ORDER_MARKS)) else content.decode("ascii", "replace")
         certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(text))
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates)
-    except (OSError, ValueError, NotTextError):  # ssl.SSLError is an OSError
-        raise CaFileError(f"{path}{setting}: no readable PEM certificates found") from None
+    except (OSError, ValueError, NotTextError) as error:  # ssl.SSLError is an OSError
+        is_too_large = isinstance(error, OSError) and error.errno == errno.EFBIG
+        reason = error.args[1] if is_too_large else "no readable PEM certificates found"
+        raise CaFileError(f"{path}{setting}: {reason}") from None
     return certificates
 
 

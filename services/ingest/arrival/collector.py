@@ -14,7 +14,9 @@ import structlog
 
 from services.ingest.arrival import collector_store
 from services.ingest.esr.feed import list_name_patterns
+from shared.common.atomic_files import MOST_BYTES
 from shared.common.config_types.connections import Connection
+from shared.common.counts import format_size
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.remote_connections import list_remote_connections
 from shared.config.trust_profiles import load_trust_profile
@@ -124,6 +126,9 @@ class FileCollector:
 
     async def _fetch(self, source: "_RemoteFolder", session: Session, entry: Entry) -> int:
         """Fetch a file. Return 1, or 0 to retry later because it changed or its local name is still in use."""
+        if entry.size > MOST_BYTES:
+            limit = format_size(MOST_BYTES)
+            raise TransportFolderError(f"{source.connection.address}: a file is larger than {limit}. Remove it")
         if await self._would_overwrite(source.line.vpd, source.line.folder, entry):
             return 0
         landing = await asyncio.to_thread(AtomicDownload, source.local, entry.name, entry.size)

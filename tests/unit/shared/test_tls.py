@@ -53,6 +53,12 @@ def test_an_unusable_ca_file_stops_the_start(own, content):
             use()
 
 
+def test_a_ca_file_past_the_size_limit_is_told_the_limit(own):
+    own.write_bytes(b" " * (2**24 + 1))
+    with pytest.raises(ConfigurationError, match="larger than 16 MiB"):
+        tls.create_ssl_context()
+
+
 def test_the_broker_is_checked_against_the_bundle_unless_its_url_names_a_file(own):
     assert _add_authorities("amqps://broker.example/").query["cafile"] == str(tls.ca_bundle_path())
     assert _add_authorities("amqps://broker.example/?cafile=/ca.pem").query["cafile"] == "/ca.pem"

@@ -353,3 +353,13 @@ async def test_completion_files_are_collected_for_the_lms(
     write_files(server.root / vpd / "Out", A=b"1")
     await run_until_idle(collector(connection, folder="lms"))
     assert names(files / vpd / "from-lms") == ["completions.CSV"]
+
+
+async def test_a_file_past_the_size_limit_is_reported_and_the_others_are_collected(
+    server: Server, vpd: str, files: Path, collector: CollectorFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("services.ingest.arrival.collector.MOST_BYTES", 3)
+    write_files(server.root / vpd / "Out", A=b"1234", B=b"123")
+    job = collector(server.connection(vpd))
+    await run_until_idle(job)
+    assert (names(files / vpd / "from-esr"), job.waiting) == (["B.DAT"], {f"{vpd}/esr": "TRANSPORT_FOLDER"})
