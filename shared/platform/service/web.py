@@ -1,6 +1,7 @@
 """The HTTP routes common to every service, and authentication for the rest."""
 
 import asyncio
+import re
 from base64 import b64encode
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -50,6 +51,10 @@ class WakeTasksMiddleware:
 class _PagesMount(Mount):
     """Leaves the API's paths to the router, whose 404 and 405 are JSON."""
 
+    def __init__(self, pages: ASGIApp) -> None:
+        super().__init__("/", pages)
+        self.path_regex = re.compile(self.path_regex.pattern, re.DOTALL)  # a file's name may have a line break
+
     def matches(self, scope: Scope) -> tuple[Match, Scope]:
         return (Match.NONE, {}) if is_api_path(scope["path"]) else super().matches(scope)
 
@@ -69,7 +74,7 @@ def create_http_app(
         database_router = make_database_router(context.work.engine, component.name)
         app.include_router(database_router, dependencies=[Depends(guard)], responses=ERROR_RESPONSES)
     if component.pages is not None:
-        app.router.routes.append(_PagesMount("/", component.pages))
+        app.router.routes.append(_PagesMount(component.pages))
     return app
 
 
