@@ -11,7 +11,6 @@ from services.console.peers import SERVICES
 from shared.audit.scope import get_scope
 from shared.catalogue import list_operations
 from shared.contracts.base import NoParameters, RequestModel
-from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
 from shared.contracts.operation import AnyOperation
 from shared.contracts.personal import is_counts_only, withhold_people
 from shared.contracts.rights import Right
@@ -40,7 +39,7 @@ def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callabl
     async def forward(request: Request, fields: RequestModel | None = None) -> Response:
         fields = await refer_to_fields(fields) if fields else None
         values = fields.model_dump(mode="json", exclude_unset=True, by_alias=True) if fields else {}
-        content = await _read_upload(request) if operation.has_raw_body else None
+        content = request.stream() if operation.has_raw_body else None
         get_scope().is_passed_on = True
         try:
             forwarded = operation.at(*refer_to_path(request.path_params))
@@ -63,13 +62,3 @@ def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callabl
     parameters = [inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, annotation=m) for name, m in models.items()]
     vars(forward)["__signature__"] = inspect.Signature(parameters)
     return forward
-
-
-async def _read_upload(request: Request) -> bytes:
-    """Read the body, but only as much of a large one as the service needs to refuse it."""
-    content = bytearray()
-    async for chunk in request.stream():
-        content += chunk
-        if len(content) > MAX_UPLOAD_BYTES:
-            break
-    return bytes(content)

@@ -1,21 +1,19 @@
 """The endpoint for uploading whole files. An upload is processed like a file found in its folder."""
 
-import asyncio
 import time
 from collections.abc import Mapping
-from hashlib import sha256
 from typing import Any, Final
 
 from fastapi import APIRouter, HTTPException, Request
 
 from services.ingest.arrival import versions
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
+from services.ingest.arrival.archive import receive_file
 from services.ingest.posts.store import is_earlier_list
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared.contracts.base import ErrorResponse
 from shared.contracts.feeds import ingest as contract
-from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.formats.parsing.names import is_ignored_name
 from shared.platform.service.routing import Vpd, handle
@@ -43,23 +41,11 @@ def add_upload_route(
             raise HTTPException(404, "trust not found on this bridge")
         if is_ignored_name(name):
             raise HTTPException(422, "files with this name are skipped")
-        refusal = f"the file must be {MAX_UPLOAD_BYTES} bytes or smaller. Put larger files in their inbound folder"
-        content = await read_body(request, MAX_UPLOAD_BYTES, refusal)
-        digest = (await asyncio.to_thread(sha256, content)).hexdigest()
-        candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
-        async with work.unit() as uow:
-            arrival = await versions.assign_name(uow.connection, candidate)
-            if await is_earlier_list(uow.connection, arrival):  # unlike a copy in the folder, this is on purpose
-                arrival = await versions.name_next_version(uow.connection, candidate)
-            await accept_file(uow, archive_path, arrival, content, work.clock.now())
+        async with receive_file(archive_path(vpd, "").parent, request.stream()) as (content, digest, size):
+            candidate = Arrival(vpd, source.canonical_name(name), digest, origin, size, mtime_ns=time.time_ns())
+            async with work.unit() as uow:
+                arrival = await versions.assign_name(uow.connection, candidate)
+                if await is_earlier_list(uow.connection, arrival):  # unlike a copy in the folder, this is on purpose
+                    arrival = await versions.name_next_version(uow.connection, candidate)
+                await accept_file(uow, archive_path, arrival, content, work.clock.now())
         return contract.UploadedFile(vpd=vpd, name=arrival.name, sha256=digest)
-
-
-async def read_body(request: Request, max_bytes: int, refusal: str) -> bytes:
-    """Read the body up to the size limit, whatever length it declares."""
-    body = bytearray()
-    async for chunk in request.stream():
-        body += chunk
-        if len(body) > max_bytes:
-            raise HTTPException(413, refusal)
-    return bytes(body)

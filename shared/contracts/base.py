@@ -1,11 +1,22 @@
 """Base classes and field types that all contracts use."""
 
 from datetime import datetime
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, Self
 
-from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema, field_validator
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    Field,
+    ModelWrapValidatorHandler,
+    PlainSerializer,
+    ValidationError,
+    WithJsonSchema,
+    field_validator,
+    model_validator,
+)
 from pydantic_core import PydanticCustomError
 
+from shared.common.control_characters import clean_text
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.personal import PERSONAL
 
@@ -16,6 +27,9 @@ STORABLE: Final = r"^[^\x00]*$"
 """Matches text without NUL characters, which PostgreSQL cannot store."""
 
 MAX_BIGINT: Final = 2**63 - 1
+MAX_TEXT_CHARACTERS: Final = 65_536
+"""For a request's field that has no limit of its own."""
+MAX_ERRORS: Final = 100
 
 Limit = Annotated[int, Field(ge=1, le=MAX_ROWS)]
 SampleLimit = Annotated[int, Field(ge=0, le=MAX_ROWS)]
@@ -43,6 +57,19 @@ Confirmed = Annotated[bool, Field(description="Link although details suggest two
 class RequestModel(BaseModel):
     """The query parameters of a GET, or the JSON body of a POST."""
 
+    model_config = ConfigDict(str_max_length=MAX_TEXT_CHARACTERS)
+
+    @model_validator(mode="wrap")
+    @classmethod
+    def _limit_errors(cls, data: object, handler: ModelWrapValidatorHandler[Self]) -> Self:
+        """A list of errors takes hundreds of times the memory of the values that caused them."""
+        try:
+            return handler(data)
+        except ValidationError as error:
+            if error.error_count() <= MAX_ERRORS:
+                raise
+        raise ValueError(f"more than {MAX_ERRORS} values are not valid")
+
 
 class NoParameters(RequestModel):
     """The request model for operations that have only path parameters."""
@@ -57,6 +84,7 @@ class Reason(RequestModel):
     @field_validator("why")
     @classmethod
     def _require_words(cls, why: str) -> str:
+        why = clean_text(why)
         if why.isspace():
             raise PydanticCustomError("blank", "give a reason, so that others can understand this later")
         return why

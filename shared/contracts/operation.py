@@ -19,6 +19,8 @@ READ_TIMEOUT_SECONDS: Final = 10.0
 SLOW_TIMEOUT_SECONDS: Final = 200.0
 """The timeout for actions and slow reads. It exceeds the 150-second limit on a scheduled step."""
 
+MAX_BODY_BYTES: Final = 10 * 1024 * 1024
+
 _PATH_PARAMETER: Final = re.compile(r"\{(\w+)(?::path)?\}")
 
 
@@ -58,6 +60,7 @@ class Operation(Generic[Fields, Result_co]):
     slow: bool = False
     has_raw_body: bool = False
     """Whether the handler reads the body itself, and the request model is taken from the query string."""
+    max_body_bytes: int = MAX_BODY_BYTES
     right: Right = Right.INTERNAL
     """What a person needs to call it, by a page, a command or HTTP."""
     reveal_right: Right = Right.INTERNAL
@@ -124,5 +127,8 @@ def _get_adapter(response: type[Any]) -> TypeAdapter[Any]:
 
 
 def _quote_segment(value: str) -> str:
-    """Percent-encode a path segment, including ``.`` and ``..``, which clients would treat as relative paths."""
-    return value.replace(".", "%2E") if value in (".", "..") else quote(value, safe="")
+    """Percent-encode a path segment, including ``.`` and ``..``, which clients would treat as relative paths.
+
+    A file's name on a command line may have bytes that are not UTF-8. The server replaces them, as in the stored name.
+    """
+    return value.replace(".", "%2E") if value in (".", "..") else quote(value, safe="", errors="surrogateescape")

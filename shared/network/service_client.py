@@ -30,7 +30,7 @@ STREAMED: Final = "is_streamed"
 
 INVALID_FIELDS: Final = "Check these fields"
 
-_REFUSAL_STATUSES: Final = frozenset({400, 409, 413, 422})
+_REFUSAL_STATUSES: Final = frozenset({400, 409, 413, 414, 422})
 _PROXY_STATUSES: Final = frozenset({502, 504})
 _ERROR_CODE: Final = re.compile(r"^[A-Z_]+: ")
 _NO_REASON: Final = "The service did not give a reason."
@@ -106,7 +106,12 @@ class ServiceClient:
         return result
 
     async def upload(
-        self, operation: Operation[Fields, Result], content: bytes, /, *_: Fields.args, **fields: Fields.kwargs
+        self,
+        operation: Operation[Fields, Result],
+        content: bytes | AsyncIterator[bytes],
+        /,
+        *_: Fields.args,
+        **fields: Fields.kwargs,
     ) -> Result:
         """Call an operation whose body is a file. Raises ServiceError."""
         return _parse(operation, await self.send(operation, fields, content))
@@ -132,7 +137,7 @@ class ServiceClient:
         self,
         operation: AnyOperation,
         fields: Mapping[str, object],
-        content: bytes | None = None,
+        content: bytes | AsyncIterator[bytes] | None = None,
         *,
         is_parsed: bool = False,
         is_streamed: bool = False,
@@ -155,6 +160,8 @@ class ServiceClient:
             response = await client.send(request, stream=is_streamed)
             if not response.is_success:
                 await response.aread()
+        except httpx2.InvalidURL:
+            raise RefusedError("The address is too long.", service, 414, "the address is too long") from None
         except (httpx2.HTTPError, OSError) as error:
             _note_no_answer(operation, values)
             raise ServiceUnavailableError(f"{service} did not respond ({describe_failure(error)})", service) from error

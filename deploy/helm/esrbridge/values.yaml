@@ -189,7 +189,8 @@ ingress:
   # Publishes the console's pages. Requires HTTPS, and the host must match `console.address` in bridge.yaml.
   enabled: false
   className: ""
-  annotations: {}
+  # Another controller must also allow requests of 128 MiB, for uploads.
+  annotations: {nginx.ingress.kubernetes.io/proxy-body-size: 128m}
   host: ""
   # Another host, for ingest's sender routes: completions, non-staff and receipts. Empty: not published.
   ingestHost: ""

@@ -1,5 +1,5 @@
 # Publishes the console's pages and the sender routes through the Gateway API. Pass it after another values file.
-# The Gateway must allow routes from this namespace, and requests of 16 MiB.
+# The Gateway must allow routes from this namespace, and requests of 128 MiB.
 ingress: {enabled: false}
 
 httpRoute:

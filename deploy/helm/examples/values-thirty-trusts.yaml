@@ -16,8 +16,6 @@ autoscaling: {enabled: true}
 ingress:
   enabled: true
   className: nginx
-  # A batch of completions can be up to 10 MiB.
-  annotations: {nginx.ingress.kubernetes.io/proxy-body-size: 10m}
   host: bridge.trusts.example
   ingestHost: ingest.trusts.example
   tlsSecret: bridge-certificate

@@ -1,8 +1,10 @@
 """Shared page infrastructure: the request context, authorisation, form parsing and rendering."""
 
+import asyncio
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import AsyncExitStack
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cache, partial
@@ -11,6 +13,7 @@ from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 from jinja2 import Environment
+from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
@@ -36,6 +39,7 @@ from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.formats.parsing.text import NotTextError
 from shared.network.service_client import ServiceClient
+from shared.platform.service.request_limits import limit_request
 
 MAX_FORM_BYTES: Final = 64 * 1024
 MAX_FORM_FIELDS: Final = 1000
@@ -97,6 +101,8 @@ class ConsoleContext:
     """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
     counted_tasks: dict[str, CountedTasks] = field(default_factory=dict)
     """A cache by VPD, for the page that lists all trusts."""
+    large_upload: asyncio.Lock = field(init=False, default_factory=asyncio.Lock)
+    """Memory has room for one at a time."""
     templates: Environment = field(init=False, default_factory=create_environment)
 
     async def find_session(self, cookie: str, *, by_hand: bool) -> Session | None:
@@ -348,6 +354,8 @@ class Page:
     """Whether the form only finds something. Its results then get an address, so that Back returns to them."""
     form_page: PageHandler | None = None
     """Shows the form again if the handler raises FormError."""
+    max_file_bytes: int = 0
+    """The size limit of a form whose file the handler gets unchanged. Other forms' files are decoded as text."""
 
 
 def endpoint(
@@ -375,13 +383,19 @@ def endpoint(
 async def _render(context: PageRequest, page: Page) -> Response:
     try:
         _check_right(context, page.right)
-        if context.request.method == "POST":
-            context.form, context.files = await _read_form(context.request)
-            _check_csrf(context)
-        if page.is_search and (redirect := _carry_search(context)):
-            return redirect
-        with use_counts_only(context.is_counts_only):
-            return await _run_handler(context, page)
+        async with AsyncExitStack() as held:
+            size = int(context.request.headers.get("content-length", page.max_file_bytes))
+            if min(size, page.max_file_bytes) > uploads.MAX_SPREADSHEET_BYTES:
+                await held.enter_async_context(context.site.large_upload)
+            if context.request.method == "POST":
+                context.form, context.files = await _read_form(context.request, page)
+                for upload in context.files.values():
+                    held.push_async_callback(upload.file.close)
+                _check_csrf(context)
+            if page.is_search and (redirect := _carry_search(context)):
+                return redirect
+            with use_counts_only(context.is_counts_only):
+                return await _run_handler(context, page)
     except PageError as error:
         get_scope().responses.clear()
         return error_page(context, error.status, error.sentence)
@@ -425,31 +439,32 @@ def _redirect_to_sign_in(context: PageRequest) -> Response:
     if context.form_url:  # there, our script restores what the user typed
         path = f"{context.form_url}#typed"
     elif context.request.method == "GET":
-        path = _add_query(context.request.url.path, context.request.url.query)
+        path = _add_query(quote(context.request.scope["path"]), context.request.scope["query_string"].decode("latin-1"))
     else:
         return RedirectResponse("/sign-in", 303)
     return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
 
 
-async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, uploads.Upload]]:
+async def _read_form(request: Request, page: Page) -> tuple[dict[str, str], dict[str, uploads.Upload]]:
     """Return a form's fields and its files. Raises PageError."""
     content_type = request.headers.get("content-type", "")
     is_multipart = content_type.partition(";")[0] == "multipart/form-data"
     if not is_multipart and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
         raise PageError(415, "The form was sent in a format that is not supported.")
-    is_file_upload = request.url.path.endswith(("/hand-in", "/spreadsheet"))
-    max_bytes = MAX_FORM_BYTES
-    if is_file_upload:
-        max_bytes = uploads.MAX_FILE_FORM_BYTES
-    elif is_multipart:
-        max_bytes = uploads.MAX_TEXT_FORM_BYTES
-    body = await _read_body(request, max_bytes)
+    max_bytes = (page.max_file_bytes or uploads.MAX_TEXT_FORM_BYTES) if is_multipart else MAX_FORM_BYTES
     files: dict[str, uploads.Upload] = {}
     try:
         if is_multipart:
-            fields, files = await uploads.parse_form(content_type, body, decode_files=not is_file_upload)
+            fields, files = await uploads.parse_form(
+                limit_request(request, max_bytes), decode_files=not page.max_file_bytes
+            )
         else:
+            body = await limit_request(request, max_bytes).body()
             fields = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MAX_FORM_FIELDS))
+    except HTTPException as error:
+        raise PageError(error.status_code, f"The form is too large: {error.detail}.") from None
+    except TimeoutError:
+        raise PageError(408, f"The upload took more than {uploads.MAX_UPLOAD_SECONDS // 60} minutes.") from None
     except NotTextError:
         message = (
             "The file must be a text file or an Excel workbook (.xlsx). Save it in one of these formats and upload it "
@@ -457,7 +472,8 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
         )
         raise PageError(400, message) from None
     except ValueError:
-        raise PageError(400, "The form could not be read.") from None
+        max_fields = uploads.MAX_FIELDS if is_multipart else MAX_FORM_FIELDS
+        raise PageError(400, f"The form could not be read, or has more than {max_fields:,} fields.") from None
     if any("\0" in value for value in fields.values()):
         raise PageError(400, "The form contains a character that cannot be saved.")
     return fields, files
@@ -482,15 +498,6 @@ def error_page(context: PageRequest, status: int, sentence: str) -> Response:
     return context.page(
         "frame/error.html", status, trust=None, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence
     )
-
-
-async def _read_body(request: Request, max_bytes: int) -> bytes:
-    body = bytearray()
-    async for chunk in request.stream():
-        body += chunk
-        if len(body) > max_bytes:
-            raise PageError(413, "The form is too large.")
-    return bytes(body)
 
 
 def _add_query(path: str, query: str) -> str:

@@ -9,7 +9,7 @@ from services.ingest import store
 from services.ingest.arrival.records import write_record
 from services.ingest.store import Arrival
 from shared import events
-from shared.common.atomic_files import write_atomically
+from shared.common.atomic_files import copy_atomically, write_atomically
 from shared.db.unit_of_work import UnitOfWork
 
 ArchivePathResolver = Callable[[str, str], Path]
@@ -17,7 +17,7 @@ ArchivePathResolver = Callable[[str, str], Path]
 
 
 async def accept_file(
-    uow: UnitOfWork, archive_path: ArchivePathResolver, arrival: Arrival, content: bytes, now: datetime
+    uow: UnitOfWork, archive_path: ArchivePathResolver, arrival: Arrival, content: bytes | Path, now: datetime
 ) -> None:
     """Record and archive a file. It is archived before the commit, so an accepted file is never lost.
 
@@ -32,4 +32,7 @@ async def accept_file(
         path = archive_path(arrival.vpd, arrival.sha256)
         # write this first, as a record with no file is harmless
         await asyncio.to_thread(write_record, path, arrival, now)
-        await asyncio.to_thread(write_atomically, path, content)
+        if isinstance(content, Path):
+            await asyncio.to_thread(copy_atomically, content, path)
+        else:
+            await asyncio.to_thread(write_atomically, path, content)

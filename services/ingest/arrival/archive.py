@@ -5,8 +5,8 @@ import hashlib
 import os
 import time
 import uuid
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, BinaryIO, Final
@@ -99,6 +99,25 @@ class Archive:
         for confirmation in (folder / "answers").glob("*"):
             if confirmation.stat().st_mtime < before.timestamp():
                 confirmation.unlink(missing_ok=True)
+
+
+@asynccontextmanager
+async def receive_file(folder: Path, chunks: AsyncIterator[bytes]) -> AsyncIterator[tuple[Path, str, int]]:
+    """Write an upload to a partial file in a trust's archive, and yield its path, checksum and size."""
+    temporary = folder / f".{uuid.uuid4().hex}.part"
+    digest = hashlib.sha256()
+    try:
+        with _translate_write_errors(folder):
+            await asyncio.to_thread(folder.mkdir, parents=True, exist_ok=True)
+            with create_private_file(temporary) as target:
+                async for chunk in chunks:
+                    digest.update(chunk)
+                    await asyncio.to_thread(target.write, chunk)
+                size = target.tell()
+        yield temporary, digest.hexdigest(), size
+    finally:
+        with suppress(OSError):  # ``clean_up`` tries again
+            temporary.unlink()
 
 
 @contextmanager

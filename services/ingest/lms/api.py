@@ -14,12 +14,11 @@ from sqlalchemy import select
 
 from services.ingest import store
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
-from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchFault, BatchTooLargeError, file_name, read_batch
+from services.ingest.lms.batch import Batch, BatchFault, BatchTooLargeError, file_name, read_batch
 from services.ingest.lms.versions import resolve_version
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from services.ingest.to_esr import store as answers_store
-from services.ingest.upload import read_body
 from shared.accounting import Fate, LineFate
 from shared.audit.entry import Entry
 from shared.audit.trail import record
@@ -33,10 +32,10 @@ from shared.db.ledger import OutcomeLedger
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, native_profile, non_staff_profile, read_completions
 from shared.platform.service.component import Context
+from shared.platform.service.request_limits import read_json_body
 from shared.platform.service.routing import Vpd, handle, require_trust
 
-MAX_BODY_BYTES: Final = 10 * 1024 * 1024
-"""The size limit of a request body."""
+MAX_LISTED_FAULTS: Final = 10_000
 
 Receipt = Annotated[str, Path(pattern=r"^[0-9a-f]{32}$")]
 
@@ -53,7 +52,7 @@ def describe_body(name: str, required: Sequence[str], fields: Iterable[str]) -> 
     """Return the OpenAPI description of a batch, whose records are in the list called ``name``."""
     properties = {field: {"type": "string", "maxLength": 255} for field in fields}
     item = {"type": "object", "required": required, "properties": properties}
-    items = {"type": "array", "minItems": 1, "maxItems": MAX_BATCH_RECORDS, "items": item}
+    items = {"type": "array", "minItems": 1, "maxItems": contract.MAX_BATCH_RECORDS, "items": item}
     schema = {"type": "object", "required": [name], "properties": {name: items}}
     return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}
 
@@ -88,15 +87,16 @@ async def respond_to_batch(
     response: Response,
 ) -> contract.AcceptedBatch | Response:
     """Store a valid batch and return its receipt, or return its validation errors."""
-    body = await read_body(request, MAX_BODY_BYTES, f"a request must be {MAX_BODY_BYTES} bytes or smaller")
+    body = await read_json_body(request)
     try:
         batch = read(body)
     except BatchTooLargeError as error:
         raise HTTPException(413, str(error)) from None
     if not isinstance(batch, Batch):
+        listed = "All" if len(batch) <= MAX_LISTED_FAULTS else f"The first {MAX_LISTED_FAULTS:,}"
         error_body = {
-            "detail": "the whole batch was rejected. All errors are listed",
-            "faults": msgspec.to_builtins(batch),
+            "detail": f"the whole batch was rejected. {listed} errors are listed",
+            "faults": msgspec.to_builtins(batch[:MAX_LISTED_FAULTS]),
         }
         return JSONResponse(error_body, 422)
     batch = await _store_batch(work, archive_path, vpd, origin, batch)

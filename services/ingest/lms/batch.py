@@ -14,12 +14,10 @@ from services.ingest.domain import HTTP_BATCH_PREFIX
 from services.ingest.lms.neighbours import is_neighbours_account
 from shared.codes import LmsCode
 from shared.common.number_references import make_reference
+from shared.contracts.feeds.ingest import MAX_BATCH_RECORDS
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.text import BYTE_ORDER_MARKS, decode_text
 from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, RowParser, native_profile
-
-MAX_BATCH_RECORDS: Final = 5000
-"""The most records allowed in one batch."""
 
 _MAX_FIELD_NAME_CHARS: Final = 64
 _MAX_REFERENCE_CHARS: Final = 255

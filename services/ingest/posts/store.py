@@ -1,6 +1,5 @@
 """Queries for a trust's staff lists and its choice of their columns."""
 
-import asyncio
 from dataclasses import replace
 from datetime import datetime
 
@@ -96,5 +95,4 @@ async def save_choice(
     elif has_changed:  # an applied file's lines keep their outcomes, so it arrives again as its next version
         original = Arrival(vpd, newest.found_as or newest.name, newest.sha256, "posts", newest.size, newest.mtime_ns)
         arrival = await versions.name_next_version(connection, original)
-        content = await asyncio.to_thread(archive_path(vpd, newest.sha256).read_bytes)
-        await accept_file(uow, archive_path, arrival, content, now)
+        await accept_file(uow, archive_path, arrival, archive_path(vpd, newest.sha256), now)

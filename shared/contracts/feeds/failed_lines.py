@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from pydantic import Field
+
 from shared.contracts.base import TRUST, Counts, RequestModel
 from shared.contracts.operation import Operation
 
@@ -37,7 +39,7 @@ class FailedLine(RequestModel):
 class FailedLines(RequestModel):
     """Lines to check."""
 
-    lines: list[FailedLine]
+    lines: list[FailedLine] = Field(fail_fast=True)
 
 
 CLOSE_SUPERSEDED: Final = Operation("", "POST", f"{TRUST}/failed-lines/check", FailedLines, Counts)

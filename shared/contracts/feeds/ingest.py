@@ -5,6 +5,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
+from shared.common.control_characters import CONTROLS
 from shared.contracts.base import (
     TRUST,
     Attributed,
@@ -25,7 +26,7 @@ from shared.contracts.rights import Right
 MAX_FEED_DAYS: Final = 60
 MAX_BATCH_RECORDS: Final = 5000
 
-MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
+MAX_UPLOAD_BYTES: Final = 128 * 1024 * 1024
 """Larger files must be put in their inbound folder."""
 
 
@@ -55,7 +56,7 @@ class FileDecision(Reason):
 class UploadQuery(RequestModel):
     """The name of an uploaded file and its destination folder."""
 
-    name: str = Field(pattern=r"^[^/\\\x00-\x1f]{1,200}$")
+    name: str = Field(pattern=rf"^[^/\\{CONTROLS}]{{1,200}}$")
     origin: Literal["esr", "lms", "trust", "posts"] = "esr"
     why: str = Field(default="", max_length=1000, description="A reason for the audit trail.")
 
@@ -334,6 +335,7 @@ UPLOAD_FILE: Final = Operation(
     right=Right.RESOLVE,
     is_routine=True,
     has_raw_body=True,
+    max_body_bytes=MAX_UPLOAD_BYTES,
 )
 
 LIST_ABSENT_PEOPLE: Final = Operation(

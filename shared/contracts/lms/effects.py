@@ -35,7 +35,7 @@ class Effect(NamedTuple):
 class UnpublishedEvents(RequestModel):
     """The events that a change would publish, each as its type and its JSON."""
 
-    events: list[tuple[str, str]]
+    events: list[tuple[str, str]] = Field(fail_fast=True)
 
 
 class FoundEffects(ResponseModel):
@@ -44,7 +44,12 @@ class FoundEffects(ResponseModel):
     effects: list[Effect]
 
 
-TRY_EVENTS: Final = Operation("outbound", "POST", f"{TRUST}/effects", UnpublishedEvents, FoundEffects)
+MAX_EVENTS_BYTES: Final = 64 * 1024 * 1024
+"""The events of everyone whose records are linked come in one request."""
+
+TRY_EVENTS: Final = Operation(
+    "outbound", "POST", f"{TRUST}/effects", UnpublishedEvents, FoundEffects, max_body_bytes=MAX_EVENTS_BYTES
+)
 
 
 class AffectedPeople(ResponseModel):

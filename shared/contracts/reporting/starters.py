@@ -116,7 +116,7 @@ class ReportRequest(PeriodQuery):
     offset: int = Field(default=0, ge=0)
     limit: int = Field(default=MAX_COMPLIANCE_ROWS, ge=0)
     reveal: bool = False
-    other_starts: list[OtherStart] = Field(default_factory=list)
+    other_starts: list[OtherStart] = Field(default_factory=list, fail_fast=True)
     accounts: dict[str, AccountStatus] | None = None
     attention_first: bool = False
     """Whether to list first those whose account is blocked, then those with training to do. Otherwise by day."""

@@ -48,7 +48,9 @@ class LookupQuery(RequestModel):
         pattern=r"^([0-9a-f]{2}){0,64}$",
         description="If set, the text is a person ID's hash with this key.",
     )
-    held: list[HeldNumber] = Field(default_factory=list, description="Those of `unmatched` that the caller knows.")
+    held: list[HeldNumber] = Field(
+        default_factory=list, fail_fast=True, description="Those of `unmatched` that the caller knows."
+    )
 
 
 class PersonNumbers(ResponseModel):

@@ -17,6 +17,7 @@ from shared.contracts.personal import withhold_people
 from shared.errors import DecisionError
 from shared.platform.service.auditing import audit_call
 from shared.platform.service.person_fields import resolve_arguments
+from shared.platform.service.request_limits import LimitedRoute
 
 VPD_PATTERN: Final = r"^[0-9]{3,4}$"
 Vpd = Annotated[str, Path(pattern=VPD_PATTERN)]
@@ -94,6 +95,7 @@ def handle(
             methods=[operation.method],
             status_code=operation.status,
             response_model_exclude_unset=True,
+            route_class_override=LimitedRoute,
             **{"response_model": operation.response, **options},
         )
         return handler

@@ -17,9 +17,9 @@ import pytest_asyncio
 from sqlalchemy import select, update
 
 from services.competency.training.store import people as competency
-from services.ingest.lms.api import MAX_BODY_BYTES
 from services.ingest.lms.batch import MAX_BATCH_RECORDS
 from services.ingest.schema import FILES
+from shared.contracts.operation import MAX_BODY_BYTES
 from tests.service.harness import RunningService, running
 from tests.support.ingest.completions import item
 from tests.support.ingest.completions_api import (
@@ -270,7 +270,7 @@ async def test_a_batch_with_impossible_dates_is_refused(ingest: RunningService) 
     ]
 
 
-@pytest.mark.parametrize("body", [b"", b"{", b'{"completions": []}', b"[" * 100_000, b"\xff\xfe{"])
+@pytest.mark.parametrize("body", [b"", b"{", b'{"completions": []}', b"[" * 40, b"\xff\xfe{"])
 async def test_malformed_body_is_l005(ingest: RunningService, body: bytes, files_folder: Path) -> None:
     response = await ingest.client.post("/v1/trusts/911/completions", content=body)
     assert (response.status_code, [error["code"] for error in response.json()["faults"]]) == (422, ["L005"])

@@ -1,5 +1,6 @@
 """Files that operators upload over HTTP."""
 
+from collections.abc import AsyncIterator
 from pathlib import Path
 
 from tests.service.conftest import Serve
@@ -37,3 +38,18 @@ async def test_same_name_from_different_origins_becomes_a_new_version(serve: Ser
         await running.wait_for_json(
             "/v1/trusts/992/files", lambda body: [file["status"] for file in body] == ["split"] * 2
         )
+
+
+async def test_a_file_of_a_large_trusts_size_is_archived_and_one_past_the_limit_leaves_nothing(
+    serve: Serve, tmp_path: Path
+) -> None:
+    async def send(mebibytes: int) -> AsyncIterator[bytes]:
+        for _ in range(mebibytes):
+            yield b"x" * 2**20
+
+    async with serve("ingest") as running:
+        refused = await running.client.post("/v1/trusts/991/files", params={"name": "large"}, content=send(129))
+        assert (refused.status_code, refused.json()["detail"]) == (413, "the request must be 128 MiB or smaller")
+        accepted = await running.client.post("/v1/trusts/991/files", params={"name": "large"}, content=send(53))
+        (archived,) = tmp_path.rglob(f"{accepted.json()['sha256']}.dat")  # noqa: ASYNC240
+        assert (archived.stat().st_size, list(archived.parent.glob("*.part"))) == (53 * 2**20, [])

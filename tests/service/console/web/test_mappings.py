@@ -9,9 +9,10 @@ import httpx2
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
+from starlette.requests import Request
 
 from services.console.web.pages.mappings.lines import FIELDS, form_values, read_form, with_row
-from services.console.web.uploads import Upload, parse_form
+from services.console.web.uploads import parse_form
 from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
@@ -431,6 +432,13 @@ def test_a_change_of_one_mapping_leaves_the_others_as_they_were(held: list[Mappi
         assert len(with_row(content, number, None).mappings) == len(held) - 1
 
 
+def receive_form(content_type: str, body: bytes) -> Request:
+    async def receive() -> dict[str, object]:
+        return {"type": "http.request", "body": body}
+
+    return Request({"type": "http", "headers": [(b"content-type", content_type.encode())]}, receive)
+
+
 TEXTS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"))
 
 
@@ -439,7 +447,7 @@ TEXTS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"
 def test_multipart_form_round_trips(said: dict[str, str], encoding: str) -> None:
     files = {name: ("f", text.encode(encoding)) for name, text in said.items()}
     request = httpx2.Request("POST", "http://x", files=files)
-    fields, _ = asyncio.run(parse_form(request.headers["content-type"], request.read()))
+    fields, _ = asyncio.run(parse_form(receive_form(request.headers["content-type"], request.read())))
     bom = "" if encoding == "utf-16" else "\ufeff"
     assert fields == {name: text.removeprefix(bom) for name, text in said.items()}
 
@@ -447,15 +455,17 @@ def test_multipart_form_round_trips(said: dict[str, str], encoding: str) -> None
 @pytest.mark.parametrize("body", [b"", b"nothing", b"--x\r\n\r\nno name\r\n--x--\r\n"])
 async def test_malformed_form_is_rejected(body: bytes) -> None:
     with pytest.raises(ValueError, match="form"):
-        await parse_form("multipart/form-data; boundary=x", body)
+        await parse_form(receive_form("multipart/form-data; boundary=x", body))
 
 
 async def test_a_large_upload_is_not_written_to_disk(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile.SpooledTemporaryFile, "rollover", lambda _: pytest.fail("written to disk"))
     content = bytes(range(256)) * 10_000
     request = httpx2.Request("POST", "http://x", data={"why": "café"}, files={"file": ("C:\\in\\a.csv", content)})
-    fields, files = await parse_form(request.headers["content-type"], request.read(), decode_files=False)
-    assert (fields, files) == ({"why": "café", "file": ""}, {"file": Upload("a.csv", content)})
+    fields, files = await parse_form(receive_form(request.headers["content-type"], request.read()), decode_files=False)
+    assert (fields, files["file"].name) == ({"why": "café", "file": ""}, "a.csv")
+    assert b"".join([chunk async for chunk in files["file"].stream()]) == content
+    await files["file"].file.close()
 
 
 async def test_change_of_the_catalogue_is_settled_in_one_form(site: ConsoleRig) -> None:

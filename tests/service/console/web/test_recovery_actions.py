@@ -113,3 +113,18 @@ async def test_upload_is_forwarded_unchanged_with_its_name(site: ConsoleRig) -> 
         assert (await upload(content, **fields)).status_code == 422
     assert (await upload(b"")).status_code == 422
     assert len(site.uploads) == 1
+
+
+async def test_a_full_file_can_be_uploaded_and_a_form_past_its_limit_is_told_the_limit(site: ConsoleRig) -> None:
+    url, content = "/trusts/991/hand-in", b"x" * 53_000_000
+    fields = {"csrf": await site.csrf(url), "origin": "esr", "why": "by mail"}
+    assert (await site.browser.post(url, data=fields, files={"file": (FILE, content)})).status_code == 303
+    assert site.uploads == [(FILE, "esr", content)]
+
+    declared = {"content-length": str(2**27 + 1)}
+    for response, limit in (
+        (await site.browser.post(url, data=fields, files={"file": (FILE, b"x")}, headers=declared), "128 MiB"),
+        (await site.browser.post("/trusts/991/files/hand-in", files={"file": (FILE, content)}), "1 MiB"),
+        (await site.browser.post(url, data=fields | {"why": "x" * 70_000}), "64 KiB"),
+    ):
+        assert (response.status_code, f"must be {limit} or smaller" in response.text) == (413, True)

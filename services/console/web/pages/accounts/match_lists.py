@@ -50,7 +50,7 @@ async def download_revealed(context: PageRequest) -> Response:
 
 async def upload(context: PageRequest) -> Response:
     """Store all the decisions in an uploaded spreadsheet, or none."""
-    content = context.files.get("file", uploads.Upload()).content
+    content = await context.files.get("file", uploads.Upload()).file.read()
     if not content.strip():
         raise FormError("file", "Select a spreadsheet")
     why = require_reason(context)
@@ -106,7 +106,9 @@ async def _download(context: PageRequest, *, reveal: bool) -> Response:
 _BASE_PATH: Final = "/trusts/{vpd}/matches"
 PAGES: Final = {
     ("GET", f"{_BASE_PATH}/spreadsheet"): Page(show_spreadsheet, Right.MATCH),
-    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(upload, Right.MATCH, form_page=show_spreadsheet),
+    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(
+        upload, Right.MATCH, form_page=show_spreadsheet, max_file_bytes=uploads.MAX_SPREADSHEET_BYTES
+    ),
     ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(download_masked, Right.MATCH),
     ("POST", f"{_BASE_PATH}/spreadsheet/download"): Page(download_revealed, Right.REVEAL, form_page=show_spreadsheet),
     ("GET", f"{_BASE_PATH}/unmatched"): Page(list_unmatched, Right.PERSON),

@@ -21,6 +21,7 @@ from services.console.web.pages.compliance.query import (
     join_organisations,
     parse_query,
 )
+from services.console.web.uploads import MAX_SPREADSHEET_BYTES
 from shared.contracts.reporting import board, compliance
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
@@ -130,7 +131,9 @@ PAGES: Final = {
     ("POST", f"{_BASE_PATH}/month"): Page(months.decide, Right.APPLY, form_page=months.show_month),
     ("GET", f"{_BASE_PATH}/imports"): Page(pack.show_imports, Right.SETTINGS),
     ("GET", f"{_BASE_PATH}/imports/download"): Page(pack.download_import, Right.SETTINGS),
-    ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT, form_page=pack.show_imports),
+    ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(
+        pack.upload, Right.DRAFT, form_page=pack.show_imports, max_file_bytes=MAX_SPREADSHEET_BYTES
+    ),
     ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),
     ("GET", f"{_BASE_PATH}/differences"): Page(differences.show, Right.REPORTS),

@@ -67,7 +67,7 @@ async def download_import(context: PageRequest) -> Response:
 
 async def upload(context: PageRequest) -> Response:
     """Import a spreadsheet of earlier months."""
-    content = context.files.get("file", uploads.Upload()).content
+    content = await context.files.get("file", uploads.Upload()).file.read()
     if not content.strip():
         raise FormError("file", "Select a spreadsheet")
     with show_refusal_at("file", 422):

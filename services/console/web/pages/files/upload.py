@@ -28,16 +28,15 @@ async def show(context: PageRequest) -> Response:
 async def upload_file(context: PageRequest) -> Response:
     """Pass the uploaded file to ``ingest`` unchanged."""
     upload = context.files.get("file", uploads.Upload())
-    name, content = upload.name, upload.content
     origin = form_field(context, "origin")
-    if not content:
+    if not upload.file.size:
         raise FormError("file", "Select a file that is not empty")
     if origin not in dict(_list_origins(context)):
         raise FormError("origin", "Select where the file is from")
     operation = ingest.UPLOAD_FILE.at(context.vpd)
-    query: dict[str, Any] = {"name": name, "origin": origin, "why": require_reason(context)}
+    query: dict[str, Any] = {"name": upload.name, "origin": origin, "why": require_reason(context)}
     try:
-        stored = await context.site.client.upload(operation, content, **query)
+        stored = await context.site.client.upload(operation, upload.stream(), **query)
     except RefusedError as error:
         raise FormError("file", error.sentence, 409) from None
     except ServiceError:
@@ -55,5 +54,5 @@ def _list_origins(context: PageRequest) -> tuple[tuple[str, str], ...]:
 _BASE_PATH: Final = "/trusts/{vpd}/hand-in"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.RESOLVE),
-    ("POST", _BASE_PATH): Page(upload_file, Right.RESOLVE, form_page=show),
+    ("POST", _BASE_PATH): Page(upload_file, Right.RESOLVE, form_page=show, max_file_bytes=ingest.MAX_UPLOAD_BYTES),
 }

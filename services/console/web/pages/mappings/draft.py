@@ -9,7 +9,6 @@ from services.console.web.page_helpers import form_field, parse_number, require_
 from services.console.web.pages.drafts.forms import NO_EDITS, SAVED, Edited, VersionForms
 from services.console.web.pages.mappings.lines import DIRECTIONS, EXPIRIES, FIELDS, form_values, read_form, with_row
 from services.console.web.pages.mappings.naming import DisplayNames, fetch_names
-from services.console.web.uploads import MAX_TEXT_FORM_BYTES
 from shared.config.documents import find_base
 from shared.config.mappings import (
     MappingRow,
@@ -104,7 +103,7 @@ async def save_yaml(context: PageRequest) -> Response:
 
 
 def _read_yaml(context: PageRequest) -> str:
-    text = context.form.get("file", "")[:MAX_TEXT_FORM_BYTES]
+    text = context.form.get("file", "")
     return text if text.strip() else context.form.get("content", "").replace("\r\n", "\n")
 
 

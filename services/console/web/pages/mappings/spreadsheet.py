@@ -53,7 +53,7 @@ async def download(context: PageRequest) -> Response:
 
 async def upload(context: PageRequest) -> Response:
     """Add a spreadsheet's edits to the draft. Redirect to the preview, or to the draft if there are warnings."""
-    file = context.files.get("file", uploads.Upload()).content
+    file = await context.files.get("file", uploads.Upload()).file.read()
     if not file.strip():
         raise FormError("file", "Select a spreadsheet")
     why = require_reason(context)

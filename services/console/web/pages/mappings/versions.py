@@ -20,6 +20,7 @@ from services.console.web.pages.mappings import draft as mapping_edit
 from services.console.web.pages.mappings.draft import FORMS
 from services.console.web.pages.mappings.lines import table_rows, without_mappings
 from services.console.web.pages.mappings.naming import fetch_names
+from services.console.web.uploads import MAX_SPREADSHEET_BYTES
 from shared.common.json_types import Json
 from shared.config.documents import note_base
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_yaml
@@ -195,7 +196,9 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/proposal"): Page(proposal.show, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/proposal"): Page(proposal.accept, Right.DRAFT, form_page=proposal.show),
     ("GET", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.show, Right.DRAFT),
-    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.upload, Right.DRAFT, form_page=spreadsheet.show),
+    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(
+        spreadsheet.upload, Right.DRAFT, form_page=spreadsheet.show, max_file_bytes=MAX_SPREADSHEET_BYTES
+    ),
     ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(spreadsheet.download, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/yaml"): Page(mapping_edit.show_yaml, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/yaml"): Page(mapping_edit.save_yaml, Right.DRAFT, form_page=mapping_edit.show_yaml),
