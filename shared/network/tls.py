@@ -5,6 +5,7 @@ Custom CAs are configured with ``ESRBRIDGE_CA_FILE``. OpenSSL normally uses ``SS
 """
 
 import atexit
+import errno
 import os
 import re
 import shutil
@@ -162,8 +163,10 @@ def _read_ca_file(path: Path, setting: str = "") -> str:
     try:
         certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(read_text(path)))
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates)
-    except (OSError, ValueError):  # ssl.SSLError is an OSError
-        raise CaFileError(f"{path}{setting}: no readable PEM certificates found") from None
+    except (OSError, ValueError) as error:  # ssl.SSLError is an OSError
+        is_too_large = isinstance(error, OSError) and error.errno == errno.EFBIG
+        reason = error.args[1] if is_too_large else "no readable PEM certificates found"
+        raise CaFileError(f"{path}{setting}: {reason}") from None
     return certificates
 
 
