@@ -132,6 +132,7 @@ nav:
           - reference/metrics.md
           - reference/failures.md
           - reference/trust-exports.md
+          - reference/limits.md
           - reference/performance.md
       - For other programs:
           - reference/compatibility.md

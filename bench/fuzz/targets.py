@@ -18,9 +18,9 @@ from bench.fuzz.damage import build_workbook, damage, damage_table
 from services.console.web.pages.mappings import sheet
 from services.ingest.lms.batch import BatchTooLargeError, read_batch
 from services.ingest.non_staff.batch import read_people
-from shared.config import load_config
 from shared.config.documents import parse_yaml
 from shared.config.frameworks import load_framework
+from shared.config.loading import read_settings
 from shared.config.mappings import MappingSet
 from shared.errors import ConfigurationError, DecisionError, FileRefusedError, LmsMisconfiguredError
 from shared.esr import load_profile, validate_file
@@ -118,6 +118,13 @@ def _read_esr_file(path: Path) -> bool:
     return result.status != "refused"
 
 
+def _read_settings(path: Path) -> bool:
+    errors = read_settings(path).all_errors
+    if any("the settings cannot be used (" in error.text for error in errors):
+        raise AssertionError("only the last resort caught an error")
+    return not errors
+
+
 def _read_dates(content: bytes) -> None:
     for text in content.decode(errors="replace").splitlines()[:100]:
         for parse in (parse_datetime, parse_month, parse_year, partial(find_name_date, arrived_on=_DAY)):
@@ -179,7 +186,7 @@ TARGETS: Final = {
         (LmsMisconfiguredError,),
     ),
     "esr-file": Target(_sample(_ESR_FILE.read_bytes()), _read_esr_file, file_name=_ESR_FILE.name),
-    "settings": Target(_sample(_SETTINGS), load_config, (ConfigurationError,)),
+    "settings": Target(_sample(_SETTINGS), _read_settings),
     "mappings": Target(
         _sample(b"mappings:\n  - {competence_id: '1', certification: FIRE, expiry: local, period: 2 years}\n"),
         lambda path: parse_yaml(MappingSet, read_text(path), "mappings"),

@@ -13,8 +13,6 @@ from typing import BinaryIO, Protocol, Self
 
 #: Well above the longest record in any profile (about 10 KB). A longer line indicates a damaged file.
 MAX_LINE_BYTES = 64 * 1024
-# A line containing only these characters is blank and is skipped.
-BLANKS = " \t\n\r\v\f"
 #: Read size: large enough to minimise system calls, small enough for the lines to stay in the CPU cache.
 READ_BYTES = 128 * 1024
 

@@ -17,7 +17,8 @@ from shared.contracts.lms.effects import TRY_EVENTS
 from shared.contracts.operation import MAX_BODY_BYTES
 from shared.esr.framing import MAX_PARTS
 from shared.esr.lines import MAX_LINE_BYTES
-from shared.formats.parsing import yaml_reader
+from shared.formats.parsing import rows, tables, workbooks, yaml_reader
+from shared.formats.parsing.xlsx import cells
 from shared.lms.files.values import MAX_FIELD_LENGTH
 from shared.network.limited_client import MAX_RESPONSE_BYTES
 from shared.network.transport.names import MAX_NAME_BYTES
@@ -49,6 +50,12 @@ FIGURES = {
     "A record that line breaks": [MAX_PARTS],
     "A field of a completion": [MAX_FIELD_LENGTH],
     "The manifest": [MAX_INDEX_BYTES],
+    "A table's columns": [tables.MAX_COLUMNS],
+    "A row of text": [rows.MAX_ROW_BYTES, rows.MAX_VALUE_CHARACTERS],
+    "A workbook ": [workbooks.MAX_FILE_BYTES, workbooks.MAX_UNPACKED_BYTES],
+    "A sheet": [cells.MAX_ROWS, cells.MAX_CELLS, cells.MAX_MERGED_CELLS],
+    "A workbook's text": [workbooks.MAX_TEXT_BYTES, workbooks.MAX_STORED_BYTES, workbooks.MAX_STORED_BYTES],
+    "A workbook's row": [rows.MAX_ROW_BYTES],
     "A response from an LMS": [MAX_RESPONSE_BYTES],
     "A folder on an SFTP": [MAX_LISTING_ENTRIES],
     "A file there": [MOST_BYTES],

@@ -3,12 +3,14 @@
 No I/O. The caller supplies the archived records, their outcomes and their error codes.
 """
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final, Literal
 
 from shared.accounting import Fate
 from shared.codes import Code, LmsCode, MessageCode
+from shared.common.control_characters import CONTROLS
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.reader import Record
@@ -106,6 +108,5 @@ def _list_facts(profile: Profile, record: Record, result: RecordResult) -> dict[
 
 def sanitise_text(profile: Profile, value: str) -> str:
     """Replace every character that the profile's files cannot contain."""
-    forbidden = f"\0\r\n\ufffd{profile.syntax.separator}"
-    cleaned = "".join("?" if char in forbidden or "\x7f" < char < "\xa0" else char for char in value)  # controls, too
+    cleaned = re.sub(f"[{CONTROLS}\ufffd{re.escape(profile.syntax.separator)}]", "?", value)
     return cleaned.encode(profile.encoding, "replace").decode(profile.encoding).strip()

@@ -3,6 +3,8 @@
 from pathlib import Path
 from typing import Final, Literal
 
+from shared.common.atomic_files import read_small_file
+
 CodePage = Literal["windows-1252", "cp850", "macintosh"]
 """The encodings of Excel's CSV, CSV (MS-DOS) and CSV (Macintosh). A few accents cannot tell them apart."""
 
@@ -44,4 +46,4 @@ def decode_text(content: bytes) -> str:
 
 def read_text(path: Path) -> str:
     r"""Return a file's text, each line's end as ``\n``. Raises OSError and NotTextError."""
-    return decode_text(path.read_bytes()).replace("\r\n", "\n").replace("\r", "\n")
+    return decode_text(read_small_file(path)).replace("\r\n", "\n").replace("\r", "\n")

@@ -8,10 +8,10 @@ from unicodedata import normalize
 
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
-from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
+from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.email_addresses import is_email_address
 from shared.formats.parsing.unicode import normalise_typography
-from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
+from shared.lms.files.field_error import FieldError, list_text_errors
 from shared.lms.files.plausible import has_mistyped_year
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import ABSENT_COLUMNS
@@ -20,7 +20,7 @@ from shared.lms.files.times import create_date_parsers
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})
 _GARBLED_NAME: Final = re.compile(
-    r"[\u00a1-\u00b3\u00b5\u00b6\u00b8-\u00bf\u00d7\u00f7\u0192\u201a\u201e-\u2030\u203a\u2122\ufffd]|\w\?|\?\w"
+    r"[\u00a1-\u00b3\u00b5\u00b6\u00b8-\u00bf\u00d7\u00f7\u0192\u201a\u201e-\u2026\u2030\u203a\u2122\ufffd]|\w\?|\?\w"
     r"|[a-z][\u0152\u0160\u0178\u017d\u2018\u201c]|\u201d[a-z]"
 )
 """A symbol, or a capital or quote inside a word, is what an accent becomes in the wrong encoding."""
@@ -89,13 +89,7 @@ class NonStaffRowParser:
         if "employer_vpd" not in values:  # no placements: a list of bank staff may have employee numbers of its own
             fields.pop("employee_number", None)
         _normalise_placement(fields)
-        errors = [self._field_error(RecordCode.R106, name) for name, value in fields.items() if "\0" in value]
-        errors += [
-            self._field_error(LmsCode.L104, name) for name, value in fields.items() if len(value) > MAX_FIELD_LENGTH
-        ]
-        errors += [
-            self._field_error(LmsCode.L109, name) for name, value in fields.items() if CELL_ERROR.fullmatch(value)
-        ]
+        errors = [self._field_error(code, name) for name, value in fields.items() for code in list_text_errors(value)]
         for name in ("action", "kind"):
             fields[name] = fields.get(name, "").lower()
         fields["action"] = fields["action"] or "put"

@@ -2,16 +2,16 @@
 
 import hashlib
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from datetime import date
 from typing import Final
 
 from shared.codes import Code, LmsCode
 from shared.common.number_references import make_reference
 from shared.esr.faults import RecordCode
-from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
+from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.unicode import normalise_typography
-from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
+from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError, list_text_errors
 from shared.lms.files.plausible import find_impossible_date, has_mistyped_year
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import MANDATORY, WITHDRAWN
@@ -56,12 +56,13 @@ class RowParser:
         fields: dict[str, str] = {}
         errors: list[FieldError] = []
         row = "".join(values.values())
-        needs_text_checks = len(row) > MAX_FIELD_LENGTH or "\0" in row or "#" in row or "E+" in row or "Err:" in row
+        may_have_cell_error = "#" in row or "E+" in row or "Err:" in row
+        needs_text_checks = len(row) > MAX_FIELD_LENGTH or may_have_cell_error or not row.isprintable()
         for name, value in values.items():
             if text := value.strip():
                 fields[name] = text
                 if needs_text_checks:
-                    errors += self._text_errors(name, text)
+                    errors += [self._field_error(code, name) for code in list_text_errors(text)]
         if "method" in fields and not row.isascii():
             fields["method"] = normalise_typography(fields["method"])
         fields |= self._fixed
@@ -89,15 +90,6 @@ class RowParser:
         if not impossible and expires and is_typed and has_mistyped_year(fields["completed_at"], fields["expires_on"]):
             impossible = ("expires_on", "is more than 100 years after the completion date")
         return [self._field_error(LmsCode.L110, *impossible)] if impossible else []
-
-    def _text_errors(self, name: str, text: str) -> Iterator[FieldError]:
-        """Yield the validation errors that apply to any field."""
-        if "\0" in text:
-            yield self._field_error(RecordCode.R106, name)
-        if len(text) > MAX_FIELD_LENGTH:
-            yield self._field_error(LmsCode.L104, name)
-        if CELL_ERROR.fullmatch(text):
-            yield self._field_error(LmsCode.L109, name)
 
     def _normalise_withdrawn(self, fields: dict[str, str], errors: list[FieldError]) -> None:
         raw_value = fields.pop(WITHDRAWN)

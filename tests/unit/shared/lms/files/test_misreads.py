@@ -290,3 +290,14 @@ def test_a_request_with_a_completion_in_the_future_is_refused():
         ("L110", "completed_at")
     ]
     assert read_batch("999", body, date(2026, 3, 4)).records == 1
+
+
+# Control characters
+
+
+@pytest.mark.parametrize("control", ["\x1b[2J", "\x07", "\x7f", "\x9b", "\u202e"])
+def test_a_control_character_fails_its_row(check, control):
+    _, errors, _ = check(f"{PEOPLE}\nV-1,bank,Fern,Sample{control}ton,02/01/2026\n")
+    assert list_locations(errors) == [("R106", 2, "last_name")]
+    _, errors, _ = check(f"{COMPLETIONS}\nC1,999-1,FI{control}RE,2026-01-02\n", native_profile())
+    assert list_locations(errors) == [("R106", 2, "certification_idnumber")]
