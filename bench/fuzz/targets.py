@@ -31,7 +31,7 @@ from shared.esr.reports.reading import read_report
 from shared.formats.parsing.dates import parse_datetime
 from shared.formats.parsing.months import parse_month, parse_year
 from shared.formats.parsing.name_dates import find_name_date
-from shared.formats.parsing.text import NotTextError, read_text
+from shared.formats.parsing.text import NotTextError, decode_text
 from shared.lms.files import (
     LmsProfile,
     load_lms_profile,
@@ -189,7 +189,7 @@ TARGETS: Final = {
     "settings": Target(_sample(_SETTINGS), _read_settings),
     "mappings": Target(
         _sample(b"mappings:\n  - {competence_id: '1', certification: FIRE, expiry: local, period: 2 years}\n"),
-        lambda path: parse_yaml(MappingSet, read_text(path), "mappings"),
+        _from_bytes(lambda content: parse_yaml(MappingSet, decode_text(content), "mappings")),
         (DecisionError, NotTextError),
     ),
     "framework": Target(

@@ -19,7 +19,7 @@ from shared.contracts.lms.accounts import (
     PersonDecision,
 )
 from shared.errors import DecisionError
-from shared.formats.parsing.cell_errors import restore_whole_number
+from shared.formats.parsing.cell_errors import RoundedNumberError, restore_number
 from shared.formats.parsing.headings import Heading, Headings
 from shared.formats.parsing.known_columns import open_table
 from shared.formats.parsing.rows import UnreadableFileError
@@ -101,6 +101,15 @@ def parse_confirmation(cell: str) -> bool:
     return word.startswith("y")
 
 
+def parse_number(cell: str, heading: str) -> str:
+    """Return a cell's ID or number. Raises DecisionError."""
+    try:
+        return restore_number(cell.strip())
+    except RoundedNumberError:
+        message = f"a spreadsheet has rounded '{heading}'. Format the column as text and enter it again"
+        raise DecisionError(message) from None
+
+
 def _normalise_word(cell: str) -> str:
     return normalize("NFKC", cell).strip().rstrip(".").casefold()
 
@@ -146,7 +155,7 @@ def _parse_row(cells: Mapping[str, str]) -> PersonDecision | None:
 
 
 def _parse_id(cell: str, heading: str) -> str:
-    value = restore_whole_number(cell.strip())
+    value = parse_number(cell, heading)
     if not value or len(value) > _MAX_ID_CHARACTERS or not value.isprintable():
         raise DecisionError(f"'{heading}' must have an ID")
     return value

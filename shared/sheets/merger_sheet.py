@@ -4,16 +4,14 @@ import io
 import re
 from pathlib import Path
 from typing import Final
-from unicodedata import normalize
 
 from shared.contracts.command import Argument, Command
 from shared.contracts.lms.mergers import IMPORT_NUMBERS, MAX_PAIRS, NumberPair, build_refusal
 from shared.errors import DecisionError
-from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.headings import Heading, Headings
 from shared.formats.parsing.known_columns import KnownTable, open_table
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.sheets.match_sheet import CONFIRM, parse_confirmation
+from shared.sheets.match_sheet import CONFIRM, parse_confirmation, parse_number
 
 _SIDES: Final = {"Old": ("Old", "Previous", "Former"), "New": ("New",)}
 _KINDS: Final = {
@@ -22,8 +20,6 @@ _KINDS: Final = {
 }
 _OPTIONAL: Final = (Heading("Old VPD", needed=False), Heading(CONFIRM, needed=False))
 _NUMBER: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
-_GROUPED: Final = re.compile(r"[0-9]{1,3}([,. ][0-9]{3}){2,}")
-_ROUNDED: Final = re.compile(r"[0-9][0-9.,]*E\+?[0-9]+", re.IGNORECASE)
 
 
 def read_pairs(content: bytes) -> list[NumberPair]:
@@ -67,11 +63,7 @@ def _open(content: bytes) -> KnownTable:
 
 
 def _parse_number(cell: str, heading: str) -> str:
-    number = restore_whole_number(normalize("NFKC", cell).strip())
-    if _GROUPED.fullmatch(number):
-        return "".join(filter(str.isdigit, number))
-    if _ROUNDED.fullmatch(number):
-        raise DecisionError(f"a spreadsheet has rounded '{heading}'. Format the column as text and enter it again")
+    number = parse_number(cell, heading)
     if number and not _NUMBER.fullmatch(number):
         raise DecisionError(f"'{heading}' must be one number as ESR has it, or empty")
     return number

@@ -41,6 +41,7 @@ FIGURES = {
     "Errors in a batch": [MAX_LISTED_FAULTS],
     "An address": [request_limits.MAX_ADDRESS_BYTES],
     "YAML": [yaml_reader.MAX_DEPTH, yaml_reader.MAX_VALUES, yaml_reader.MAX_CHARACTERS],
+    "A key or value": [yaml_reader.MAX_VALUE_CHARACTERS],
     "A trust's number of days": [trust_section.MAX_DAYS],
     "A trust's other numbers": [trust_section.MAX_NUMBER],
     "Errors in one trust's settings": [validation_errors.MAX_ERRORS],

@@ -8,7 +8,7 @@ from shared.codes import LmsCode
 from shared.common.clock import LONDON
 from shared.esr.faults import RecordCode
 from shared.esr.reports.columns import ReportFact
-from shared.formats.parsing.cell_errors import CELL_ERROR, MERGED, restore_whole_number
+from shared.formats.parsing.cell_errors import CELL_ERROR, FORCED_TEXT, MERGED, RoundedNumberError, restore_number
 from shared.formats.parsing.dates import parse_datetime
 from shared.formats.parsing.email_addresses import is_email_address
 from shared.formats.parsing.unicode import normalise_typography
@@ -34,10 +34,6 @@ _NO_END: Final = re.compile(
 _NO_DATE: Final = re.compile(r"never|not (?:yet )?(?:achieved|awarded|completed|held|started)", re.IGNORECASE)
 _ESR_LAST_YEAR: Final = 4712
 _PLAUSIBLE_YEARS: Final = range(1901, _ESR_LAST_YEAR)
-_FORCED_TEXT: Final = re.compile(r"^(?:'|=\"(.*)\"$)")
-_THOUSANDS: Final = re.compile(r"[0-9]{1,3}(?:[,. '][0-9]{3})+")
-_ZERO_DECIMALS: Final = re.compile(r"[.,]00?$")
-_SCIENTIFIC: Final = re.compile(r"([0-9])(?:[.,]([0-9]+))?E\+([0-9]{1,3})", re.IGNORECASE)
 _MONTH: Final = "(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
 _SHORT_DATE: Final = re.compile(rf"{_MONTH}-[0-9]+|[0-9]+-{_MONTH}", re.IGNORECASE)
 _DASH: Final = re.compile(r" ?[-–—−] ?")
@@ -127,15 +123,11 @@ def _read_text(fact: ReportFact, text: str) -> str:
 
 
 def _read_number(text: str) -> str:
-    text = _FORCED_TEXT.sub(r"\1", text)
-    if _THOUSANDS.fullmatch(whole := _ZERO_DECIMALS.sub("", text)):
-        text = "".join(filter(str.isdecimal, whole))
-    text = restore_whole_number(text)
-    if match := _SCIENTIFIC.fullmatch(text):
-        first, decimals, exponent = match.groups("")
-        if len(decimals) != int(exponent):
-            raise CellError(LmsCode.L109, "was shortened by a spreadsheet, like 2E+07. Format the column as text")
-        text = first + decimals
+    try:
+        text = restore_number(text)
+    except RoundedNumberError:
+        reason = "was shortened by a spreadsheet, like 2E+07. Format the column as text"
+        raise CellError(LmsCode.L109, reason) from None
     if not text.strip("0") or _UNKNOWN.fullmatch(text):  # a lookup formula gives 0 for an empty cell
         return ""
     if _SHORT_DATE.fullmatch(text) or (not text.replace(".", "", 1).isdecimal() and parse_datetime(text)):
@@ -161,7 +153,7 @@ def _read_email(fact: ReportFact, text: str) -> str:
 
 
 def _read_date(fact: ReportFact, text: str) -> str:
-    text = _FORCED_TEXT.sub(r"\1", text)
+    text = FORCED_TEXT.sub(r"\1", text)
     may_be_open = fact.form == "end_date"
     if (_NO_END if may_be_open else _NO_DATE).fullmatch(text):
         return ""

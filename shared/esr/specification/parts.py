@@ -8,7 +8,7 @@ from shared.esr.specification.layout import Column, RecordLayout, ValueList
 from shared.esr.specification.yaml_source import Section
 
 _COLUMN = re.compile(
-    r"(?P<name>[a-z][a-z0-9_]*) (?P<type>[A-Z]+)(?:\((?P<length>[0-9]+)(?:,(?P<scale>[0-9]+))?\))?"
+    r"(?P<name>[a-z][a-z0-9_]*) (?P<type>[A-Z]+)(?:\((?P<length>[0-9]{1,6})(?:,(?P<scale>[0-9]{1,6}))?\))?"
     r" (?P<use>[A-Z])(?: @(?P<list>[a-z0-9_]+))?(?P<key> key)?(?: = ?(?P<constant>.+))?"
 )
 _SIZED_TYPES = frozenset({"X", "F", "N", "L"})

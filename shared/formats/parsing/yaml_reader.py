@@ -15,6 +15,8 @@ MAX_DEPTH: Final = 40
 MAX_VALUES: Final = 200_000
 """Keys count too. Like ``MAX_CHARACTERS``, it includes what each alias stands for."""
 MAX_CHARACTERS: Final = 4_000_000
+MAX_VALUE_CHARACTERS: Final = 32_768
+"""Of one key or value, which an error may quote."""
 
 _TOO_DEEP: Final = f"is nested more than {MAX_DEPTH} levels deep"
 _TOO_MANY: Final = f"is past the limit of {MAX_VALUES:,} keys and values"
@@ -163,6 +165,8 @@ def _check_expanded(root: yaml.Node) -> None:
         node, depth = pending.pop()
         if isinstance(node, yaml.ScalarNode):
             characters += len(node.value)
+            if len(node.value) > MAX_VALUE_CHARACTERS:
+                raise _create_error(node, f"has a key or value of more than {MAX_VALUE_CHARACTERS:,} characters")
             if _UNSTORABLE.search(node.value):
                 raise _create_error(node, "contains a character that cannot be stored")
         else:

@@ -22,6 +22,7 @@ BAD_YAML = {
     "aliases that multiply": ("a0: &a0 x\n" + DOUBLING, "200,000 keys and values"),
     "a long value repeated": (f"a: &a {'x' * 10_000}\nb: [{'*a,' * 500}]", "4,000,000 characters"),
     "a long file": ("#" * 4_000_001, "4,000,000 characters"),
+    "a long value": ("name: " + "x" * 32_769, "32,768 characters"),
     "NUL": (r'name: "a\0"', "cannot be stored"),
     "half a character": (r'name: "\ud800"', "cannot be stored"),
     "no character": (r'name: "\UFFFFFFFF"', "too large"),

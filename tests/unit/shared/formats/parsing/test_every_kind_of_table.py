@@ -149,3 +149,16 @@ def test_every_kind_is_refused_for_the_same_reason(kind, form):
     save, reason = (REFUSED | INCOMPLETE)[form]
     with pytest.raises((BridgeError, ValueError), match=reason):
         read(save(rows))
+
+
+@pytest.mark.parametrize("kind", ["report", "decisions", "merger"])
+def test_a_persons_number_is_restored_or_refused_alike(kind):
+    read, (headings, row, _) = load(kind)
+    plain = read(save_text([headings, ["20000001", *row[1:]]]))
+    for number in ("20,000,001", "20000001.0", "'20000001", '="20000001"', "2.0000001E+07", "２0000001"):
+        assert read(save_text([headings, [number, *row[1:]]])) == plain, number
+    try:
+        rounded = str(read(save_text([headings, ["2E+07", *row[1:]]])))
+    except BridgeError as error:
+        rounded = str(error)
+    assert "a spreadsheet" in rounded
