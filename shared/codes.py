@@ -213,8 +213,8 @@ class LmsCode(Code):
     )
     L305 = (
         "L305",
-        "the last rows look like remarks, and are left out (warning)",
-        "If one of them is meant to be loaded, fill in its other cells. Otherwise no action is needed.",
+        "remarks below the table, or a sheet with another table, are left out (warning)",
+        "If they are meant to be loaded, make them whole rows of the table. Otherwise no action is needed.",
     )
 
 

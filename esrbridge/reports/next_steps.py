@@ -68,10 +68,13 @@ def format_file_steps(
         yield f"    next: {_format_approval(file, target, vpd)}  # then approve or reject it"
         return
     for index, (action, when) in enumerate(_FILE_ACTIONS.get(file["status"], ())):
-        words = ["esrbridge", "files", action, target, file["name"], "--trust", vpd]
+        options = ["--trust", vpd]
         if sum(other["name"] == file["name"] for other in files) > 1:
-            words += ["--sha256", file["sha256"][:12]]
-        yield f"    {'or' if index else 'next'}: {' '.join(map(quote_word, words))} --why REASON  # {when}"
+            options += ["--sha256", file["sha256"][:12]]
+        options += ["--why", "REASON"]
+        arguments = [*options, "--", file["name"]] if file["name"].startswith("-") else [file["name"], *options]
+        command = " ".join(map(quote_word, ["esrbridge", "files", action, target, *arguments]))
+        yield f"    {'or' if index else 'next'}: {command}  # {when}"
 
 
 def _format_gap_steps(file: Mapping[str, Any], target: str, vpd: str) -> Iterator[str]:

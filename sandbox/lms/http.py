@@ -38,7 +38,7 @@ def create_app(lms: SandboxLms, *, token: str) -> FastAPI:
     Error statuses: 401 without the token, 404, 413 for more than 200 operations, 422 for an invalid body (which is not
     echoed), 429 over the rate limit and 503 during an outage.
     """
-    app = FastAPI(title="Sandbox LMS", docs_url=None, redoc_url=None)
+    app = FastAPI(title="Sandbox LMS", openapi_url=None)
 
     @app.middleware("http")
     async def guard(request: Request, call_next: CallNext) -> Response:

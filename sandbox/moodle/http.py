@@ -35,7 +35,7 @@ _PAGE: Final = "<!DOCTYPE html><html><body><h1>{}</h1></body></html>"
 
 def create_app(moodle: SandboxMoodle) -> FastAPI:
     """Create the web application for a site."""
-    app = FastAPI(title="Sandbox Moodle", docs_url=None, redoc_url=None)
+    app = FastAPI(title="Sandbox Moodle", openapi_url=None)
 
     @app.api_route("/webservice/rest/server.php", methods=["GET", "POST", "PUT", "DELETE", "HEAD"])
     async def server(request: Request) -> Response:

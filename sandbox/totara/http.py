@@ -21,7 +21,7 @@ API_PATH: Final = "/api/graphql.php"
 
 def create_app(site: SandboxTotara) -> FastAPI:
     """Create the web application for a site."""
-    app = FastAPI(title="Sandbox Totara", docs_url=None, redoc_url=None)
+    app = FastAPI(title="Sandbox Totara", openapi_url=None)
 
     @app.api_route(TOKEN_PATH, methods=["GET", "POST"])
     async def token(request: Request) -> Response:

@@ -21,10 +21,11 @@ from shared.contracts.reporting.board import (
 from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import MERGED
 from shared.formats.parsing.dates import is_serial
+from shared.formats.parsing.furniture import refuse_cut_off_notice
 from shared.formats.parsing.grids import Grid, open_grids
 from shared.formats.parsing.headings import fold_heading
 from shared.formats.parsing.months import Year, parse_month, parse_month_name, parse_year
-from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError
+from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError, refuse_cut_row
 from shared.formats.parsing.titles import is_footnote
 from shared.sheets.figure_tables import PERCENT, FigureTable, Line, find_tables, is_month
 
@@ -39,6 +40,8 @@ _IGNORED: Final = re.compile(
 )
 """Folded labels of the rows and columns that board tables have beside the figures."""
 _NO_FIGURE: Final = frozenset({"", "-", "\N{EN DASH}", "\N{EM DASH}", "n/a", "na", "no data", "tbc", "#n/a", "#div/0!"})
+_FIRST_DIGIT: Final = re.compile("[2-9]")
+"""At the very end of a file, this is more likely what a cut has left of a percentage."""
 _TOO_LARGE: Final = f"the file may have at most {MAX_IMPORTED_MONTHS} rows and {MAX_IMPORTED_COLUMNS} columns"
 _NO_TABLE: Final = f"no row contains the required headings ('{MONTH}', or months such as Apr-25)"
 
@@ -80,6 +83,10 @@ class _FigureReader:
         tables = find_tables(rows, grid.name)
         if tables and len(rows) > MAX_IMPORTED_MONTHS:
             raise refuse_import([_TOO_LARGE])
+        for row in rows:
+            refuse_cut_off_notice(row)
+        if tables and not rows[-1].has_line_ending and _FIRST_DIGIT.fullmatch(rows[-1].cells[-1]):
+            raise refuse_cut_row(rows[-1].line)
         for row in rows:
             if (not tables or row.line < tables[0].head.line) and _has_monthly_figure(row):
                 self._report(f"row {row.line}", f"it looks like data, but has no heading '{MONTH}' above it. Add one")
@@ -191,7 +198,7 @@ def _clean_row(row: Row) -> Row:
     cells = [" ".join(cell.replace("\0", "").split())[:MAX_HEADING_CHARACTERS] for cell in row.cells]
     if not _has_figure([cell for cell in cells if cell != MERGED and not parse_year(cell)]):  # a title or a note
         cells = [cell.replace(MERGED, "") for cell in cells]
-    return Row(row.line, row.last_line, row.offset, cells)
+    return Row(row.line, row.last_line, row.offset, cells, row.has_line_ending)
 
 
 def _is_data(line: Line) -> bool:

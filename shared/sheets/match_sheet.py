@@ -22,7 +22,7 @@ from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import RoundedNumberError, restore_number
 from shared.formats.parsing.headings import Heading, Headings
 from shared.formats.parsing.known_columns import open_table
-from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.rows import TextFormat, UnreadableFileError
 from shared.formats.spreadsheets import Sheet
 
 PERSON: Final = "Person ID"
@@ -58,6 +58,8 @@ _HEADINGS: Final = (
 )
 _REQUIRED: Final = Headings((Heading(PERSON), Heading(ACCOUNT), Heading(DECISION), Heading(CONFIRM, needed=False)))
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
+ANY_CODE_PAGE: Final = TextFormat(encoding="iso-8859-1")
+"""It decodes every byte. Only IDs and keywords are read, so a wrong accent does no harm."""
 _MAX_ERRORS_SHOWN: Final = 20
 _MAX_ID_CHARACTERS: Final = 100
 
@@ -73,7 +75,7 @@ def read_decisions(content: bytes) -> list[PersonDecision]:
     decisions: dict[str, tuple[int, PersonDecision]] = {}
     errors = []
     try:
-        for number, cells in open_table(io.BytesIO(content), _REQUIRED).scan_by_heading():
+        for number, cells in open_table(io.BytesIO(content), _REQUIRED, ANY_CODE_PAGE).scan_by_heading():
             try:
                 decision = _parse_row(cells)
             except DecisionError as error:

@@ -11,7 +11,7 @@ from shared.errors import DecisionError
 from shared.formats.parsing.headings import Heading, Headings
 from shared.formats.parsing.known_columns import KnownTable, open_table
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.sheets.match_sheet import CONFIRM, parse_confirmation, parse_number
+from shared.sheets.match_sheet import ANY_CODE_PAGE, CONFIRM, parse_confirmation, parse_number
 
 _SIDES: Final = {"Old": ("Old", "Previous", "Former"), "New": ("New",)}
 _KINDS: Final = {
@@ -56,7 +56,7 @@ def _open(content: bytes) -> KnownTable:
             for name in (f"{side_name} {kind_name}",)
         ]
         try:
-            return open_table(io.BytesIO(content), Headings((*headings, *_OPTIONAL)))
+            return open_table(io.BytesIO(content), Headings((*headings, *_OPTIONAL)), ANY_CODE_PAGE)
         except UnreadableFileError as error:
             errors.append(error)
     raise errors[0]

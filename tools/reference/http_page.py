@@ -32,7 +32,7 @@ def render_http(documents: Mapping[str, Json]) -> str:
         "## At the console's address",
         (
             "[openapi/console.json](../openapi/console.json) has the parameters and responses. The console serves it "
-            "as `/openapi.json`, without a token."
+            "as `/openapi.json`, without a token. A folder's console has no such routes, so its copy lists none."
         ),
         "A route without a VPD needs the role for the trust `*`, but `GET /v1/needs` lists any token's own trusts.",
         _render_routes(documents["console"], is_api_path),

@@ -22,6 +22,7 @@ from shared.formats.parsing.grids import list_filled
 from shared.formats.parsing.rows import Row, UnreadableFileError, refuse_cut_row
 from shared.formats.parsing.tables import trim_row
 from shared.formats.parsing.text import WINDOWS
+from shared.formats.parsing.titles import is_footer
 
 _MIN_VALUES_TO_REFUSE: Final = 5
 """In a column with fewer values, bad ones are only faults of their rows."""
@@ -131,7 +132,9 @@ class ReportReader:
         for names in self._report.needs[1:]:
             if not any(_is_value_of(name, self._get_text(row, name)) for name in names):
                 return False
-        return not self._table.furniture.repeats(list_filled(row.cells))
+        filled = list_filled(row.cells)
+        is_signature = "achieved" not in self._chosen and is_footer(filled)  # a course's name can read like one
+        return not (is_signature or self._table.furniture.repeats(filled))
 
     def _get_text(self, row: Row, fact: str) -> str:
         column = self._chosen.get(fact)

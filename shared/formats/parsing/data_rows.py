@@ -9,7 +9,7 @@ from typing import Final
 from shared.codes import LmsCode
 from shared.formats.parsing.filter_lines import FilterLines
 from shared.formats.parsing.furniture import find_row_count, is_remark, is_start_of_data, refuse_cut_off_notice
-from shared.formats.parsing.grids import list_filled
+from shared.formats.parsing.grids import TextGrid, list_filled
 from shared.formats.parsing.rows import TOP, Row, UnreadableFileError, refuse_cut_row
 from shared.formats.parsing.tables import Table
 
@@ -48,6 +48,7 @@ class DataRows:
         self._weigh = weigh
         self._on_skipped = on_skipped
         self._filters = FilterLines()
+        self._headings = set(list_filled(table.heading_rows[-1].cells))
         self._stated_rows = max(map(find_row_count, table.titles), default=0)
         self.ends_with_footer = False
         self._is_below_data = False
@@ -60,6 +61,8 @@ class DataRows:
     def select(self, rows: Iterable[Row]) -> Iterator[Row]:
         """Yield the data. A remark is left out only if no data follows it."""
         for row in rows:
+            if row.last_line > row.line or not self._headings.isdisjoint(row.cells):
+                self._note_misreading(row)
             evidence = self._weigh(row)
             if evidence is Evidence.RECORD:
                 self._filters.is_open = False
@@ -75,7 +78,7 @@ class DataRows:
             self._on_skipped(SkippedRow(row.line, "A remark below the table"))
 
     def check_notices(self) -> None:
-        """Raise UnreadableFileError if a row so far has said that the export lacks some."""
+        """Raise UnreadableFileError if a row so far has shown that others are missing or misread."""
         if self._notice:
             raise self._notice
 
@@ -92,6 +95,17 @@ class DataRows:
                 "Export it again with all its rows"
             )
             raise UnreadableFileError(LmsCode.L003, self.last.line or self._table.line, message)
+
+    def _note_misreading(self, row: Row) -> None:
+        """Look at a row that spans lines or has a heading's text."""
+        grid, filled = self._table.grid, list_filled(row.cells)
+        if isinstance(grid, TextGrid) and grid.hides_rows(row):
+            message = f"rows {row.line} to {row.last_line} are read as one, because of a quote in each. Remove those"
+            self._notice = self._notice or UnreadableFileError(LmsCode.L004, row.line, message)
+        heading_count = len(self._headings.intersection(filled))
+        if 2 * heading_count > max(len(filled), 2) and not self._table.furniture.repeats(filled):
+            message = f"row {row.line} starts another table, with other headings. Give all the rows the same columns"
+            self._notice = self._notice or UnreadableFileError(LmsCode.L002, row.line, message)
 
     def _could_be_data(self, row: Row, evidence: Evidence) -> bool:
         """Return False after noting a footer or a remark."""

@@ -20,7 +20,8 @@ _ROWS: Final = "(?:rows?|records?|entries|assignments)"
 _COUNT: Final = r"(\d[\d,]{0,10})"
 _ROW_COUNT: Final = re.compile(
     rf"(?:total:? )?(?:number of |no\.? of )?{_ROWS}(?: count| returned| exported)?[ :=]+{_COUNT}"
-    rf"|(?:(?:grand )?total:? |\()?{_COUNT} {_ROWS}(?: selected| returned| exported| found)?[.)]?"
+    rf"|(?:(?:grand )?total:? |(?:[^(]{{1,80}} )?\()?"
+    rf"{_COUNT} {_ROWS}(?: selected| returned| exported| found| affected)?[.)]?"
     rf"|(?:showing )?{_ROWS} 1 ?(?:-|to) ?[\d,]+ of {_COUNT}"
     rf"|(?:showing |displaying |exported )?(?:1 ?(?:-|to) ?)?[\d,]+ (?:out )?of {_COUNT} {_ROWS}(?: \w+)?\.?",
     re.IGNORECASE,
@@ -98,7 +99,7 @@ def is_remark(row: Row) -> bool:
     filled = list_filled(row.cells)
     if not filled:
         return False
-    if is_condition(filled) or is_footer(filled[0]):
+    if is_condition(filled) or is_footer(filled):
         return True
     if len(filled) == 1:
         return sum(map(str.isalpha, row.cells[0])) > 3 or filled[0].count(" ") > 4

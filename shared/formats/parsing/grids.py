@@ -27,6 +27,7 @@ _OTHER_FORMAT: Final = re.compile(
 )
 """Reporting tools also save web pages under the name .xls."""
 _UTF_8_LETTER: Final = re.compile(rb"\A\xef\xbb\xbf|[\xc3-\xc5][\x80-\xbf]|\xe2\x80[\x80-\xbf]")
+_LINE_END: Final = re.compile(r"[\r\n]")
 _FORMATS: Final = FileCache[TextFormat]()
 
 
@@ -45,6 +46,15 @@ class TextGrid:
         for row in read_rows(self.file, self.form, after):
             if "".join(row.cells).strip(" \t\u00a0\x00\x1a"):
                 yield row
+
+    def hides_rows(self, row: Row) -> bool:
+        """Return whether a value is really the text between two stray quotes, such as ditto marks in one column."""
+        for index, cell in enumerate(row.cells):
+            first, *others = _LINE_END.split(cell)
+            ends_row = first.count(self.form.delimiter) == len(row.cells) - 1 - index
+            if others and ends_row and others[-1].count(self.form.delimiter) == index:
+                return len(row.cells) > 1
+        return False
 
 
 class SheetGrid:

@@ -58,6 +58,7 @@ class KnownTable(Table):
         self.check_surroundings(self._known)
         row_count = 0
         for row in self.rows():
+            self._data.check_notices()
             row_count += 1
             if len(row.cells) == self.width:
                 self._check_row(row)
@@ -86,6 +87,11 @@ class KnownTable(Table):
             warnings.append((LmsCode.L301, f"these columns are ignored: {self.name_columns(ignored)}"))
         if remarks := self._data.remarks:
             warnings.append((LmsCode.L305, f"the rows from {remarks[0].line} on are left out as remarks"))
+        for other in self.other_sheets:
+            full_rows = [row for row in other.rows if len(list_filled(row.cells)) >= len(self.columns)]
+            if len(full_rows) > 1:
+                name = other.grid.name[:31]
+                warnings.append((LmsCode.L305, f"the sheet {name!r} has other headings, and is left out"))
         if isinstance(self.grid, SheetGrid):
             sheet = self.grid.sheet
             if rows := [row.number for row in sheet.rows(self.line) if row.hidden]:
@@ -175,10 +181,11 @@ def _read_headings(row: Row) -> list[str]:
 
 def _explain_missing_headings(tops: Sequence[Top], headings: Headings) -> UnreadableFileError:
     rows = [row for top in tops for row in top.rows[:MAX_HEADING_SEARCH_ROWS]]
-    closest = max(rows, key=lambda row: len(headings.find(_read_headings(row)).columns))
+    spellings = headings.spellings
+    closest = max(rows, key=lambda row: len(spellings.intersection(map(fold_heading, row.cells))))
     match = headings.find(_read_headings(closest))
     message = f"{LmsCode.L002.meaning}: {match.error_message}"
-    if not match.columns:
+    if not (match.columns or match.duplicated):
         names = ", ".join(repr(heading.name) for heading in headings.wanted if heading.needed)
         message = f"no row contains the required headings ({names})"
     if not closest.has_line_ending:

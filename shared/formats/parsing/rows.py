@@ -24,10 +24,6 @@ MAX_VALUE_CHARACTERS: Final = 64 * 1024
 """The maximum length of a value."""
 
 _BLOCK_BYTES: Final = 64 * 1024
-_TOO_LONG: Final = (
-    f"a value has no closing quote, or is over {MAX_VALUE_CHARACTERS:,} characters, or its row is over "
-    f"{MAX_ROW_BYTES >> 10} KiB"
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +71,14 @@ def refuse_cut_row(line: int) -> UnreadableFileError:
     return UnreadableFileError(LmsCode.L010, line, message)
 
 
+def _refuse_value(line: int) -> UnreadableFileError:
+    message = (
+        f"row {line} has a quote that does not close at the end of its value, or is too long. A value may have "
+        f"{MAX_VALUE_CHARACTERS:,} characters, and a row {MAX_ROW_BYTES >> 10} KiB"
+    )
+    return UnreadableFileError(LmsCode.L004, line, message)
+
+
 def read_rows(file: BinaryIO, form: TextFormat, after: Row = TOP) -> Iterator[Row]:
     """Yield the rows of a file that is in the format's encoding. A line ends with CR, LF or both.
 
@@ -96,15 +100,17 @@ def read_rows(file: BinaryIO, form: TextFormat, after: Row = TOP) -> Iterator[Ro
         try:
             cells = next(rows, None)
         except UnicodeError:  # its message quotes the file's content
-            raise UnreadableFileError(LmsCode.L001, max(lines.number, first_line)) from None
+            line = max(lines.number, first_line)
+            message = f"row {line} is not text in UTF-8, UTF-16 or the expected encoding. Save the file as CSV UTF-8"
+            raise UnreadableFileError(LmsCode.L001, line, message) from None
         except csv.Error:
             if lines.is_at_end and lines.number == first_line and not lines.has_ending:
                 raise refuse_cut_row(first_line) from None
-            raise UnreadableFileError(LmsCode.L004, first_line, _TOO_LONG) from None
+            raise _refuse_value(first_line) from None
         if cells is None:
             return
         if lines.row_bytes > MAX_VALUE_CHARACTERS and max(map(len, cells)) > MAX_VALUE_CHARACTERS:
-            raise UnreadableFileError(LmsCode.L004, first_line, _TOO_LONG)
+            raise _refuse_value(first_line)
         if cells:
             yield Row(first_line, lines.number, lines.offset, cells, lines.has_ending)
 
@@ -127,7 +133,7 @@ class _LineReader:
             self.row_bytes += len(line)
             if self.row_bytes > MAX_ROW_BYTES:
                 raise csv.Error
-            content = line if self.offset else line.removeprefix(codecs.BOM_UTF8)
+            content = line.removeprefix(codecs.BOM_UTF8)  # files that were joined have one each
             self.number += 1
             self.offset += len(line)
             self.has_ending = line[-1] in b"\r\n"

@@ -16,7 +16,7 @@ _SUM: Final = re.compile(
     r"|[\d,]+ (?:rows?|records?|entries|people)",
     re.IGNORECASE,
 )
-_MADE: Final = "(?:generated|created|exported|downloaded|printed|produced|(?:last )?refreshed|run)"
+_MADE: Final = "(?:generated|created|exported|downloaded|printed|prepared|produced|(?:last )?refreshed|run)"
 _FOOTER: Final = re.compile(
     rf"(?:(?:report )?{_MADE}|(?:data )?as) (?:on|at|by)\b.*"
     rf"|(?:report )?(?:(?:date|time) {_MADE}|{_MADE} (?:date|time))(?::.*| \d.*)?"
@@ -34,12 +34,12 @@ def is_footnote(filled: Sequence[str]) -> bool:
     first = filled[0].strip()
     if _SUM.fullmatch(first):
         return all(_FIGURE.fullmatch(cell) for cell in filled[1:])
-    return is_footer(first)
+    return is_footer(filled)
 
 
-def is_footer(text: str) -> bool:
-    """Return whether a text says when or by whom a report was made, or numbers its page."""
-    return bool(_FOOTER.fullmatch(text))
+def is_footer(filled: Sequence[str]) -> bool:
+    """Return whether a row begins by saying when or by whom a report was made, or numbers its page."""
+    return bool(_FOOTER.fullmatch(filled[0].strip()) or _FOOTER.fullmatch(" ".join(filled[:2])))
 
 
 def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns: Mapping[int, Heading]) -> int:

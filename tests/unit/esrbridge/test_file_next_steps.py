@@ -75,3 +75,8 @@ def test_a_gap_is_closed_by_a_full_file_and_never_by_a_discard(status, code):
 def test_a_file_that_esr_has_sent_again_needs_no_step(code, has_steps):
     files = [make_file(status, code=code) for status in ("quarantined", "complete")]
     assert bool(list(format_file_steps(files[0], files, "/srv/esr", "951"))) == has_steps
+
+
+def test_a_name_that_begins_with_a_dash_is_not_taken_for_an_option():
+    file = make_file("held", name="-list.csv")
+    assert list_commands("\n".join(format_file_steps(file, [file], "demo", "951"))) == [("discard", "-list.csv", "")]

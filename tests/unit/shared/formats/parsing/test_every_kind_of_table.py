@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 import xlsxwriter
 
+from esrbridge.readiness.lms_exports import USERS
 from services.console.web.pages.mappings import sheet
 from shared.errors import BridgeError
 from shared.esr.reports.columns import COMPETENCE_REPORT
@@ -84,6 +85,11 @@ def save_workbook(*sheets):
     return content.getvalue()
 
 
+def add_ditto_marks(content):
+    headings, first, second, third = content.splitlines()
+    return b"\r\n".join([headings + b",Remarks", first + b',"', second + b",", third + b',"', b""])
+
+
 FORMS = {
     "semicolons": lambda rows: save_text(rows, delimiter=";"),
     "bars": lambda rows: save_text(rows, delimiter="|"),
@@ -102,6 +108,8 @@ FORMS = {
     "remark": lambda rows: save_text([*rows, [], ["Please do not forward this"]]).rstrip(),
     "filters": lambda rows: save_text([*rows, [], ["Applied filters:"], ["Ward is Ash"]]),
     "headings on each page": lambda rows: save_text([*rows[:2], ["Page 1 of 2"], rows[0], rows[2]]),
+    "two files joined": lambda rows: save_text(rows[:2], "utf-8-sig") + save_text([rows[0], rows[2]], "utf-8-sig"),
+    "signed": lambda rows: save_text([*rows, [], ["Prepared by", "Jo Sampleton"], ["Printed", "10/01/2027"]]),
     "workbook": save_workbook,
     "workbook with notes": lambda rows: save_workbook([["Read me"]], [["Our trust"], [], *rows, ["Confidential"]]),
 }
@@ -117,6 +125,9 @@ REFUSED = {
 INCOMPLETE = {
     "a notice": (lambda rows: save_text([*rows, [], ["Results truncated at 2 rows"]]), "left out some of the data"),
     "a higher count": (lambda rows: save_text([*rows, [], ["Showing 2 of 50 records"]]), "says that it has 50 rows"),
+    "a count in the title": (lambda rows: save_text([["Our list (9 rows)"], *rows]), "says that it has 9 rows"),
+    "ditto marks": (lambda rows: add_ditto_marks(save_text([*rows, rows[1]])), "rows 2 to 4 are read as one"),
+    "swapped headings": (lambda rows: save_text([*rows[:2], rows[0][::-1], rows[2][::-1]]), "starts another table"),
     "a cut": (lambda rows: save_text(rows) + rows[1][0].encode(), "cut off"),
     "a second sheet": (lambda rows: save_workbook(rows, rows), "more than 1 sheet"),
     "a sheet without headings": (lambda rows: save_workbook(rows[:2], rows[2:]), "continue on a sheet"),
@@ -162,3 +173,33 @@ def test_a_persons_number_is_restored_or_refused_alike(kind):
     except BridgeError as error:
         rounded = str(error)
     assert "a spreadsheet" in rounded
+
+
+def test_a_value_of_several_lines_with_commas_is_one_value():
+    read, rows = load("decisions")
+    assert len(read(save_text([rows[0], [*rows[1][:3], "Flat 1, 2 Ash Row,\nSampleton, Mockshire,\nZZ9"]]))) == 1
+
+
+@pytest.mark.parametrize("kind", ["decisions", "merger"])
+def test_a_table_of_ids_may_be_in_any_code_page(kind):
+    read, rows = load(kind)
+    assert read(save_text([["Müller's list"], *rows], "cp850")) == read(save_text(rows))
+
+
+@pytest.mark.parametrize(("ending", "reason"), [(b"May 2025,88,8", "cut off"), (b"Results truncated\r\n", "left out")])
+def test_figures_that_are_cut_off_are_refused(ending, reason):
+    read, rows = load("figures")
+    with pytest.raises(BridgeError, match=reason):
+        read(save_text(rows) + ending)
+
+
+def test_a_footer_is_no_account_of_an_lms():
+    content = b"Username,Last name\r\nfern,Sampleton\r\n\r\nPrepared by,Jo Mock\r\nPrinted,10/01/2027\r\n"
+    rows = read_report(io.BytesIO(content), USERS, {"username": "Username", "last_name": "Last name"})
+    assert [row.values["username"] for row in rows] == ["fern"]
+
+
+def test_a_sheet_with_another_table_gets_a_warning(tmp_path):
+    _, rows = load("people")
+    (tmp_path / "list").write_bytes(save_workbook(rows, [["Ref", "Type", "Given", "Family", "Since"], rows[1]]))
+    assert [warning.code for warning in check_lms_file(tmp_path / "list", non_staff_profile()).warnings] == ["L305"]

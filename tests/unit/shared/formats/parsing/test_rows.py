@@ -60,9 +60,9 @@ def test_reading_resumes_after_any_row() -> None:
         assert rows(content, row.offset, row.last_line) == parsed[number:]
 
 
-def test_a_byte_order_mark_is_no_part_of_the_first_value_and_is_data_elsewhere() -> None:
+def test_a_byte_order_mark_is_no_part_of_a_lines_first_value() -> None:
     mark = b"\xef\xbb\xbf"
-    assert [row.cells for row in rows(mark + b"a\n" + mark + b"b")] == [["a"], ["\ufeffb"]]
+    assert [row.cells for row in rows(mark + b"a\n" + mark + b'"b"')] == [["a"], ["b"]]
     assert [row.cells for row in rows(mark)] == []
 
 
