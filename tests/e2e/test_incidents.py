@@ -62,12 +62,12 @@ async def test_incident_5_any_byte_in_a_field_fails_at_most_one_record(staffed: 
 
     assert file_status(report, name) == ("complete", "")
     (file,) = [entry for entry in report["files"] if entry["name"] == name]
-    assert (file["accounted"]["applied"], file["accounted"]["dead_lettered"]) == (len(records) - 9, 9)
-    # too long; NUL, CR, LF and five bytes undefined in Windows-1252
-    assert report["dead_letters"] == {"R102": 1, "R106": 8}
+    assert (file["accounted"]["applied"], file["accounted"]["dead_lettered"]) == (len(records) - 39, 39)
+    # too long; 33 control characters, and five bytes undefined in Windows-1252
+    assert report["dead_letters"] == {"R102": 1, "R106": 38}
     lms = open_lms(staffed.folder, staffed.vpd)
     names = {account["idnumber"]: account["lastname"] for account in lms.accounts()}
-    accepted = [byte for byte in byte_values if byte not in b"\0\r\n\x81\x8d\x8f\x90\x9d"]
+    accepted = [byte for byte in byte_values if byte >= 0x20 and byte not in b"\x7f\x81\x8d\x8f\x90\x9d"]
     assert {byte: names[f"{staffed.vpd}-{5000 + byte}"] for byte in accepted} == {
         byte: f"A{bytes([byte]).decode('windows-1252').translate(APOSTROPHES)}B" for byte in accepted
     }

@@ -14,6 +14,8 @@ from shared.formats.parsing.rows import TOP, Row, UnreadableFileError, refuse_cu
 from shared.formats.parsing.tables import Table
 
 _MAX_REMARKS: Final = 50
+_MIN_ROWS_WITHOUT_BLANKS: Final = 500
+"""Fewer rows do not show that a column is always filled."""
 _LABEL_AND_VALUE: Final = 2
 _DIGIT: Final = re.compile(r"[0-9]")
 
@@ -156,7 +158,8 @@ class DataRows:
         shape = _to_shape(self.last.cells[watched_column])
         continuations = [other.removeprefix(shape) for other in shapes if other.startswith(shape)]
         is_unfinished = bool(continuations) and all(rest[:1].strip() for rest in continuations)
-        return is_unfinished and (bool(shape) or self._table.has_more)
+        is_never_blank = self._table.has_more and len(self._table.first_data) > _MIN_ROWS_WITHOUT_BLANKS
+        return is_unfinished and (bool(shape) or is_never_blank)
 
     def _list_values(self, column: int) -> list[str]:
         rows = [row for row in self._table.first_data if column < len(row.cells) and row.line != self.last.line]

@@ -45,6 +45,7 @@ def test_a_cut_in_a_workbook(tmp_path):
         (HEADER + ROWS.strip(), []),
         (HEADER + ROWS + "C3,999-3,FIRE,3/2/2026", []),
         (HEADER + "C1,999-1,FIRE,2026-02-11 09:00\r\n" * 2 + "C3,999-3,FIRE,2026-02-13", []),
+        pytest.param(HEADER + ROWS * 300 + "C3,999-3,FIRE,", [], id="an empty date after many"),
         (HEADER + ROWS + "C3,999-3\r\n", ["L003"]),
         (HEADER + ROWS + "C3,999-3,FIRE,2026-02-13,more", ["L003"]),
         (HEADER + "C1,999-1\r\nC2,999-2", ["L003", "L010"]),
