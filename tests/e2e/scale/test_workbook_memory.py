@@ -1,6 +1,6 @@
 """``ingest`` reads a large workbook within its container's memory limit.
 
-ESRBRIDGE_TEST_WORKBOOK_ROWS=240000 gives a workbook at the documented limits; with ``-s`` the peak is printed.
+ESRBRIDGE_TEST_WORKBOOK_ROWS=300000 gives a workbook of a large trust's training; with ``-s`` the peak is printed.
 """
 
 import asyncio

@@ -1,6 +1,7 @@
 """One trust's large file delays no other trust's smaller one, at any step of taking it in."""
 
 import asyncio
+import os
 import shutil
 import threading
 from contextlib import asynccontextmanager
@@ -135,7 +136,7 @@ async def test_large_workbooks_are_unpacked_one_at_a_time_and_a_small_one_overta
     monkeypatch.setattr(fair_share, "SIZE_LIMITS", (400_000, 2**30))
     monkeypatch.setattr(workbooks, "_SMALL_UNPACKED_BYTES", 50_000)
     large_bytes = min(send_workbook(tmp_path, vpd, 300).stat().st_size for vpd in LARGE_TRUSTS)
-    gate.block(workbooks, "_read_book", lambda content: len(content) >= large_bytes)
+    gate.block(workbooks, "_read_book", lambda file: file.seek(0, os.SEEK_END) >= large_bytes)
     async with running() as wait_for:
         await gate.wait_until_blocked()
         send_workbook(tmp_path, SMALL_TRUST, 2)
