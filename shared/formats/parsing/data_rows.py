@@ -123,7 +123,7 @@ class DataRows:
             return False
         if evidence is not Evidence.NOTHING or len(self.remarks) >= _MAX_REMARKS or not is_remark(row):
             return True
-        if self._is_below_data and is_start_of_data(row, self._list_values(0)):
+        if self._is_below_data and is_start_of_data(row, self._list_others(row, 0)):
             return True
         self.ends_with_footer = False
         self.last = row
@@ -148,22 +148,23 @@ class DataRows:
     def _is_cut(self, min_width: int, watched_column: int | None) -> bool:
         """Many programs end a file without a line break, so the last row must also look unfinished."""
         if self.remarks:  # it could be the start of a name
-            has_phrases = any(" " in value for value in self._list_values(0))
+            has_phrases = any(" " in value for value in self._list_others(self.last, 0))
             return has_phrases and self._is_below_data and len(self.last.cells) < min_width
         if len(self.last.cells) < min_width:
             return True
         if watched_column is None or watched_column >= len(self.last.cells):
             return False
-        shapes = set(map(_to_shape, self._list_values(watched_column)))
+        shapes = set(map(_to_shape, self._list_others(self.last, watched_column)))
         shape = _to_shape(self.last.cells[watched_column])
         continuations = [other.removeprefix(shape) for other in shapes if other.startswith(shape)]
         is_unfinished = bool(continuations) and all(rest[:1].strip() for rest in continuations)
         is_never_blank = self._table.has_more and len(self._table.first_data) > _MIN_ROWS_WITHOUT_BLANKS
         return is_unfinished and (bool(shape) or is_never_blank)
 
-    def _list_values(self, column: int) -> list[str]:
-        rows = [row for row in self._table.first_data if column < len(row.cells) and row.line != self.last.line]
-        return [row.cells[column].strip() for row in rows]
+    def _list_others(self, row: Row, column: int) -> list[str]:
+        """Return a column's values in the first rows, without this row's."""
+        others = [other for other in self._table.first_data if column < len(other.cells) and other.line != row.line]
+        return [other.cells[column].strip() for other in others]
 
 
 def _to_shape(text: str) -> str:

@@ -136,7 +136,7 @@ async def test_large_workbooks_are_unpacked_one_at_a_time_and_a_small_one_overta
     monkeypatch.setattr(fair_share, "SIZE_LIMITS", (400_000, 2**30))
     monkeypatch.setattr(workbooks, "_SMALL_UNPACKED_BYTES", 50_000)
     large_bytes = min(send_workbook(tmp_path, vpd, 300).stat().st_size for vpd in LARGE_TRUSTS)
-    gate.block(workbooks, "_read_book", lambda file: file.seek(0, os.SEEK_END) >= large_bytes)
+    gate.block(workbooks, "_read_book", lambda file, _: file.seek(0, os.SEEK_END) >= large_bytes)
     async with running() as wait_for:
         await gate.wait_until_blocked()
         send_workbook(tmp_path, SMALL_TRUST, 2)

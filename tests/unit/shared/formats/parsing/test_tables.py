@@ -269,3 +269,8 @@ def test_any_table_written_in_any_of_these_forms_reads_the_same(
 def test_an_uploaded_table_with_data_above_its_headings_is_refused(read_table, content):
     with pytest.raises(DecisionError, match="row 1 looks like data"):
         read_table(content)
+
+
+def test_half_a_reference_below_the_only_row_is_data_and_no_remark(tmp_path: Path) -> None:
+    path = write_file(tmp_path, "staff_id,Last Name,ends\r\nVOLUNTEER-1,Ash,\r\nVOLUN\r\n")
+    assert [row.line for row in rows_of(path)] == [2, 3]
