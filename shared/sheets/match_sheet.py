@@ -1,6 +1,7 @@
 """The spreadsheet of open account matches, which comes back with decisions. The console and commands share it."""
 
 import io
+import re
 from collections.abc import Mapping, Sequence
 from datetime import date
 from pathlib import Path
@@ -60,6 +61,7 @@ _REQUIRED: Final = Headings((Heading(PERSON), Heading(ACCOUNT), Heading(DECISION
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
 ANY_CODE_PAGE: Final = TextFormat(encoding="iso-8859-1")
 """It decodes every byte. Only IDs and keywords are read, so a wrong accent does no harm."""
+_THOUSANDS_OR_DECIMALS: Final = re.compile(r"[0-9]{1,3}\.000")
 _MAX_ERRORS_SHOWN: Final = 20
 _MAX_ID_CHARACTERS: Final = 100
 
@@ -105,6 +107,8 @@ def parse_confirmation(cell: str) -> bool:
 
 def parse_number(cell: str, heading: str) -> str:
     """Return a cell's ID or number. Raises DecisionError."""
+    if _THOUSANDS_OR_DECIMALS.fullmatch(cell.strip()):
+        raise DecisionError(f"the zeros in '{heading}' could be thousands or decimals. Write it without a full stop")
     try:
         return restore_number(cell.strip())
     except RoundedNumberError:

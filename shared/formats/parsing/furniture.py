@@ -20,7 +20,7 @@ _ROWS: Final = "(?:rows?|records?|entries|assignments)"
 _COUNT: Final = r"(\d[\d,]{0,10})"
 _ROW_COUNT: Final = re.compile(
     rf"(?:total:? )?(?:number of |no\.? of )?{_ROWS}(?: count| returned| exported)?[ :=]+{_COUNT}"
-    rf"|(?:(?:grand )?total:? |(?:[^(]{{1,80}} )?\()?"
+    rf"|(?:(?:grand )?total:? |\()?"
     rf"{_COUNT} {_ROWS}(?: selected| returned| exported| found| affected)?[.)]?"
     rf"|(?:showing )?{_ROWS} 1 ?(?:-|to) ?[\d,]+ of {_COUNT}"
     rf"|(?:showing |displaying |exported )?(?:1 ?(?:-|to) ?)?[\d,]+ (?:out )?of {_COUNT} {_ROWS}(?: \w+)?\.?",
@@ -72,6 +72,8 @@ class PageFurniture:
 def find_row_count(row: Row) -> int:
     """Return the number of rows that a title or footer states, or 0. A bare total may be of hours or pay."""
     filled = list_filled(row.cells)
+    if len(filled) == 1:  # a title such as "Volunteers (9 rows)". Beside other cells, that could be a course's name
+        filled.append(filled[0].rpartition(" (")[2])
     for text in (" ".join(filled), *filled):
         if match := _ROW_COUNT.fullmatch(text):
             return int("".join(match.groups("")).replace(",", ""))

@@ -25,6 +25,8 @@ _FOOTER: Final = re.compile(
     r"|end of (?:report|file|list|data)\W*|`{3,}",
     re.IGNORECASE,
 )
+_MADE_ON: Final = re.compile(rf"{_MADE} \d\d?[/ -]\w+[/ -]\d.*", re.IGNORECASE)
+"""The only footer that is looked for across two cells. "Page" and a number could be a person."""
 _FIGURE: Final = re.compile(r"[\d.,\s]*")
 ID_PATTERN: Final = re.compile(r"[^\s0-9]*[0-9]\S*")
 
@@ -39,7 +41,7 @@ def is_footnote(filled: Sequence[str]) -> bool:
 
 def is_footer(filled: Sequence[str]) -> bool:
     """Return whether a row begins by saying when or by whom a report was made, or numbers its page."""
-    return bool(_FOOTER.fullmatch(filled[0].strip()) or _FOOTER.fullmatch(" ".join(filled[:2])))
+    return bool(_FOOTER.fullmatch(filled[0].strip()) or _MADE_ON.fullmatch(" ".join(filled[:2])))
 
 
 def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns: Mapping[int, Heading]) -> int:

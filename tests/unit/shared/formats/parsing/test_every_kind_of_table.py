@@ -11,7 +11,7 @@ import xlsxwriter
 from esrbridge.readiness.lms_exports import USERS
 from services.console.web.pages.mappings import sheet
 from shared.errors import BridgeError
-from shared.esr.reports.columns import COMPETENCE_REPORT
+from shared.esr.reports.columns import COMPETENCE_REPORT, STAFF_LIST_WITH_PEOPLE
 from shared.esr.reports.reading import read_report
 from shared.lms.files import check_lms_file, native_profile, non_staff_profile, read_completions
 from shared.lms.products.totara.hr_import.log import read_log
@@ -203,3 +203,18 @@ def test_a_sheet_with_another_table_gets_a_warning(tmp_path):
     _, rows = load("people")
     (tmp_path / "list").write_bytes(save_workbook(rows, [["Ref", "Type", "Given", "Family", "Since"], rows[1]]))
     assert [warning.code for warning in check_lms_file(tmp_path / "list", non_staff_profile()).warnings] == ["L305"]
+
+
+@pytest.mark.parametrize("row", ["Page,20002,Fire", "Mock,20002,Reflective log (5 entries)", "Run,20002,Fire"])
+def test_a_short_row_whose_names_read_like_a_footer_is_data(row):
+    content = f"Surname,Employee Number,Position Title\r\nSampleton,20001,Nurse\r\n{row}\r\n".encode()
+    choice = {"last_name": "Surname", "employee_number": "Employee Number", "position": "Position Title"}
+    rows = read_report(io.BytesIO(content), STAFF_LIST_WITH_PEOPLE, choice)
+    assert [row.values["employee_number"] for row in rows] == ["20001", "20002"]
+
+
+@pytest.mark.parametrize("kind", ["decisions", "merger"])
+def test_an_id_that_could_be_11_or_11000_links_nobody(kind):
+    read, (headings, row, _) = load(kind)
+    with pytest.raises(BridgeError, match="could be thousands or decimals"):
+        read(save_text([headings, [row[0], "11.000", *row[2:]]]))
